@@ -1,0 +1,45 @@
+"""The JavaScript library and its starter."""
+import os
+import shutil
+import subprocess
+
+import pytest
+import support
+from support import ROOT
+
+pytestmark = pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+
+
+def run(directory, *command, status=0):
+    done = subprocess.run(command, cwd=directory, text=True, check=False, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, env=os.environ | {"OVID": str(support.OVID)})
+    assert done.returncode == status, done.stdout
+    return done.stdout
+
+
+@pytest.fixture
+def project(tmp_path):
+    assert "node --test" in run(tmp_path, support.OVID, "new", "bank", "--js")
+    return tmp_path / "bank"
+
+
+def test_the_unit_tests_of_the_library():
+    run(ROOT, "node", "test/system/javascript/library.test.mjs")
+
+
+def test_a_new_project_passes_its_tests(project):
+    for name in ("ovid.mjs", "ovid.d.mts"):
+        assert not (project / name).is_symlink()
+        assert (project / name).read_text() == (ROOT / "src/js" / name).read_text()
+    assert "crashes and partitions" in run(project, "node", "--test")
+
+
+@pytest.mark.parametrize("mistake, message", [
+    ("this.cents -= 1", "moneyIsConserved"),
+    ("this.cents = new Set()", "Account.cents is an instance of Set"),
+    ("this.cents -= cents; this.after(Math.random(), this.receive, 0)", "determin")])
+def test_a_mistake_in_a_new_project_is_found(project, mistake, message):
+    program = project / "bank.mjs"
+    program.write_text(program.read_text().replace("this.cents -= cents", mistake))
+    assert message in run(project, support.OVID, "explore", "bank.toml", "--exhaustive",
+                          "--calls", "3", status=1)

@@ -1,0 +1,258 @@
+// Tests src/js/ovid.mjs without Ovid: through its sandbox, and in the role of a box.
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import * as ovid from "../../../src/js/ovid.mjs";
+import { Cart, echo } from "./program.mjs";
+
+const PROGRAM = fileURLToPath(new URL("program.mjs", import.meta.url));
+const LIBRARY = new URL("../../../src/js/ovid.mjs", import.meta.url);
+
+async function start(t, role, program = PROGRAM) {
+  const child = spawn(process.execPath, [program], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
+  t.after(() => child.kill());
+  const worker = { child, socket: child.stdio[3], output: "" };
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on("data", (bytes) => (worker.output += bytes));
+  }
+  const waiting = [];
+  createInterface({ input: worker.socket }).on("line", (line) => {
+    const reply = JSON.parse(line);
+    waiting[reply.id](reply);
+  });
+  worker.ask = (request) =>
+    new Promise((resolve) => {
+      worker.socket.write(`${JSON.stringify({ ...request, id: waiting.push(resolve) - 1 })}\n`);
+    });
+  worker.hello = await worker.ask({ type: "hello", protocol: 1, role });
+  return worker;
+}
+
+const cart = { entity_type: "Basket", entity_key: "a", state: null, state_version: 2 };
+
+test("the process for handlers", async (t) => {
+  const worker = await start(t, "handlers");
+  const { ask, hello } = worker;
+  const call = (method, args = "[]", more = {}) =>
+    ask({ type: "handle", cause: "call", ...cart, method, arguments: args, ...more });
+
+  await t.test("describes the application", () => {
+    const [{ name, stored_name: storedName, methods }] = hello.types;
+    assert.deepEqual([name, storedName, hello.code_version], ["Cart", "Basket", 2]);
+    const served = methods.filter(({ access }) => access === "public").map(({ name }) => name);
+    assert.deepEqual(served, ["addItem", "attach", "cancel", "draw", "fail", "print"]);
+    assert.deepEqual(hello.checks[2], { name: "ends", kind: "at_end", further_calls: false });
+  });
+
+  await t.test("stores any key as data, in sorted order, and shares no default", async () => {
+    let { state } = await call("attach", '[{"b":1,"a":2}]');
+    assert.equal(state, '{"counts":{},"remarks":[{"a":2,"b":1}]}');
+    state = null;
+    for (const name of ["constructor", "__proto__", "__proto__"]) {
+      ({ state } = await call("addItem", `["${name}"]`, { state }));
+    }
+    assert.equal(state, '{"counts":{"__proto__":2,"constructor":1},"remarks":[]}');
+  });
+
+  await t.test("lets clients call only declared methods, with fitting arguments", async () => {
+    for (const method of ["constructor", "__proto__", "toString", "delete", "_helper", "buy"]) {
+      assert.ok((await call(method)).invalid, method);
+    }
+    assert.match((await call("addItem", "[]")).invalid, /name is missing/);
+    assert.match((await call("remind", "[]", { cause: "timer" })).invalid, /expects 1/);
+    assert.match((await call("attach", '[{"a":[9007199254740993]}]')).invalid, /9007199254740993/);
+    assert.match((await call("addItem", '["a",1e16]')).invalid, /safe integer/);
+    const exact = '["\\"9007199254740993",9007199254740991,0.12345678901234568]';
+    assert.ok((await call("attach", `[${exact}]`)).state.includes(exact));
+  });
+
+  await t.test("reports effects under their stored names", async () => {
+    const { sends, timers, tasks } = await call("buy", "[]", { cause: "send" });
+    assert.deepEqual(sends, [
+      { entity_type: "Basket", entity_key: "other", method: "addItem", arguments: '["tea"]' },
+    ]);
+    assert.deepEqual(timers, [{ method: "remind", arguments: '["soon"]', delay: 60 }]);
+    const then = { method: "remind", context: "[7]" };
+    const otherwise = { method: "remind", context: "[]" };
+    assert.deepEqual(tasks, [{ name: "repeat", arguments: '["ok"]', then, otherwise }]);
+    const cancelled = await call("cancel");
+    assert.deepEqual([cancelled.deletes, cancelled.timers[0].delay], [true, undefined]);
+  });
+
+  await t.test("reports draws, the use of time and the log", async () => {
+    const reply = await call("draw", "[]", { choices: [4, 1], now: 2.5 });
+    assert.deepEqual([reply.result, reply.choices, reply.used_time], ["[4,8,2.5]", [6, 2], true]);
+    assert.deepEqual(reply.log, [{ severity: "debug", text: "drawing" }]);
+  });
+
+  await t.test("fails one call at an exception, with well-formed text", async () => {
+    const { error, traceback } = await call("fail", '["🍵"]');
+    assert.equal(error, "RangeError: \ufffd");
+    assert.match(traceback, /Cart\.fail .*program\.mjs:\d+/);
+  });
+
+  await t.test("lets a query wait, but not write", async () => {
+    assert.equal((await call("pending", "[]", { cause: "query" })).not_yet, "");
+    assert.match((await call("touch", "[]", { cause: "query" })).error, /changed the field notes/);
+  });
+
+  await t.test("upgrades an old state, and names an unknown field", async () => {
+    const state = '{"item":"tea"}';
+    const old = await call("peek", "[]", { cause: "query", state, state_version: 1 });
+    assert.equal(old.result, '{"tea":1}');
+    assert.match((await ask({ type: "decode", ...cart, state })).error, /stored field item/);
+    assert.match((await ask({ type: "decode", ...cart, entity_type: "Cart" })).error, /storedAs/);
+  });
+
+  await t.test("runs fakes, checks and the workload", async () => {
+    const fake = (choices) => ask({ type: "fake", name: "repeat", arguments: '["ok"]', choices });
+    assert.equal((await fake([0])).result, '"ok"');
+    assert.equal((await fake([1])).refusal, "declined");
+    const check = (index, world = {}) => ask({ type: "check", check: index, world });
+    assert.deepEqual([(await check(0)).holds, (await check(2)).holds], [true, false]);
+    const failed = await check(0, { entities: [{ ...cart, state: "{}" }] });
+    assert.deepEqual([failed.error, failed.read], ["Error: too many", ["entities"]]);
+    const calls = [{ ...cart, method: "addItem", arguments: '["tea"]', result: "null" }];
+    const liveness = await check(1, { calls });
+    assert.deepEqual([liveness.holds, liveness.goal_holds], [true, false]);
+    const round = (round) => ask({ type: "workload", caller: 3, round, choices: [2] });
+    const [first] = (await round(1)).calls;
+    assert.deepEqual([first.entity_key, first.arguments], ["3.1.1", '["tea",2]']);
+    assert.deepEqual((await round(2)).calls, []);
+  });
+
+  await t.test("takes long lines, loses no output, and exits with its socket", async () => {
+    const text = "é".repeat(300_000);
+    assert.ok((await call("attach", `["${text}"]`)).state.includes(text));
+    for (let count = 0; count < 3; count++) assert.equal((await call("print")).result, "null");
+    worker.socket.end();
+    assert.deepEqual(await once(worker.child, "close"), [0, null]);
+    assert.equal(worker.output.length, 3 * (2 ** 20 + 1));
+  });
+});
+
+test("tasks run concurrently, harm no other, and end with the socket", async (t) => {
+  const worker = await start(t, "tasks");
+  const attempt = { task_id: "9", entity_key: "a", attempt: 2, timeout: 5 };
+  const run = (mode) =>
+    worker.ask({ type: "task", name: "repeat", arguments: `["${mode}"]`, ...attempt });
+  run("hang");
+  assert.equal((await run("stray")).result, '{"attempt":2,"id":"9","key":"a","timeout":5}');
+  assert.equal((await run("refuse")).refusal, "declined");
+  assert.equal((await run("throw")).error, "RangeError: broken");
+  assert.match((await run("set")).error, /echo\.tags is an instance of Set/);
+  worker.socket.end();
+  assert.deepEqual(await once(worker.child, "close"), [0, null]);
+  assert.match(worker.output, /stray rejection[^]*SyntaxError/);
+});
+
+test("the hash covers imported modules, and an invalid class fails the greeting", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "ovid-test-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const write = (name, text) => writeFileSync(join(directory, name), text);
+  write(
+    "main.mjs",
+    `import { serve } from "${LIBRARY}"; import A from "./a.mjs";
+    serve(import.meta.url, { entities: { A } });`,
+  );
+  const hello = async (members, inner) => {
+    write(
+      "a.mjs",
+      `import { Entity } from "${LIBRARY}"; import "./b.cjs";
+      export default class A extends Entity { ${members} }`,
+    );
+    write("b.cjs", inner);
+    return (await start(t, "handlers", join(directory, "main.mjs"))).hello;
+  };
+  assert.notEqual((await hello("", "1")).code_hash, (await hello("", "2")).code_hash);
+  assert.match((await hello("async pay() {}", "")).error, /A\.pay is async/);
+});
+
+test("a program that is run by hand says what it is for", () => {
+  const { status, stderr } = spawnSync(process.execPath, [PROGRAM], { encoding: "utf8" });
+  assert.equal(status, 2);
+  assert.match(stderr, /type = "worker:program.mjs"/);
+});
+
+test("what JSON would drop or change is an error with its path", () => {
+  const cycle = [];
+  cycle.push(cycle);
+  const scalars = [1n, undefined, NaN, Infinity, () => {}, Symbol("s")];
+  const instances = [new Set(), new Map(), new Date(), new (class Money {})(), Buffer.alloc(1)];
+  const partial = [cycle, new Array(1), "a".match(/a/), { [Symbol("s")]: 1 }];
+  for (const value of [...scalars, ...instances, ...partial]) {
+    class Box extends ovid.Entity {
+      static api = { read: ovid.query() };
+      data = {};
+      store() {
+        this.data.list = [0, value];
+      }
+      pass() {
+        this.send(Box, "b").store({ value });
+      }
+      read() {
+        return { value };
+      }
+    }
+    const { call } = new ovid.Sandbox(Box, "a");
+    assert.throws(call.store, /Box\.data\.list\[1\].*JSON cannot store/);
+    assert.throws(call.pass, /Box\.store: arguments\[0\]\.value.*JSON cannot store/);
+    assert.throws(call.read, /result of Box\.read\.value.*JSON cannot store/);
+  }
+});
+
+test("mistakes in a class are named", () => {
+  const { Entity } = ovid;
+  // prettier-ignore
+  const mistakes = [
+    [/A\.#count is a private field/, class A extends Entity { #count = 0; go() { this.#count++; } }],
+    [/A\.count is undefined/, class A extends Entity { count; }],
+    [/field A\.key hides/, class A extends Entity { key = ""; }],
+    [/write cancel_/, class A extends Entity { cancel() {} }],
+    [/A\.api\.og/, class A extends Entity { static api = { og: ovid.public() }; go() {} }],
+    [/omits a parameter/, class A extends Entity { static api = { go: ovid.public() }; go(n) { return n; } }],
+    [/with \.returns/, class A extends Entity { static api = { go: ovid.public() }; go() { return 1; } }],
+    [/A\.typo is not a field/, class A extends Entity { go() { this.typo = 1; } }],
+    [/A\.go has returned a promise/, class A extends Entity { go() { return Promise.reject(); } }],
+    [/after expects a handler/, class A extends Entity { go() { this.after(1, () => {}); } }],
+    [/invalid key 17/, class A extends Entity { go() { this.send(A, 17).go(); } }],
+    [/query cannot use delete/, class A extends Entity { static api = { go: ovid.query() }; go() { this.delete(); } }],
+  ];
+  for (const [message, Class] of mistakes) {
+    assert.throws(() => new ovid.Sandbox(Class, "a").call.go(), message);
+  }
+  class Fine extends Entity {
+    static #step = 1;
+    color = "#fff";
+    #next() {
+      return Fine.#step;
+    }
+    go() {
+      this.color = `#${this.#next()}`;
+    }
+  }
+  assert.equal(new ovid.Sandbox(Fine, "a").call.go(), null);
+});
+
+test("the sandbox fires timers, finishes tasks and deletes", () => {
+  const sandbox = new ovid.Sandbox(Cart, "a", { counts: { tea: 1 } });
+  sandbox.call.checkOut();
+  sandbox.advance(20);
+  assert.deepEqual(sandbox.timers, [["remind", 40, "soon"]]);
+  sandbox.call.checkOut();
+  sandbox.finish(echo, new ovid.Refused("declined"));
+  sandbox.advance(60);
+  assert.deepEqual(sandbox.state, { counts: { tea: 1 }, notes: ["declined", "soon"] });
+  assert.deepEqual(sandbox.tasks, [[echo, "ok"]]);
+  sandbox.call.cancel_();
+  sandbox.finish(echo, "late");
+  assert.equal(sandbox.exists, false);
+});
