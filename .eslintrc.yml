@@ -11,3 +11,6 @@ overrides:
     rules:
       no-undef: 'off'
       no-unused-vars: [error, {vars: local}]
+  - files: '*.mjs'
+    env: {browser: false, node: true, es2022: true}
+    parserOptions: {sourceType: module, ecmaVersion: 2022}

@@ -91,6 +91,18 @@ install_packages() {
     [ -z "$optional" ] || echo "Packages: continuing without" $optional "(optional)."
 }
 
+# install_npm_packages: installs those of .ci/package-lock.json into build-tools/npm, unless they
+# are there. Debian 12 has no prettier, and its eslint cannot parse class fields.
+install_npm_packages() (
+    lock=$(cksum <"$repo/.ci/package-lock.json")
+    command -v npm >/dev/null && mkdir -p "$repo/build-tools/npm" && cd "$repo/build-tools/npm" ||
+        exit 1
+    [ "$lock" != "$(cat node_modules/.lock-checksum 2>/dev/null)" ] || exit 0
+    cp "$repo/.ci/package.json" "$repo/.ci/package-lock.json" . &&
+        npm ci --ignore-scripts --no-audit --no-fund --loglevel=error </dev/null &&
+        echo "$lock" >node_modules/.lock-checksum
+)
+
 # install_missing: installs `needed` and what can be had of `optional`; for the latter alone nobody
 # is asked for a password.
 install_missing() {

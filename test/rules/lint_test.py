@@ -18,6 +18,8 @@ DEFECTS = {
     "src/format.go": ("package  a\n", "+package a"),
     "script": ("#!/bin/sh\nls $1\n", "SC2086"),
     "src/a.js": ("missing();\n", "no-undef"),
+    "src/format.mjs": ("export  class A {}\n", "Code style issues"),
+    "src/types.mts": ("export const a: string = 1;\n", "TS2322"),
 }
 
 
@@ -28,6 +30,7 @@ class LintTest(unittest.TestCase):
         self.write(".ci/lint-exempt.txt", "")
         for name in (".ci/lint", ".clang-tidy", ".eslintrc.yml", ".flake8"):
             shutil.copy(REPOSITORY / name, self.root / name)
+        (self.root / "build-tools").symlink_to(REPOSITORY / "build-tools")
         for name, (text, _) in DEFECTS.items():
             self.write(name, text)
         self.write("build/a-unity0.cpp", f"#include<{self.root}/src/a.cpp>\n")

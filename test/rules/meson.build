@@ -7,7 +7,8 @@ compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_a
 test('rule headers', python, args: compile_headers, suite: 'rules', timeout: 300)
 test('rule headers long', python, args: compile_headers, kwargs: long_test)
 
-foreach linter : ['clang-tidy', 'eslint', 'flake8', 'mypy', 'shellcheck']
+foreach linter : ['clang-tidy', 'eslint', 'flake8', 'go', 'gofmt', 'mypy', 'prettier', 'shellcheck',
+    'tsc']
   test(linter, python, suite: 'lint', timeout: 600,
     args: [files('../../.ci/lint'), '--only', linter, '--build', meson.project_build_root()])
 endforeach
