@@ -423,7 +423,8 @@ std::vector<std::string> Term::take_proposals() {
     label_.time = admitted->timestamp->time;
     label.time.reset();
   }
-  const bool has_waited_long = postponed_at_ && box_.now() >= *postponed_at_ + Calls::kReplyTimeout;
+  const bool has_waited_long =
+      postponed_at_ && box_.now() >= *postponed_at_ + Calls::kReplyTimeout / 2;
   const std::string bytes = next_batch(*admitted);
   if (has_waited_long && !postponed_at_) refuse_pending_calls();
   timekeeper_.taken(waiting - pending_.size());
