@@ -144,9 +144,9 @@ type Stub<C extends EntityClass, Names extends PropertyKey> = {
 /**
  * An object for each key, whose fields Ovid stores as JSON. Each field needs a default.
  *
- * Methods are handlers, unless they are private or begin with an underscore. Each event runs one of
- * them as a step, whose fields, sends, timers and tasks commit together unless it throws. To serve
- * a handler under a name that this class uses, append an underscore, as in `cancel_`.
+ * Methods are handlers, unless their names begin with "#" or "_". Each event runs one of them as a
+ * step, whose fields, sends, timers and tasks commit together unless it throws. To serve a handler
+ * under a name that this class uses, append an underscore, as in `cancel_`.
  */
 export abstract class Entity {
   get key(): string;
