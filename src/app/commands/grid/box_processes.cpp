@@ -158,7 +158,7 @@ void BoxProcesses::read_last_words(std::size_t box) {
 /// After the end of a process.
 void BoxProcesses::bury(std::size_t box) {
   Box& ended = boxes_[box];
-  const auto [status, how] = ended.process.reap();
+  const auto [status, how, signal] = ended.process.reap();
   const bool lived = Clock::now() - ended.started >= kRestartAfter;
   const bool removed = status == 0 && !ended.member;
   const bool readmitted = status == 0 && Clock::now() - ended.admitted < kLingeringMax;
