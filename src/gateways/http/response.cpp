@@ -37,7 +37,7 @@ std::string_view reason_phrase(int status) {
 
 Response response_for(const Problem& problem, std::string_view detail) {
   const std::string quoted =
-      nlohmann::json(detail).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      nlohmann::json(detail).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
   return {problem.status,
           fmt::format(R"({{"type":"{}{}","title":"{}","status":{},"detail":{}}})",
                       kProblemTypePrefix, problem.name, problem.title, problem.status, quoted)};
@@ -50,7 +50,8 @@ Response response_for(entities::Reply reply) {
     case entities::Status::Refused:
       return response_for(kRefused, reply.text);
     case entities::Status::NotYet:
-      return response_for(kNotYet, reply.text);
+      return response_for(kNotYet,
+                          reply.text.empty() ? "ask again, or add ?wait=SECONDS" : reply.text);
     case entities::Status::Invalid:
       return response_for(kBadRequest, reply.text);
     case entities::Status::NotFound:

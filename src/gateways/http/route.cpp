@@ -48,6 +48,15 @@ Response wrong_method(std::string_view allow, std::string_view detail) {
   return response;
 }
 
+/// Another box may know the method or parameter, and may even have executed an earlier attempt.
+std::optional<Response> deferral_to_other_box(const Code& code) {
+  if (!code.is_other_version || !code.is_other_version()) return std::nullopt;
+  return response_for(kNotExecuted,
+                      fmt::format("this box has version {} of the application, which does not know "
+                                  "the method or an argument; try a box with the running version",
+                                  code.version));
+}
+
 std::optional<Response> read_body(const Request& request, entities::Call& call) {
   if (!Target(request).query.empty())
     return response_for(kBadRequest, "the arguments of a POST belong in its body, as JSON");
@@ -87,10 +96,11 @@ std::optional<base::Duration> wait_in(std::string_view text) {
   return std::nullopt;
 }
 
-std::optional<Response> read_query(const Request& request, const entities::Schema::Method& method,
-                                   entities::Call& call, base::Duration& wait) try {
+std::optional<Response> read_query(const Request& request, const Code& code, entities::Call& call,
+                                   base::Duration& wait) try {
   if (!request.body.empty())
     return response_for(kBadRequest, "the arguments of a GET belong in its URL, not in a body");
+  const auto& method = *code.schema->type_named(call.entity.type)->method_named(call.method);
   std::string members;
   std::optional<base::Duration> given_wait;
   nlohmann::json parameters;
@@ -111,6 +121,8 @@ std::optional<Response> read_query(const Request& request, const entities::Schem
       continue;
     }
     if (parameters.is_null()) parameters = schema_of(method.parameters)["properties"];
+    if (!parameters.contains(name))
+      if (auto deferral = deferral_to_other_box(code)) return deferral;
     // The parser skips a byte order mark, and stops at a null byte.
     const bool is_json = !takes_only_text(parameters[name]) && !value.starts_with("\xef\xbb\xbf") &&
                          value.find('\0') == std::string::npos && nlohmann::json::accept(value);
@@ -163,8 +175,8 @@ std::optional<Response> rejection_unless_read(const Request& request) {
   return wrong_method("GET, HEAD", "this path only reads; use GET");
 }
 
-std::variant<Invocation, Response> invocation_of(const Request& request,
-                                                 const entities::Schema& schema) {
+std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code) {
+  const entities::Schema& schema = *code.schema;
   const std::string_view path = Target(request).path;
   if (!path.starts_with('/') || std::ranges::count(path, '/') != 3)
     return response_for(kNotFound, fmt::format("expected /TYPE/KEY/METHOD, {} or {}; write %2F for "
@@ -176,7 +188,8 @@ std::variant<Invocation, Response> invocation_of(const Request& request,
   if (const auto* why = std::get_if<std::string>(&parsed)) return response_for(kBadRequest, *why);
   auto& call = std::get<entities::Call>(parsed);
   auto resolved = entities::event_of(call, schema);
-  if (auto* reply = std::get_if<entities::Reply>(&resolved)) return response_for(std::move(*reply));
+  if (auto* reply = std::get_if<entities::Reply>(&resolved))
+    return deferral_to_other_box(code).value_or(response_for(std::move(*reply)));
   const auto& event = std::get<entities::Event>(resolved);
 
   Invocation invocation{.text = {}, .is_query = event.cause == entities::Event::Cause::Query};
@@ -186,8 +199,7 @@ std::variant<Invocation, Response> invocation_of(const Request& request,
                     ? read_body(request, call)
                     : wrong_method("POST", "this method may change the entity; use POST");
   else if (rejection = rejection_unless_read(request); !rejection)
-    rejection = read_query(request, *schema.type_named(call.entity.type)->method_named(call.method),
-                           call, invocation.wait);
+    rejection = read_query(request, code, call, invocation.wait);
   if (rejection) return *std::move(rejection);
   if (const std::string why = entities::normalize_arguments(call.arguments); !why.empty())
     return response_for(kBadRequest, why);

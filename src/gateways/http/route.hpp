@@ -3,6 +3,8 @@
 // What a request means: who may make it, and which call of the application it stands for.
 
 #include <chrono>
+#include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +41,14 @@ std::optional<Response> denial_of(const Request& request, const Access& access);
 /// Returns the response with status 405 unless the request is a GET or a HEAD.
 std::optional<Response> rejection_unless_read(const Request& request);
 
+/// The version of the application that a box has.
+struct Code {
+  const entities::Schema* schema = nullptr;  ///< null while the box knows no such application
+  std::uint32_t version = 0;
+  /// If it is set, it tells whether some shard runs another version, as during a rollout.
+  std::function<bool()> is_other_version{};
+};
+
 struct Invocation {
   std::string text;  ///< the request to the application
   bool is_query = false;
@@ -46,7 +56,6 @@ struct Invocation {
   std::string notice{};  ///< announces a change of the entity, if the query waits
 };
 /// Returns the call that a complete request stands for, or the response that rejects it.
-std::variant<Invocation, Response> invocation_of(const Request& request,
-                                                 const entities::Schema& schema);
+std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code);
 
 }  // namespace ovid::gateways::http

@@ -48,7 +48,7 @@ std::variant<Invocation, Response> Server::route(const Request& request) const {
   if (path == kOpenApiPath)
     return Response{.body = openapi_document(*code.schema, settings_.agent, code.version,
                                              !settings_.access.tokens.empty())};
-  return invocation_of(request, *code.schema);
+  return invocation_of(request, code);
 }
 
 void Server::watch(const std::string& notice, std::uint64_t session) {

@@ -23,12 +23,6 @@ namespace ovid::gateways::http {
 
 class Session;
 
-/// The version of the application that a box has.
-struct Code {
-  const entities::Schema* schema = nullptr;  ///< null while the box knows no such application
-  std::uint32_t version = 0;
-};
-
 class Server final : public StreamServer {
  public:
   struct Settings {

@@ -61,7 +61,15 @@ gateways::http::Code code_of(const AgentKinds& kinds, const cluster::Supervisor&
   const auto found = agents.find(agent);
   if (found == agents.end() || found->second.logging != cluster::Logging::Keyed) return {};
   const AgentKind& kind = kind_of(kinds, found->second.type);
-  return {kind.application ? &kind.application->schema() : nullptr, kind.version};
+  const auto is_other_version = [&supervisor, &agent = found->first, own = kind.version] {
+    for (const auto& [group, plan] : supervisor.layout().groups)
+      if (const auto leader = cluster::leader_of(supervisor.reports(), group);
+          leader && plan.agent == agent &&
+          cluster::status_of(supervisor.reports(), *leader, group)->code.logged != own)
+        return true;
+    return false;
+  };
+  return {kind.application ? &kind.application->schema() : nullptr, kind.version, is_other_version};
 }
 
 cluster::ClockValues read_system_clocks() {

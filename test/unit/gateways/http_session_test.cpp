@@ -43,8 +43,8 @@ class HttpClient {
       : server(calls, {.box = "a",
                        .agent = "shop",
                        .code =
-                           [] {
-                             return Code{&kShopSchema, 1};
+                           [this] {
+                             return Code{&kShopSchema, 1, [this] { return is_outdated; }};
                            },
                        .access = {std::move(tokens), {"a.example.org"}},
                        .poll_interval = seconds(10)}),
@@ -69,6 +69,7 @@ class HttpClient {
   std::string called() const { return calls.open.size() == 1 ? calls.open.front().second : ""; }
   bool has(std::string_view text) const { return received.find(text) != std::string::npos; }
 
+  bool is_outdated = false;
   HeldCalls calls;
   Server server;
   std::unique_ptr<StreamSession> session;
@@ -142,6 +143,14 @@ TEST_F(HttpSession, ABadRequestMakesNoCallAndKeepsTheConnection) {
     EXPECT_FALSE(has("Hidden") || has("Connection: close")) << request;
   }
   EXPECT_TRUE(calls.open.empty());
+}
+
+TEST_F(HttpSession, ABoxWithOtherCodeLeavesWhatItDoesNotKnowToAnother) {
+  is_outdated = true;
+  EXPECT_EQ(send(http_get("/Order/17/added")), 503);
+  EXPECT_EQ(send(http_get("/Order/17/result?added=1")), 503);
+  send(http_get("/Order/17/result?n=1"));
+  EXPECT_EQ(reply("ok 1"), 200);
 }
 
 TEST_F(HttpSession, AnAmbiguousOrOversizedRequestEndsItsConnection) {
