@@ -184,7 +184,7 @@ void describe_agent(const std::string& name, const AgentSpec& now, const AgentSp
   if (now.routes != then.routes) steps.push_back("change the routes of " + name);
   if (now.replicas != then.replicas && then.replicas == 2)
     steps.push_back("warning: with two replicas, " + name + " stops if either is down");
-  if (now.shards == 1 && then.shards > 1)
+  if (now.shards == 1 && then.shards > 1 && then.logging != Logging::Keyed)
     steps.push_back("warning: requests to " + name +
                     " with keys in different slots will fail with CROSSSLOT");
 }

@@ -107,7 +107,9 @@ async function lookUp(action, subject = "") {
 
 byId("lookup").addEventListener("submit", (event) => {
   event.preventDefault();
-  lookUp("show", byId("entity").value.trim());
+  // A type has no slash, so any later one belongs to the key, as in the names that lists show.
+  const [type, ...key] = byId("entity").value.trim().split("/");
+  lookUp("show", `${type}/${key.join("%2F")}`);
 });
 for (const action of ["parked", "tasks"]) byId(action).addEventListener("click", () => lookUp(action));
 byId("found").addEventListener("click", ({target}) => {
