@@ -16,7 +16,7 @@ namespace ovid::test::scenarios {
 
 /// Every handler but the query `get` increments a counter, and replies with it. `clock` replies
 /// with the time in milliseconds instead, and `arm` sets a timer.
-class SlowCounter final : public entities::Application {
+class LateCounter final : public entities::Application {
  public:
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
@@ -65,8 +65,8 @@ class SlowCounter final : public entities::Application {
                                  {}};
 };
 
-struct SlowGrid : ProbeGrid {
-  SlowGrid() : ProbeGrid("probe", false, "") {
+struct LateGrid : ProbeGrid {
+  LateGrid() : ProbeGrid("probe", false, "") {
     kinds = app::kind_finder({entities::kind_of("counter", code, 1, 1)});
     spec.agents["x"].type = "counter";
     spec.agents["x"].logging = cluster::Logging::Keyed;
@@ -81,11 +81,11 @@ struct SlowGrid : ProbeGrid {
     return call;
   }
 
-  const std::shared_ptr<SlowCounter> code = std::make_shared<SlowCounter>();
+  const std::shared_ptr<LateCounter> code = std::make_shared<LateCounter>();
 };
 
 OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
-  SlowGrid grid;
+  LateGrid grid;
   const auto late = grid.begin_late('b', "add");
   const auto write = grid.begin('c', "Counter/k/add");
   grid.run(500);
@@ -99,7 +99,7 @@ OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
 }
 
 OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
-  SlowGrid grid;
+  LateGrid grid;
   grid.begin_late('b', "add");
   const auto abandoned = grid.begin('b', "Counter/k/add");
   grid.begin('c', "Counter/k/add");
@@ -111,7 +111,7 @@ OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
 }
 
 OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
-  SlowGrid grid;
+  LateGrid grid;
   grid.call('b', "Counter/k/clock");
   const auto late = grid.begin('b', "Counter/k/clock");
   const auto next = grid.begin_late('b', "clock");  // The entry has both calls.
@@ -123,7 +123,7 @@ OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
 }
 
 OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
-  SlowGrid grid;
+  LateGrid grid;
   const auto late = grid.begin_late('b', "arm");
   grid.run(200);
   grid.kill("a");
@@ -144,7 +144,7 @@ OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
 }
 
 OVID_SCENARIO(a_late_query_runs_once_also_while_its_application_is_paused) {
-  SlowGrid grid;
+  LateGrid grid;
   const auto query = [&] {
     grid.code->runs = 0;
     const auto late = grid.begin_late('b', "get");
