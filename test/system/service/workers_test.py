@@ -66,8 +66,8 @@ class Program(Service):
         return wait_until(lambda: next(each["leader"] for each in self.status()["groups"]
                                        if each["name"].startswith("it")), "a leader")
 
-    def await_log(self, text, times=1):
-        wait_until(lambda: self.log("a").count(text) >= times, f"{text!r} in the log")
+    def await_log(self, text, times=1, box="a"):
+        wait_until(lambda: self.log(box).count(text) >= times, f"{text!r} in the log")
 
 
 @unittest.skipUnless(support.has_feature("http"), "this build has no HTTP gateway")
@@ -78,9 +78,9 @@ class Boxes(unittest.TestCase):
         self.pool = self.enterContext(ThreadPoolExecutor())
         return self.service
 
-    def assert_fails(self, reply, status, text):
-        self.assertEqual(reply[0], status, reply)
-        self.assertIn(text, reply[1])
+    def assert_fails(self, reply, text, leader="a"):
+        self.assertEqual(reply[0], 500, reply)
+        self.service.await_log(text, box=leader)
 
     def test_arguments_are_checked_and_completed(self):
         self.start()
@@ -109,10 +109,10 @@ class Boxes(unittest.TestCase):
 
     def test_a_handler_that_raises_or_ends_its_process_fails_one_call(self):
         self.start()
-        self.assert_fails(run("1 / 0"), 500, "ZeroDivisionError")
-        self.assert_fails(run("os._exit(7)"), 500,
+        self.assert_fails(run("1 / 0"), "Probe/k/run failed: ZeroDivisionError")
+        self.assert_fails(run("os._exit(7)"),
                           "ended its process 3 times; the last one has ended (exit status 7)")
-        self.assert_fails(run("os.write(3, b'nonsense\\n')"), 500, "malformed reply: nonsense")
+        self.assert_fails(run("os.write(3, b'nonsense\\n')"), "last one has sent a malformed reply")
         self.assertEqual(run("count"), (200, 1))
 
     def test_a_killed_or_stopped_child_loses_nothing(self):
@@ -137,9 +137,9 @@ class Boxes(unittest.TestCase):
         self.assertEqual(run("time.sleep(3), count", box=follower), (200, [None, 1]))
         self.assertEqual(call("/Probe/k/read?expression=time.sleep(.1),count"), (200, [None, 1]))
         hanging = self.pool.submit(run, "wait_for('never')", box=follower)
-        wait_until(lambda: "waiting for" in service.log(leader), "the handler")
+        service.await_log("waiting for", box=leader)
         self.assertEqual(service.call("kv", "put key 1"), "ok")
-        self.assert_fails(hanging.result(), 500, "exceeded the deadline of 10 s")
+        self.assert_fails(hanging.result(), "exceeded the deadline of 10 s", leader)
         self.assertEqual(run("count"), (200, 2))
 
     def test_no_child_outlives_its_box(self):
@@ -159,7 +159,9 @@ class Boxes(unittest.TestCase):
         child = run("os.getpid()")[1]
         service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
         os.kill(child, signal.SIGKILL)
-        self.assert_fails(run("count"), 503, "the program probe has found other code (version 2")
+        status, detail = run("count")
+        self.assertEqual(status, 503)
+        self.assertIn("the program probe has found other code (version 2", detail)
         service.program.unlink()
         wait_until(lambda: "probe cannot be run" in run("count")[1], "the next start")
         self.assertIn("the handler worker of probe", service.run("status", service.file).stdout)
