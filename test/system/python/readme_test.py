@@ -17,6 +17,11 @@ def test_the_agent_is_the_example():
     assert re.findall(r"(?s)```python\n(.*?)```", EXAMPLE) == [AGENT]
 
 
+def test_the_entity_is_that_of_a_new_application():
+    [excerpt] = re.findall(r"(?s)```py\n(.*?)```", EXAMPLE)
+    assert excerpt in (ROOT / "examples/starter/starter.py").read_text()
+
+
 @pytest.mark.parametrize("shell_name", SHELLS)
 def test_the_commands_find_the_bug_and_draw_the_picture(tmp_path, monkeypatch, shell_name):
     monkeypatch.delenv("PYTHONPATH")
