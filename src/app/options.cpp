@@ -71,10 +71,11 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
     return box_options_of(run, raw, surroundings);
   };
   return {
-      command("new",
-              {"NAME [--python|--cpp]", "create a project with an application and its test",
-               "--python --cpp", "shop"},
-              declare_new, new_options_of),
+      command(
+          "new",
+          {"NAME [--go|--js|--python|--cpp]", "create a project with an application and its test",
+           "--go --js --python --cpp", "shop"},
+          declare_new, new_options_of),
       command("examples",
               {"[DIR]", "copy the manual's examples into a new directory", "", "samples"},
               declare_examples, as_typed<ExamplesOptions>),

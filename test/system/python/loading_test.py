@@ -47,7 +47,8 @@ def test_new_uses_the_name_and_overwrites_nothing(service):
     assert "python:my_tickets.Dispenser" in service.check("plan", "my_tickets/my_tickets.toml")
     assert "already exists" in service.run("new", "my_tickets", "--cpp").stderr
     for arguments in (["x", "--python", "--cpp"], ["../x", "--cpp"], ["queue", "--python"],
-                      ["queue"], ["test", "--cpp"]):
+                      ["queue"], ["test", "--cpp"], ["x", "--go", "--js"], ["ovid", "--go"],
+                      ["ovid", "--js"], ["x_test", "--js"]):
         assert service.run("new", *arguments).returncode == 2
 
 

@@ -31,6 +31,8 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
                    check=True)
     shell(tmp_path, f". venv/bin/activate; {install} >&2; rm -rf source\n"
                     "ovid examples; ovid check examples/python/election.toml\n"
+                    "ovid new in_go --go; ovid new in_js --js\n"
+                    "test -s in_go/ovid/app.go; test -s in_js/ovid.mjs\n"
                     "ovid new app; (cd app; python -m pytest)\n"
                     "ovid new shop --python; cd shop; python -m pytest")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))

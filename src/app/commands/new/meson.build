@@ -33,10 +33,24 @@ foreach name : [
   'python/two_phase_commit.toml',
   'shop.toml',
   'shop/bank.py',
+  'shop/go/go.mod',
+  'shop/go/main.go',
+  'shop/go/shop.toml',
+  'shop/js/bank.mjs',
+  'shop/js/shop.mjs',
+  'shop/js/shop.toml',
   'shop/shop.py',
   'shop/shop.toml',
   'shop/test_shop.py',
   'shop_sharded.toml',
+  'starter/go/go.mod',
+  'starter/go/main.go',
+  'starter/go/main_test.go',
+  'starter/go/starter.toml',
+  'starter/js/starter.mjs',
+  'starter/js/starter.test.mjs',
+  'starter/js/starter.toml',
+  'starter/js/tsconfig.json',
   'starter/starter.py',
   'starter/starter.toml',
   'starter/test_starter.py',
@@ -49,9 +63,22 @@ foreach name : [
 ]
   example_files += files('../../../../examples' / name)
 endforeach
+foreach name : [
+  'go/ovid/app.go',
+  'go/ovid/check.go',
+  'go/ovid/codec.go',
+  'go/ovid/sandbox.go',
+  'go/ovid/step.go',
+  'go/ovid/task.go',
+  'go/ovid/worker.go',
+  'js/ovid.d.mts',
+  'js/ovid.mjs',
+]
+  example_files += files('../../..' / name)
+endforeach
 app_commands_new_files = [
   files('examples_command.cpp', 'new_command.cpp'),
   custom_target(input: example_files, output: 'examples.cpp',
     command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT@',
-      meson.project_source_root() / 'examples', '@INPUT@']),
+      meson.project_source_root(), '@INPUT@']),
 ]

@@ -16,6 +16,8 @@ struct NewOptions {
   std::string name;
   bool python = false;
   bool cpp = false;
+  bool go = false;
+  bool js = false;
   AgentKinds kinds{};
 };
 
