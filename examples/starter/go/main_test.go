@@ -27,7 +27,7 @@ func TestEveryOrderOfEvents(t *testing.T) {
 }
 
 func TestCrashesAndPartitions(t *testing.T) {
-	runOvid(t, "sim", "starter.toml", "--seeds", "1-5", "--seconds", "10")
+	runOvid(t, "sim", "starter.toml", "--seeds", "1..5", "--seconds", "10")
 }
 
 // runOvid builds the program, and runs $OVID or else ovid.

@@ -27,5 +27,5 @@ test("every order of events", () => {
 });
 
 test("crashes and partitions", () => {
-  ovid("sim", service, "--seeds", "5", "--seconds", "10");
+  ovid("sim", service, "--seeds", "1..5", "--seconds", "10");
 });
