@@ -7,8 +7,8 @@ if python_package.length() > 0
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'durable', 'entity_api', 'entity_client',
       'entity_sim',
-      'examples', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
-      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'simulate', 'status_page',
+      'examples', 'go', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
+      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate', 'status_page',
       'stepper', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
