@@ -231,6 +231,9 @@ func traceback() string {
 	stack := make([]uintptr, 64)
 	frames := runtime.CallersFrames(stack[:runtime.Callers(3, stack)])
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
+		if frame.Function == "reflect.Value.call" {
+			break // The remaining frames are this package's.
+		}
 		if !strings.HasPrefix(frame.Function, "runtime.") {
 			lines = append(lines, fmt.Sprintf("%s at %s:%d", frame.Function, frame.File, frame.Line))
 		}

@@ -123,7 +123,7 @@ func TestReplies(t *testing.T) {
 			`"then":{"method":"priced","context":"["tea"]"},"otherwise":{"method":"failed","context":"[]"}`},
 		add("refuse"):     {`"refusal":"no"`, "0 of refuse", "!state", "!result"},
 		add("wait"):       {`"error":"Cart.AddItem is not a query`},
-		add("panic"):      {`"error":"panic: assignment to entry`, "AddItem at ", "!state", "!0x"},
+		add("panic"):      {`"error":"panic: assignment to entry`, "AddItem at ", "!state", "!0x", "!dispatch"},
 		add("nan"):        {`"error":"Cart.Sums["a"]: json: unsupported value: NaN`, "!result"},
 		add("bytes"):      {`"error":"Cart.Items[0]: `, "not valid UTF-8"},
 		add("unexported"): {"is not an exported method"},

@@ -61,7 +61,8 @@ def replies_of(language):
         shutil.copytree(shop, service.directory, dirs_exist_ok=True)
         service.configure((shop / "shop.toml").read_text())
         service.start_all()
-        return [fetch(*each[1:]) for each in REQUESTS], json.loads(fetch("/openapi.json")[2])["paths"]
+        replies = [fetch(*each[1:]) for each in REQUESTS]
+        return replies, json.loads(fetch("/openapi.json")[2])["paths"]
 
 
 @pytest.fixture(scope="module")
