@@ -63,7 +63,8 @@ bool ReadQueue::serve() {
     ++asked_.round;
     confirming_.clear();
     confirm(box_.self, asked_);
-    tick();
+    for (const auto& [box, id] : applier_.position().voters)
+      if (box != box_.self) box_.post(box, tagged(asked_));
   }
   const Machine& machine = applier_.machine();
   while (!waiting_.empty() && waiting_.front().round <= confirmed_) {

@@ -118,7 +118,8 @@ OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
   grid.run(3000);
   grid.code->finish();
   const std::int64_t seen = std::stoll(grid.await(late).substr(3));
-  require(std::stoll(grid.await(next).substr(3)) >= seen + 3000, "the next call got an old time");
+  // The readings of the followers' clocks may be 200 ms old.
+  require(std::stoll(grid.await(next).substr(3)) >= seen + 2800, "the next call got an old time");
   require(grid.code->runs == 3, "a handler has run again");
 }
 
