@@ -15,6 +15,7 @@
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/clients/checked_calls.hpp"
 #include "harness/clients/http_client.hpp"
+#include "harness/faults/late_handlers.hpp"
 #include "kinds/service_spec.hpp"
 #include "kvs/store_operation.hpp"
 
@@ -173,7 +174,7 @@ class Callers::Caller final : public Client {
 
   void report_unanswered(const std::string& request) {
     if (run_.world().has_had_fault() || !run_.coverage.usage.message_faults.empty() ||
-        run_.scenario.specs.size() > 1)
+        has_had_worker_fault(run_) || run_.scenario.specs.size() > 1)
       return;
     if (run_.scenario.requires_replies)
       return run_.fail(fmt::format("{} left \"{}\" unanswered, although there was no fault", agent_,

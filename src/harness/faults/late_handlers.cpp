@@ -62,6 +62,7 @@ class LateHandlers final : public Plugin {
     worker.turn->is_known = true;
   }
 
+  bool has_had_fault() const { return has_had_fault_; }
   bool is_busy() const { return is_enabled_ && workers_.at(box_).late != nullptr; }
 
   bool is_unavailable() const {
@@ -107,6 +108,7 @@ class LateHandlers final : public Plugin {
 
   void report(const std::string& fault, const entities::Application& code,
               const entities::Event& event) {
+    has_had_fault_ = true;
     ++run_.coverage.states[fault];
     if (!run_.world().traces_agents()) return;
     const entities::Schema& schema = code.schema();
@@ -123,6 +125,7 @@ class LateHandlers final : public Plugin {
   const std::uint64_t fault_odds_;                // for each handler
   std::map<cluster::BoxNumber, Worker> workers_;  // of the latest process of each box
   cluster::BoxNumber box_ = 0;                    // whose turn it is
+  bool has_had_fault_ = false;
 };
 
 class SometimesLate final : public entities::Application {
@@ -157,6 +160,10 @@ class SometimesLate final : public entities::Application {
 
 std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run) {
   return std::make_unique<LateHandlers>(run);
+}
+
+bool has_had_worker_fault(const ServiceRun& run) {
+  return run.find<LateHandlers>()->has_had_fault();
 }
 
 std::shared_ptr<entities::Application> with_late_handlers(

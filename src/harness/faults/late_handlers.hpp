@@ -13,6 +13,8 @@
 namespace ovid::harness {
 
 std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run);
+/// Returns whether any of these faults has begun.
+bool has_had_worker_fault(const ServiceRun& run);
 
 /// Returns `code` with these faults, if `original` can have them. Borrows the run.
 std::shared_ptr<entities::Application> with_late_handlers(
