@@ -374,7 +374,7 @@ SearchResult search_once(const Model& model, const SearchOptions& options, bool 
   if (!model.language) return result;
   result.omissions.merge(model.language->omissions());
   result.remarks.merge(model.language->remarks());
-  model.language->end_search();
+  model.language->set_searching(false);
   return result;
 }
 
@@ -418,8 +418,10 @@ LassoVerdict verify_lasso(const Model& model, const Schedule& lasso) {
 }
 
 SearchResult search(const Model& model, const SearchOptions& options) {
-  return with_all_that_is_read(
+  SearchResult result = with_all_that_is_read(
       model, [&](bool keeps_time) { return search_once(model, options, keeps_time); });
+  if (model.language) model.language->end_search();
+  return result;
 }
 
 }  // namespace ovid::explore

@@ -23,7 +23,6 @@ constexpr std::uint64_t kLateRepetitionOdds = 4;
 constexpr std::uint64_t kSampledStepsOfShape = 2;
 constexpr std::size_t kShapeSizes = 8;
 constexpr std::size_t kOutcomesBytesMax = std::size_t{32} << 20;
-constexpr int kClockWaitsMax = 2;
 /// A worker may read a coarse clock, which lags by a tick of the kernel.
 constexpr std::chrono::milliseconds kClockLagMax{20};
 
@@ -121,8 +120,7 @@ void RepeatedSteps::repeat_sample() {
   if (!sample_due_) return;
   const auto left = *sample_due_ - std::chrono::system_clock::now();
   if (left.count() > 0) {
-    if (waits_ == kClockWaitsMax) return;
-    ++waits_;
+    if (std::exchange(has_waited_, true)) return;
     std::this_thread::sleep_for(
         std::min<std::chrono::nanoseconds>(left, std::chrono::seconds(1) + kClockLagMax));
   }

@@ -26,8 +26,8 @@ class RepeatedSteps {
   /// Runs a handler, and compares its outcome with all that the same step has had.
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment);
-  /// Repeats a sample of all steps in a new process, if that sample has grown. The first few times,
-  /// it waits for the next second of the clock.
+  /// Repeats a sample of all steps in a new process, if that sample has grown. That has to be in a
+  /// later second of the clock, for which it waits only once.
   void repeat_sample();
 
  private:
@@ -53,7 +53,7 @@ class RepeatedSteps {
   std::vector<Step> sample_;
   /// The end of the second in which the sample has last grown, unless it was repeated since.
   std::optional<std::chrono::system_clock::time_point> sample_due_;
-  int waits_ = 0;
+  bool has_waited_ = false;
 };
 
 }  // namespace ovid::app
