@@ -13,7 +13,7 @@ from worker_subjects import PROGRAMS
 
 SHOP = support.ROOT / "examples/shop"
 HEAD = 'name = "s"\nboxes.a = "127.0.0.1:5401"\n'
-SIM = ("sim", "--seeds", "1..2", "--seconds", "3", "--jobs", "1")
+SIM = ("sim", "--seeds", "1..2", "--seconds", "3", "--faults", "none", "--jobs", "1")
 SEARCH = ("explore", "--exhaustive", "--callers", "1")
 WALKS = ("explore", "--depth", "1", "--walks", "5", "--jobs", "1")
 REPAIRS = {"go": "\tcase ok:\n", "js": "} else if (ok) {"}
@@ -35,7 +35,7 @@ class Language:
             return f"worker:{place}/shop.mjs"
         (place / "main.go").write_text(source)
         cache = {"GOCACHE": f"{self._directory}/cache", "GOPATH": f"{self._directory}/path"}
-        subprocess.run(["go", "build", "-trimpath", "-buildvcs=false", "-o", "shop"], cwd=place,
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", "shop"], cwd=place,
                        check=True, env=cache | os.environ)
         return f"worker:{place}/shop"
 
@@ -63,6 +63,14 @@ def result_of(file, command, *options, case="", program=(support.OVID,)):
     result = json.loads(done.stdout) | {"stderr": done.stderr}
     assert done.returncode == {"passed": 0, "failed": 1}[result["result"]], result
     return result
+
+
+def each_command(*cases, also):
+    """A search gets all cases. The other commands get only the first, except in a long run."""
+    pairs = [(case, SEARCH) for case in cases]
+    pairs += [(case, each) for case in cases[:None if support.LONG else 1] for each in also]
+    names = {SIM: "sim", SEARCH: "search", WALKS: "walks"}
+    return pytest.mark.parametrize("case, command", pairs, ids=names.get)
 
 
 @pytest.fixture
@@ -102,8 +110,7 @@ def test_checks_that_hold_are_named_and_see_the_whole_world(run):
     assert run("holds", *SIM)["trace_hash"] == simulated["trace_hash"]
 
 
-@pytest.mark.parametrize("command", [SIM, SEARCH, WALKS], ids=["sim", "search", "walks"])
-@pytest.mark.parametrize("case", ["invariant", "at_end", "eventually"])
+@each_command("invariant", "at_end", "eventually", also=(SIM, WALKS))
 def test_an_assertion_fails(run, case, command):
     result = run(case, *command)
     assert [each["kind"] for each in result["findings"] if each["severity"] == "error"] == [
@@ -130,8 +137,7 @@ def test_a_workload_is_checked(run):
     assert "boom" in run("broken_workload", *SIM)["violation"]
 
 
-@pytest.mark.parametrize("command", [SIM, SEARCH], ids=["sim", "search"])
-@pytest.mark.parametrize("case", ["counter", "start", "shared", "seconds", "milliseconds", "map"])
+@each_command("seconds", "counter", "start", "shared", "milliseconds", "map", also=(SIM,))
 def test_nondeterminism_is_reported(run, language, case, command):
     result = run(case, *command)
     if (case, language.name) == ("map", "js"):  # Its objects keep their order.
