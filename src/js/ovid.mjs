@@ -1,6 +1,7 @@
 // Ovid's entities for Node.js 18 and later. ovid.d.mts documents the API, and the manual's page
 // "The worker protocol" what this file exchanges with Ovid.
 
+import { createHook } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { existsSync, fstatSync, readFileSync, readSync, realpathSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -18,6 +19,11 @@ const KEY_BYTES_MAX = 1024;
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
 const READS_PER_TURN = 64;
 const LEVELS = ["debug", "info", "warning", "error"];
+
+// What a handler defers would run after its step has ended, and its changes would be lost.
+const DEFERRALS = ["PROMISE", "Microtask", "Immediate", "Timeout"];
+let hasDeferred = false;
+const deferrals = createHook({ init: (_, type) => (hasDeferred ||= DEFERRALS.includes(type)) });
 
 export class Refused extends Error {
   name = "Refused";
@@ -336,11 +342,14 @@ class Method {
     const entity = type.decode(step, stored);
     let value;
     Object.assign(step, { isOpen: true, isQuery: this.access === "query" });
+    deferrals.enable();
+    hasDeferred = false;
     try {
       value = synchronous(label, this.body.apply(entity, args));
     } finally {
       step.isOpen = false;
     }
+    if (hasDeferred) fail(`${label} leaves work to a promise or a timer; use this.after or a task`);
     const state = type.encode(entity);
     if (step.isQuery && state !== stored.state) {
       const before = type.decode(step, stored);
@@ -353,6 +362,21 @@ class Method {
     if (this.result.type === "null" && result !== "null") fail(`declare ${path} with .returns()`);
     conform(this.result, decode(result), path);
     return { result, state };
+  }
+}
+
+/** Runs an action while the clock shows 1970, so that a handler which reads it behaves otherwise. */
+function inThePast(action) {
+  const real = Date;
+  globalThis.Date = new Proxy(real, {
+    apply: () => String(new real(0)),
+    construct: (_, args, derived) => Reflect.construct(real, args.length ? args : [0], derived),
+    get: (_, name) => (name === "now" ? () => 0 : real[name]),
+  });
+  try {
+    return action();
+  } finally {
+    globalThis.Date = real;
   }
 }
 
@@ -613,7 +637,7 @@ class Application {
     try {
       switch (request.type) {
         case "handle":
-          return this.#handle(request);
+          return request.repeats ? inThePast(() => this.#handle(request)) : this.#handle(request);
         case "decode":
           this.typeOf(request).decode(new Step(request.entity_key), this.stored(request));
           return {};

@@ -181,6 +181,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
         if (std::string why = method->second.bind(request["arguments"].get_ref<std::string&>());
             !why.empty())
           return {entities::Outcome::End::Invalid, std::move(why)};
+  if (child == Child::Second) request["repeats"] = true;
   if (find_in_box_) return handle_in_box(std::move(request), event.cause, environment);
   const nlohmann::json reply = ask(
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);

@@ -99,6 +99,19 @@ test("the process for handlers", async (t) => {
     assert.match(traceback, /Cart\.fail .*program\.mjs:\d+/);
   });
 
+  await t.test("fails a handler that defers work", async () => {
+    for (const method of ["later", "eventually"]) {
+      assert.match((await call(method, "[]", { cause: "send" })).error, /a promise or a timer/);
+    }
+  });
+
+  await t.test("moves the clock for a repeated request", async () => {
+    const state = async (repeats) =>
+      (await call("deadline", "[]", { cause: "send", repeats })).state;
+    assert.match(await state(true), /\[false,false,5\]/);
+    assert.match(await state(false), /\[true,true,5\]/);
+  });
+
   await t.test("lets a query wait, but not write", async () => {
     assert.equal((await call("pending", "[]", { cause: "query" })).not_yet, "");
     assert.match((await call("touch", "[]", { cause: "query" })).error, /changed the field notes/);

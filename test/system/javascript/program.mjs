@@ -69,6 +69,15 @@ export class Cart extends ovid.Entity {
   pending() {
     throw new ovid.NotYet();
   }
+  later() {
+    setTimeout(() => this.notes.push("late"));
+  }
+  eventually() {
+    [1].forEach(async () => this.notes.push(await "late"));
+  }
+  deadline() {
+    this.notes.push(Date.now() > 1e12, new Date().getFullYear() > 2000, new Date(5).getTime());
+  }
   peek() {
     return this.counts;
   }
