@@ -340,7 +340,14 @@ OperatorServer::Condition ServiceBox::condition() const {
   rpc::Errors warnings = gateways_.certificate_warnings();
   warnings.insert(warnings.end(), gateway_warnings_.begin(), gateway_warnings_.end());
   rpc::Errors problems = gateway_errors_;
-  parts_.workers.report(problems, warnings);
+  const cluster::Layout& layout = parts_.supervisor.layout();
+  std::set<std::string> led_types;
+  for (const auto& [group, plan] : layout.groups)
+    if (const auto agent = layout.spec.agents.find(plan.agent);
+        agent != layout.spec.agents.end() &&
+        cluster::leader_of(parts_.supervisor.reports(), group) == number())
+      led_types.insert(agent->second.type);
+  parts_.workers.report(led_types, problems, warnings);
   return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size()};
 }
 

@@ -88,17 +88,19 @@ void TaskWorkers::follow(const cluster::Spec& spec, const std::string& box) {
   });
 }
 
-void TaskWorkers::report(std::vector<std::string>& problems,
+void TaskWorkers::report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
                          std::vector<std::string>& warnings) const {
-  const auto add = [&](const WorkerKeeper& worker, const char* role, const std::string& name) {
+  const auto add = [&](const WorkerKeeper& worker, const char* role, const std::string& name,
+                       bool is_needed) {
     const std::string& obstacle = worker.obstacle();
     if (obstacle.empty() && (worker.has_started() || !is_booting_)) return;
-    (worker.has_started() ? warnings : problems)
+    (worker.has_started() && !is_needed ? warnings : problems)
         .push_back(fmt::format("the {} worker of {} {}", role, name,
                                obstacle.empty() ? "is starting" : obstacle));
   };
-  for (const auto& [program, worker] : handlers_) add(*worker, "handler", program);
-  for (const auto& [key, worker] : workers_) add(*worker, "task", key.first);
+  for (const auto& [program, worker] : handlers_)
+    add(*worker, "handler", program, led_types.contains(kWorkerPrefix + program));
+  for (const auto& [key, worker] : workers_) add(*worker, "task", key.first, false);
 }
 
 template <typename Visit>

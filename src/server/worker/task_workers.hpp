@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,7 +41,9 @@ class TaskWorkers final : public net::Source {
   void stop() { is_stopped_ = true; }
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
   /// again is only a warning, since the rollout of changed files is its remedy.
-  void report(std::vector<std::string>& problems, std::vector<std::string>& warnings) const;
+  /// But if the box still leads a shard of a type whose handlers it cannot run, that shard is down.
+  void report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
+              std::vector<std::string>& warnings) const;
 
  private:
   using Key = std::pair<std::string, std::string>;  // the name and the type of an agent

@@ -29,11 +29,27 @@ const nlohmann::json& reply_field(const nlohmann::json& object, std::string_view
 template <typename Value>
 Value reply_field_or(const nlohmann::json& object, std::string_view name, Value fallback) {
   const nlohmann::json& field = reply_field(object, name);
-  return field.is_null() ? std::move(fallback) : field.get<Value>();
+  try {
+    return field.is_null() ? std::move(fallback) : field.get<Value>();
+  } catch (const nlohmann::json::type_error& error) {
+    throw nlohmann::json::type_error::create(
+        error.id, fmt::format("the field {} cannot be of type {}", name, field.type_name()),
+        nullptr);
+  }
 }
 
 std::string reply_text(const nlohmann::json& object, std::string_view name) {
   return reply_field_or<std::string>(object, name, "");
+}
+
+/// Returns a field that has JSON inside its string. Other text would make an entity unreadable.
+std::string reply_json(const nlohmann::json& object, std::string_view name,
+                       const std::string& fallback) {
+  constexpr int kTypeError = 302;
+  std::string text = reply_field_or(object, name, fallback);
+  if (text == fallback || nlohmann::json::accept(text)) return text;
+  throw nlohmann::json::type_error::create(
+      kTypeError, fmt::format("the field {} is not JSON: {}", name, base::shown(text)), nullptr);
 }
 
 double protocol_seconds(base::Duration duration) {
@@ -113,15 +129,14 @@ void describe_methods(entities::Schema::Type& type, const nlohmann::json& method
 
 std::optional<entities::Continuation> continuation_in(const nlohmann::json& next) {
   if (next.is_null()) return std::nullopt;
-  return entities::Continuation{reply_text(next, "method"),
-                                reply_field_or<std::string>(next, "context", "[]")};
+  return entities::Continuation{reply_text(next, "method"), reply_json(next, "context", "[]")};
 }
 
 void read_effects(const nlohmann::json& reply, entities::Outcome& outcome) {
   const auto arguments = [](const nlohmann::json& effect) {
-    return reply_field_or<std::string>(effect, "arguments", "[]");
+    return reply_json(effect, "arguments", "[]");
   };
-  outcome.state = reply_text(reply, "state");
+  outcome.state = reply_json(reply, "state", "");
   outcome.deletes = reply_field_or(reply, "deletes", false);
   for (const nlohmann::json& each : reply_field(reply, "sends"))
     outcome.sends.push_back({{reply_text(each, "entity_type"), reply_text(each, "entity_key")},
@@ -207,8 +222,7 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
       .end = end->second, .text = reply_text(reply, end->first), .log = log_in(reply)};
   if (outcome.end != End::Returned) return outcome;
   read_effects(reply, outcome);
-  if (!nlohmann::json::accept(outcome.text))
-    return {End::Failed, "the worker's result is not JSON: " + base::shown(outcome.text)};
+  outcome.text = reply_json(reply, "result", "null");
   if (cause != entities::Event::Cause::Query && !outcome.deletes && outcome.state.empty())
     return {End::Failed, "the worker's reply has no state"};
   return outcome;
@@ -234,7 +248,8 @@ nlohmann::json task_request(const char* type, const entities::TaskAttempt& attem
 
 entities::TaskResult task_result_in(const nlohmann::json& reply) {
   using End = entities::TaskResult::End;
-  if (!reply_field(reply, "result").is_null()) return {End::Returned, reply_text(reply, "result")};
+  if (!reply_field(reply, "result").is_null())
+    return {End::Returned, reply_json(reply, "result", "null")};
   if (!reply_field(reply, "refusal").is_null())
     return {End::Refused, nlohmann::json(reply_text(reply, "refusal")).dump()};
   return {End::Failed, reply.at("error").get<std::string>()};

@@ -32,6 +32,8 @@ constexpr std::chrono::milliseconds kWorkerWriteRetryInterval{1};
 /// A process that the worker has forked may keep the socket open, and so hide the worker's exit.
 constexpr std::chrono::seconds kWorkerExitCheckInterval{1};
 constexpr std::chrono::milliseconds kKilledWorkerCheckInterval{10};
+/// A worker that exits may close its socket first, and a signal would then hide its exit status.
+constexpr std::chrono::seconds kWorkerExitTimeMax{1};
 
 }  // namespace
 
@@ -106,7 +108,8 @@ void WorkerProcess::request(const nlohmann::json& request, OnReply on_reply) {
 }
 
 void WorkerProcess::kill(const std::string& why) {
-  if (std::exchange(is_killed_, true)) return;
+  if (std::exchange(is_signalled_, true)) return;
+  is_killed_ = true;
   kill_reason_ = why;
   child_->send_signal(SIGKILL);
   ::kill(-child_->pid(), SIGKILL);
@@ -134,6 +137,7 @@ void WorkerProcess::check_exit(base::Time now) {
   }
   exit_check_ = now + (is_killed_ ? kKilledWorkerCheckInterval : kWorkerExitCheckInterval);
   const auto exit = child_->wait_for({});
+  if (!exit && now >= kill_at_) kill("has closed its socket");
   if (!exit) return;
   kill({});
   // Its last lines explain a crash, and take at most the capacity of the pipe.
@@ -177,7 +181,10 @@ bool WorkerProcess::read_replies() {
   std::array<char, kWorkerReadBytes> bytes;
   const ssize_t count = ::read(socket_.number(), bytes.data(), bytes.size());
   if (count <= 0) {
-    if (count == 0 || errno != EAGAIN) kill({});
+    if (count < 0 && errno == EAGAIN) return false;
+    is_killed_ = true;
+    kill_at_ = net::now() + kWorkerExitTimeMax;
+    deadline_ = {};
     return false;
   }
   replies_.feed(

@@ -94,7 +94,9 @@ class WorkerProcess {
   std::string first_output_;  // the end of what it has printed before its greeting
   bool has_greeted_ = false;
   bool was_interrupted_ = false;
-  bool is_killed_ = false;
+  bool is_killed_ = false;  // or it has closed its socket, and is killed at kill_at_
+  bool is_signalled_ = false;
+  base::Time kill_at_ = base::kNever;
   std::string kill_reason_;  // empty if the worker has ended by itself
   std::optional<std::string> end_;
 };

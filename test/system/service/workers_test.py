@@ -113,6 +113,10 @@ class Boxes(unittest.TestCase):
         self.assert_fails(run("os._exit(7)"),
                           "ended its process 3 times; the last one has ended (exit status 7)")
         self.assert_fails(run("os.write(3, b'nonsense\\n')"), "last one has sent a malformed reply")
+        self.assert_fails(run("os.close(3), time.sleep(.05), os._exit(8)"),
+                          "3 times; the last one has ended (exit status 8)")
+        run("FIELDS.update(note=float('nan'))", "other")
+        self.assert_fails(run("FIELDS.update(note=None)"), "the field state is not JSON")
         self.assertEqual(run("count"), (200, 1))
 
     def test_a_killed_or_stopped_child_loses_nothing(self):
@@ -164,7 +168,9 @@ class Boxes(unittest.TestCase):
         self.assertIn("the program probe has found other code (version 2", detail)
         service.program.unlink()
         wait_until(lambda: "probe cannot be run" in run("count")[1], "the next start")
-        self.assertIn("the handler worker of probe", service.run("status", service.file).stdout)
+        status = service.run("status", service.file)
+        self.assertIn("the handler worker of probe", status.stdout)
+        self.assertEqual(status.returncode, 1)
         self.assertEqual(service.call("kv", "put key 1"), "ok")
         service.check("doctor", service.file)
         service.install()
