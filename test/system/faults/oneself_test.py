@@ -83,6 +83,7 @@ class Oneself(grid.SystemTest):
         g.start(1)
         self.assertTrue(g.all_see(range(2)))
         g.nodes[1].signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, g.nodes[1].pid, os.WSTOPPED | os.WNOWAIT)  # Until then it still reads.
         g.broadcast(0, b"never read")
         self.assertTrue(eventually(g.something_unread))
         g.only_port()

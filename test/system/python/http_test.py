@@ -381,7 +381,8 @@ def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(
         grid.kill(victim)
         grid.start_all()
         apply(grid, lambda file: file["agents"]["it"].update(shards=2))
-        assert usage_of(process)[0] <= threads
+        # If the box has begun to lead, its first handler has started the watchdog's thread.
+        assert usage_of(process)[0] <= threads + 1
         writers = [stack.enter_context(Connection(victim)) for _ in batches[0]]
         for batch in batches:
             for writer, each in zip(writers, batch):
