@@ -66,8 +66,8 @@ Outcome ShardStep::run(const Event& event) {
     return run_handler(*host.application, event, state ? &*state : nullptr, environment);
   } catch (const Postponed& postponed) {
     base::check(postponed.late != nullptr, "a postponed handler has been started");
-    (access.is_read() ? postponements_.of_read : postponements_.of_write) = {
-        event, state, environment.peek_time(), postponed.late};
+    (access.is_read() ? postponements_.of_read : postponements_.of_write) =
+        LateHandler{event, state, environment.peek_time(), postponed.late};
     if (!access.is_read())
       postponements_.handlers_max = postponements_.handlers_max == 0 ? handlers_ : 1;
     throw;
