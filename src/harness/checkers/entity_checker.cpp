@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "entities/decorator.hpp"
 #include "entities/kind.hpp"
 #include "entities/limits.hpp"
 #include "entities/requests.hpp"
@@ -64,37 +65,26 @@ std::string difference_of(const entities::Outcome& one, const entities::Outcome&
 }
 
 /// Only a leader runs handlers, so no replica would notice that one is not deterministic.
-class RunTwice final : public entities::Application {
+class RunTwice final : public entities::Decorator {
  public:
   RunTwice(ServiceRun& run, std::shared_ptr<entities::Application> code)
-      : run_(run), code_(std::move(code)) {}
+      : Decorator(std::move(code)), run_(run) {}
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
     RepeatedChoices choices(environment);
-    entities::Outcome first = run_handler(*code_, event, state, choices);
+    entities::Outcome first = run_handler(decorated(), event, state, choices);
     choices.rewind();
-    if (const std::string how = difference_of(first, run_handler(*code_, event, state, choices));
+    if (const std::string how =
+            difference_of(first, run_handler(decorated(), event, state, choices));
         !how.empty())
       run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
                             handler_text(schema(), event), how));
     return first;
   }
 
-  const entities::Schema& schema() const override { return code_->schema(); }
-  std::string decoding_error(const entities::EntityId& entity,
-                             const entities::StoredState& state) override {
-    return code_->decoding_error(entity, state);
-  }
-  entities::TaskResult fake(const entities::TaskAttempt& attempt,
-                            entities::Environment& environment) override {
-    return code_->fake(attempt, environment);
-  }
-  std::vector<std::string> worker_command() const override { return code_->worker_command(); }
-
  private:
   ServiceRun& run_;
-  const std::shared_ptr<entities::Application> code_;
 };
 
 EntityModel::Step committed_step(const cluster::Machine& machine, const cluster::Step& step) {

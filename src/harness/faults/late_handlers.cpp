@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "entities/decorator.hpp"
 #include "entities/trace.hpp"
 #include <fmt/format.h>
 
@@ -128,32 +128,20 @@ class LateHandlers final : public Plugin {
   bool has_had_fault_ = false;
 };
 
-class SometimesLate final : public entities::Application {
+class SometimesLate final : public entities::Decorator {
  public:
   SometimesLate(ServiceRun& run, std::shared_ptr<entities::Application> code)
-      : run_(run), code_(std::move(code)) {}
+      : Decorator(std::move(code)), run_(run) {}
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
-    return run_.find<LateHandlers>()->handle(*code_, event, state, environment);
+    return run_.find<LateHandlers>()->handle(decorated(), event, state, environment);
   }
   bool is_busy() const override { return run_.find<LateHandlers>()->is_busy(); }
   bool is_unavailable() const override { return run_.find<LateHandlers>()->is_unavailable(); }
 
-  const entities::Schema& schema() const override { return code_->schema(); }
-  std::string decoding_error(const entities::EntityId& entity,
-                             const entities::StoredState& state) override {
-    return code_->decoding_error(entity, state);
-  }
-  entities::TaskResult fake(const entities::TaskAttempt& attempt,
-                            entities::Environment& environment) override {
-    return code_->fake(attempt, environment);
-  }
-  std::vector<std::string> worker_command() const override { return code_->worker_command(); }
-
  private:
   ServiceRun& run_;
-  const std::shared_ptr<entities::Application> code_;
 };
 
 }  // namespace

@@ -143,10 +143,9 @@ void RepeatedSteps::compare(const entities::Event& event, const entities::Outcom
   if (explore::have_equal_effects(first, second) ||
       (first.end == second.end && first.end > entities::Outcome::End::Refused))
     return;
-  const bool is_run_by_node = code_.worker_command().size() > 1;
   RunReport::give_up(
       explore::nondeterminism_text(code_.schema(), event, first, second) +
-      (is_run_by_node
+      (is_node_script(code_.name())
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."
            : "\n  In Go, avoid time.Now and math/rand, and sort the keys of a map before you "

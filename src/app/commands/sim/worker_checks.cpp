@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "entities/call.hpp"
+#include "entities/decorator.hpp"
 #include "entities/signature.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -45,10 +46,11 @@ Value reply_field(const nlohmann::json& reply, const char* name) {
 }
 
 /// Boxes run the handlers of the WorkerApplication itself, so only tests come through here.
-class CheckedWorker final : public entities::Application, public explore::ApplicationChecks {
+class CheckedWorker final : public entities::Decorator, public explore::ApplicationChecks {
  public:
   /// Throws base::CannotStart.
-  explicit CheckedWorker(std::shared_ptr<WorkerApplication> code) : code_(std::move(code)) {
+  explicit CheckedWorker(std::shared_ptr<WorkerApplication> code)
+      : Decorator(code), code_(std::move(code)) {
     try {
       has_workload = reply_field<bool>(code_->hello(), "workload");
       for (const auto& each : reply_field<nlohmann::json::array_t>(code_->hello(), "checks"))
@@ -60,20 +62,10 @@ class CheckedWorker final : public entities::Application, public explore::Applic
     read_.resize(checks.size());
   }
 
-  const entities::Schema& schema() const override { return code_->schema(); }
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
     return steps_.handle(event, state, environment);
   }
-  std::string decoding_error(const entities::EntityId& entity,
-                             const entities::StoredState& state) override {
-    return code_->decoding_error(entity, state);
-  }
-  entities::TaskResult fake(const entities::TaskAttempt& attempt,
-                            entities::Environment& environment) override {
-    return code_->fake(attempt, environment);
-  }
-  std::vector<std::string> worker_command() const override { return code_->worker_command(); }
   bool can_be_late() const override { return code_->can_be_late(); }
 
   void end_run() override { steps_.repeat_sample(); }

@@ -1,0 +1,34 @@
+#pragma once
+
+// The base of an application that runs the handlers of another one in a different way.
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "entities/application.hpp"
+
+namespace ovid::entities {
+
+class Decorator : public Application {
+ public:
+  explicit Decorator(std::shared_ptr<Application> decorated) : decorated_(std::move(decorated)) {}
+
+  const Schema& schema() const final { return decorated_->schema(); }
+  std::string decoding_error(const EntityId& entity, const StoredState& state) final {
+    return decorated_->decoding_error(entity, state);
+  }
+  TaskResult fake(const TaskAttempt& attempt, Environment& environment) final {
+    return decorated_->fake(attempt, environment);
+  }
+  std::vector<std::string> worker_command() const final { return decorated_->worker_command(); }
+
+ protected:
+  Application& decorated() const { return *decorated_; }
+
+ private:
+  const std::shared_ptr<Application> decorated_;
+};
+
+}  // namespace ovid::entities
