@@ -13,16 +13,7 @@
 #include "core/base/shown.hpp"
 
 namespace ovid::entities {
-namespace {
 
-/// A member of an object, or an item of an array. Values stay text, because a parsed tree would
-/// round integers beyond 64 bits.
-struct JsonPart {
-  std::string name;
-  std::string_view value;
-};
-
-/// The container must be valid JSON without white space.
 std::vector<JsonPart> json_parts(std::string_view container) {
   std::vector<JsonPart> parts;
   if (container.size() <= 2) return parts;
@@ -49,6 +40,8 @@ std::vector<JsonPart> json_parts(std::string_view container) {
   }
   return parts;
 }
+
+namespace {
 
 /// Returns an empty text if there is no such member.
 std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name) {

@@ -4,11 +4,22 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "entities/application.hpp"
 
 namespace ovid::entities {
+
+/// A member of an object, or an item of an array. Values stay text, because a parsed tree would
+/// round integers beyond 64 bits.
+struct JsonPart {
+  std::string name;
+  std::string_view value;
+};
+
+/// The container must be valid JSON without white space.
+std::vector<JsonPart> json_parts(std::string_view container);
 
 /// The parameters of a public method or a query. Several threads may use one at once.
 class Signature {

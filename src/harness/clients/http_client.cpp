@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 #include <variant>
-#include <vector>
 
+#include "entities/signature.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -34,25 +34,6 @@ std::string url_encoded(std::string_view text) {
   return encoded;
 }
 
-/// Returns the elements or members of normalized JSON. A tree would round large integers.
-std::vector<std::string_view> json_items(std::string_view json) {
-  std::vector<std::string_view> items;
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t at = 0, first = 1; at < json.size(); ++at) {
-    const char each = json[at];
-    is_quoted ^= each == '"';
-    if (each == '\\') ++at;
-    if (is_quoted) continue;
-    if (each == '[' || each == '{') ++depth;
-    if (each == ']' || each == '}') --depth;
-    if (at == first || (depth > 0 && (depth > 1 || each != ','))) continue;
-    items.push_back(json.substr(first, at - first));
-    first = at + 1;
-  }
-  return items;
-}
-
 const entities::Schema::Method* method_of(const entities::Call& call,
                                           const entities::Schema& schema) {
   const entities::Schema::Type* type = schema.type_named(call.entity.type);
@@ -70,7 +51,7 @@ void name_arguments(std::string& arguments, const entities::Schema::Method& meth
   const auto parameters = parameters_of(method);
   std::string members;
   auto parameter = parameters.begin();
-  for (const std::string_view value : json_items(arguments)) {
+  for (const auto& [unnamed, value] : entities::json_parts(arguments)) {
     if (parameter == parameters.end()) return;
     members += fmt::format("{}\"{}\":{}", members.empty() ? "" : ",", (parameter++).key(), value);
   }
@@ -86,11 +67,12 @@ std::string target_of(const entities::Call& call) {
 std::string get_request(const entities::Call& call, const entities::Schema::Method& method,
                         std::chrono::seconds wait) {
   std::string target = fmt::format("{}?wait={}", target_of(call), wait.count());
+  // Malformed arguments become one unknown parameter, which the application rejects.
+  if (std::string copy = call.arguments; !entities::normalize_arguments(copy).empty())
+    return fmt::format("GET {}&{}{}\r\n", target, url_encoded(call.arguments), kHttpHeaders);
   nlohmann::json parameters = http::schema_of(method.parameters)["properties"];
-  for (const std::string_view member : json_items(call.arguments)) {
-    const std::size_t end = member.find("\":");
-    const std::string name(member.substr(1, end - 1));
-    std::string value(member.substr(end + 2));
+  for (const auto& [name, json] : entities::json_parts(call.arguments)) {
+    std::string value(json);
     if (http::takes_only_text(parameters[name])) {
       const auto parsed = nlohmann::json::parse(value, nullptr, false);
       if (parsed.is_null()) continue;
