@@ -47,10 +47,19 @@ function fail(message, Type = TypeError) {
   throw new Type(message);
 }
 
+function rejectOptions(options, owner) {
+  for (const name of Object.keys(options)) fail(`unknown option ${name} of ${owner}`);
+}
+
+function quote(text, path) {
+  if (/\p{Cs}/u.test(text)) fail(`${path} has a lone surrogate, which JSON cannot store as UTF-8`);
+  return JSON.stringify(text);
+}
+
 /** Returns JSON with sorted keys. Whatever JSON would drop or change is an error. */
 function encode(value, path, ancestors = []) {
-  const isScalar = typeof value === "string" || typeof value === "boolean" || value === null;
-  if (isScalar || Number.isFinite(value)) return JSON.stringify(value);
+  if (typeof value === "string") return quote(value, path);
+  if (typeof value === "boolean" || value === null || Number.isFinite(value)) return String(value);
   const isArray = Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype;
   if (!isArray && !isRecord(value)) {
     const what = isObject(value) ? `an instance of ${value.constructor?.name}` : show(value);
@@ -61,7 +70,11 @@ function encode(value, path, ancestors = []) {
   const keys = isArray ? [] : Object.keys(value).sort();
   const items = isArray
     ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, inner))
-    : keys.map((key) => `${JSON.stringify(key)}:${encode(value[key], `${path}.${key}`, inner)}`);
+    : keys.map((key) => {
+        const { get, value: item } = Object.getOwnPropertyDescriptor(value, key);
+        if (get) fail(`${path}.${key} is a getter, which JSON cannot store`);
+        return `${quote(key, path)}:${encode(item, `${path}.${key}`, inner)}`;
+      });
   const all = Reflect.ownKeys(value);
   if (all.length > items.length + (isArray ? 1 : 0)) {
     const lost = isArray ? all.at(-1) : all.find((key) => !keys.includes(key));
@@ -141,6 +154,9 @@ class Signature {
       fail(`ovid.${access} expects parameters such as ["count", ovid.integer]`);
     }
     if (!isRecord(result)) fail("returns expects a schema, such as ovid.integer");
+    // A mistake within a schema, as in ovid.array(String), would otherwise disable its check.
+    for (const [name, schema] of parameters) encode(schema, `the schema of ${name}`);
+    encode(result, "the schema of the result");
     Object.assign(this, { access, parameters, result });
   }
 
@@ -154,9 +170,13 @@ export { publicMethod as public };
 export const query = (...parameters) => new Signature("query", parameters, json);
 
 class Task {
-  constructor({ run, timeout, fake, concurrency = 256, storedAs }) {
+  constructor({ run, timeout, fake, concurrency = 256, storedAs, ...others }) {
+    rejectOptions(others, "ovid.task");
     if (typeof run !== "function") fail("a task needs a function `run`");
     if (!Number.isFinite(timeout) || timeout <= 0) fail("a task needs a `timeout` in seconds");
+    if (fake !== undefined && typeof fake !== "function" && !Array.isArray(fake)) {
+      fail(`fake is ${show(fake)}; expected an array of results, or a function`);
+    }
     Object.assign(this, { run, timeout, fake, concurrency, storedAs });
   }
 }
@@ -559,7 +579,11 @@ function hashOf(main) {
 class Application {
   #storedNames = new Map();
 
-  constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1 }) {
+  constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
+    rejectOptions(others, "ovid.serve");
+    if (!Number.isInteger(codeVersion)) {
+      fail(`codeVersion is ${show(codeVersion)}; expected an integer`);
+    }
     if (!isRecord(entities) || !isRecord(tasks) || !isRecord(checks)) {
       fail("entities, tasks and checks are objects, as in `entities: { Stock, Order }`");
     }
@@ -683,8 +707,9 @@ class Application {
       const { result, state } = method.run(step, args, this.stored(request));
       outcome = step.isQuery ? { result } : { result, ...this.#effects(step, state) };
     } catch (error) {
-      const isWaiting = error instanceof NotYet && step.isQuery;
-      outcome = isWaiting ? { not_yet: String(error.message) } : refusalOrFailure(error);
+      if (!(error instanceof NotYet)) outcome = refusalOrFailure(error);
+      else if (step.isQuery) outcome = { not_yet: String(error.message) };
+      else outcome = { error: `${method.label} has thrown NotYet, which only a query may throw` };
     }
     return { ...outcome, log: step.log, used_time: step.usedTime, choices };
   }

@@ -115,6 +115,7 @@ test("the process for handlers", async (t) => {
   await t.test("lets a query wait, but not write", async () => {
     assert.equal((await call("pending", "[]", { cause: "query" })).not_yet, "");
     assert.match((await call("touch", "[]", { cause: "query" })).error, /changed the field notes/);
+    assert.match((await call("wait", "[]", { cause: "send" })).error, /Cart\.wait .* only a query/);
   });
 
   await t.test("upgrades an old state, and names an unknown field", async () => {
@@ -143,7 +144,7 @@ test("the process for handlers", async (t) => {
   });
 
   await t.test("takes long lines, loses no output, and exits with its socket", async () => {
-    const text = "é".repeat(300_000);
+    const text = "é🍵".repeat(100_000);
     assert.ok((await call("attach", `["${text}"]`)).state.includes(text));
     for (let count = 0; count < 3; count++) assert.equal((await call("print")).result, "null");
     worker.socket.end();
@@ -189,6 +190,28 @@ test("the hash covers imported modules, and an invalid class fails the greeting"
   assert.match((await hello("async pay() {}", "")).error, /A\.pay is async/);
 });
 
+test("mistakes in the options of a CommonJS program fail the greeting", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "ovid-test-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const program = join(directory, "main.cjs");
+  for (const [options, message] of [
+    ["invariants: {}", /unknown option invariants of ovid\.serve/],
+    ['codeVersion: "2"', /codeVersion is '2'/],
+  ]) {
+    const source = `import("${LIBRARY}").then((ovid) => ovid.serve(__filename, { ${options} }));`;
+    writeFileSync(program, source);
+    assert.match((await start(t, "handlers", program)).hello.error, message);
+  }
+});
+
+test("mistakes in a schema or a task are named", () => {
+  const task = (options) => ovid.task({ run() {}, timeout: 1, ...options });
+  assert.throws(() => ovid.public(["ids", ovid.array(ovid.int)]), /ids\.items is undefined/);
+  assert.throws(() => ovid.query().returns(ovid.object({ id: String })), /id is .*String/);
+  assert.throws(() => task({ stored_as: "old" }), /unknown option stored_as/);
+  assert.throws(() => task({ fake: "paid" }), /fake is 'paid'/);
+});
+
 test("a program that is run by hand says what it is for", () => {
   const { status, stderr } = spawnSync(process.execPath, [PROGRAM], { encoding: "utf8" });
   assert.equal(status, 2);
@@ -201,7 +224,13 @@ test("what JSON would drop or change is an error with its path", () => {
   const scalars = [1n, undefined, NaN, Infinity, () => {}, Symbol("s")];
   const instances = [new Set(), new Map(), new Date(), new (class Money {})(), Buffer.alloc(1)];
   const partial = [cycle, new Array(1), "a".match(/a/), { [Symbol("s")]: 1 }];
-  for (const value of [...scalars, ...instances, ...partial]) {
+  const surrogates = ["🍵"[0], { ["🍵"[1]]: 1 }];
+  const computed = {
+    get total() {
+      return 1;
+    },
+  };
+  for (const value of [...scalars, ...instances, ...partial, ...surrogates, computed]) {
     class Box extends ovid.Entity {
       static api = { read: ovid.query() };
       data = {};

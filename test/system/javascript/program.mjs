@@ -69,6 +69,9 @@ export class Cart extends ovid.Entity {
   pending() {
     throw new ovid.NotYet();
   }
+  wait() {
+    this.pending();
+  }
   later() {
     setTimeout(() => this.notes.push("late"));
   }
