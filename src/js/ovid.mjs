@@ -41,6 +41,7 @@ const isObject = (value) => typeof value === "object" && value !== null;
 const isRecord = (value) =>
   isObject(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value));
 const own = (object, key) => (Object.hasOwn(object, key) ? object[key] : undefined);
+const unlessEmpty = (list) => (list.length > 0 ? list : undefined);
 const digest32 = (text) => createHash("sha256").update(text).digest().readUInt32BE();
 
 function fail(message, Type = TypeError) {
@@ -705,13 +706,16 @@ class Application {
     let outcome;
     try {
       const { result, state } = method.run(step, args, this.stored(request));
-      outcome = step.isQuery ? { result } : { result, ...this.#effects(step, state) };
+      outcome = step.isQuery ? { result } : this.#outcome(step, result, state);
     } catch (error) {
       if (!(error instanceof NotYet)) outcome = refusalOrFailure(error);
       else if (step.isQuery) outcome = { not_yet: String(error.message) };
       else outcome = { error: `${method.label} has thrown NotYet, which only a query may throw` };
     }
-    return { ...outcome, log: step.log, used_time: step.usedTime, choices };
+    outcome.log = unlessEmpty(step.log);
+    outcome.choices = unlessEmpty(choices);
+    if (step.usedTime) outcome.used_time = true;
+    return outcome;
   }
 
   #message({ method, key, args }) {
@@ -719,18 +723,20 @@ class Application {
     return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
   }
 
-  #effects({ deletes, sends, timers, tasks }, state) {
+  #outcome({ deletes, sends, timers, tasks }, result, state) {
     const continuation = (next) =>
       next && { method: next.method.storedName, context: next.context };
     return {
-      ...(deletes ? { deletes } : { state }),
-      sends: sends.map((send) => this.#message(send)),
-      timers: timers.map(({ method, args, delay }) => ({
+      result,
+      state: deletes ? undefined : state,
+      deletes: deletes || undefined,
+      sends: unlessEmpty(sends)?.map((send) => this.#message(send)),
+      timers: unlessEmpty(timers)?.map(({ method, args, delay }) => ({
         method: method.storedName,
         arguments: args,
         delay,
       })),
-      tasks: tasks.map(({ task, args, onResult, onRefusal }) => ({
+      tasks: unlessEmpty(tasks)?.map(({ task, args, onResult, onRefusal }) => ({
         name: this.storedNameOf(task),
         arguments: args,
         then: continuation(onResult),
@@ -819,8 +825,9 @@ function requestParser() {
 }
 
 function replyLine({ id }, reply) {
+  reply.id = id;
   // A lone surrogate, as in a text that was cut short, would make the line malformed.
-  const text = JSON.stringify({ id, ...reply }).replace(
+  const text = JSON.stringify(reply).replace(
     /(\\\\)|\\ud[89a-f]../g,
     (_, backslash) => backslash ?? "\ufffd",
   );

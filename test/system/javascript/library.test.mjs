@@ -83,6 +83,8 @@ test("the process for handlers", async (t) => {
     const then = { method: "remind", context: "[7]" };
     const otherwise = { method: "remind", context: "[]" };
     assert.deepEqual(tasks, [{ name: "repeat", arguments: '["ok"]', then, otherwise }]);
+    const plain = await call("addItem", '["tea"]');
+    assert.deepEqual(Object.keys(plain).sort(), ["id", "result", "state"]);
     const cancelled = await call("cancel");
     assert.deepEqual([cancelled.deletes, cancelled.timers[0].delay], [true, undefined]);
   });
