@@ -21,6 +21,7 @@
 
 #include "core/base/words.hpp"
 #include "os/child_process.hpp"
+#include "os/parent_death.hpp"
 
 namespace ovid::exec {
 namespace {
@@ -188,13 +189,7 @@ Child::Child(const Program& program, const std::string& directory,
   if (pid_ < 0) throw_start_error();
   setpgid(pid_, pid_);
   if (pid_ > 0) return;
-  // When the parent exits, one end of this pipe closes, and the other sends SIGKILL to the whole
-  // group.
-  for (const int end : {parent_death_pipe_.reader, parent_death_pipe_.writer}) {
-    fcntl(end, F_SETOWN, -getpid());
-    fcntl(end, F_SETSIG, SIGKILL);
-    fcntl(end, F_SETFL, O_ASYNC);
-  }
+  app::kill_group_when_closed({parent_death_pipe_.reader, parent_death_pipe_.writer}, getpid());
   for (int number = 1; number < NSIG; ++number) std::signal(number, SIG_DFL);
   app::unblock_all_signals();
   for (const int each : inherited) fcntl(each, F_SETFD, FD_CLOEXEC);

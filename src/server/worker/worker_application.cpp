@@ -36,6 +36,15 @@ std::string worker_trouble(const std::string& name, const std::string& predicate
   return fmt::format("the program {} {}", name, predicate);
 }
 
+/// Returns what a client is told. The obstacle itself may have paths and the program's output.
+std::string unavailability_text(const HandlerWorker& worker, const std::filesystem::path& program) {
+  std::error_code error;
+  const char* cause = worker.has_found_other_code() ? "has changed" : "cannot start";
+  if (!exists(program, error) && !error) cause = "is missing";
+  return fmt::format("the application's worker is unavailable: {}; see `ovid status`",
+                     worker_trouble(program.filename(), cause));
+}
+
 /// Throws base::CannotStart.
 std::vector<std::string> worker_command_for(const std::string& name,
                                             const std::filesystem::path& path) {
@@ -194,7 +203,7 @@ entities::Outcome WorkerApplication::handle_in_box(nlohmann::json request,
                                                    entities::Environment& environment) {
   HandlerWorker& worker = find_in_box_(*this);
   if (!worker.obstacle().empty())
-    throw entities::Unavailable{worker_trouble(name_, worker.obstacle())};
+    throw entities::Unavailable{unavailability_text(worker, command_.back())};
   const auto late = std::make_shared<entities::LateOutcome>();
   const bool begins = worker.is_idle();
   worker.submit(std::move(request), [late, cause](const nlohmann::json& reply) {

@@ -23,6 +23,7 @@ constexpr std::uint32_t kInterruptedStartsMax = 10;
 std::unique_ptr<WorkerProcess> WorkerKeeper::spawn(base::Time now) try {
   return std::make_unique<WorkerProcess>(setup_, epoll_, now);
 } catch (const std::runtime_error& error) {
+  has_found_other_code_ = false;
   schedule_restart(fmt::format("cannot be created: {}", error.what()), false, now);
   return nullptr;
 }
@@ -37,6 +38,7 @@ void WorkerKeeper::follow(const WorkerProcess& process, base::Time now) {
   if (!process.end()) return;
   const bool can_start = process.has_greeted() || (process.was_interrupted() &&
                                                    ++interrupted_starts_ < kInterruptedStartsMax);
+  if (!can_start) has_found_other_code_ = process.has_other_code();
   schedule_restart(*process.end(), can_start, now);
 }
 

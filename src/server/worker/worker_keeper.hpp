@@ -27,6 +27,8 @@ class WorkerKeeper {
   bool has_started() const { return has_started_; }
   /// Returns why the latest worker could not start, as the rest of a sentence about it; or nothing.
   const std::string& obstacle() const { return obstacle_; }
+  /// Returns whether the obstacle is that the program has changed.
+  bool has_found_other_code() const { return has_found_other_code_; }
 
  protected:
   WorkerKeeper(WorkerProcess::Setup setup, net::Epoll* epoll)
@@ -48,6 +50,7 @@ class WorkerKeeper {
   std::uint32_t failures_ = 0;            // of workers that have not lived long
   std::uint32_t interrupted_starts_ = 0;  // in a row
   bool has_started_ = false;
+  bool has_found_other_code_ = false;
   std::string obstacle_;
 };
 

@@ -15,6 +15,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/disk/folder.hpp"
 #include "drivers/net/now.hpp"
+#include "os/parent_death.hpp"
 
 namespace ovid::app {
 namespace {
@@ -50,6 +51,8 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
   if (pipe2(ends.data(), O_CLOEXEC) != 0) disk::fail("create a pipe");
   output_ = disk::Descriptor(ends[0]);
   const disk::Descriptor its_output(ends[1]);
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) disk::fail("create a pipe");
+  parent_death_pipe_ = {disk::Descriptor(ends[0]), disk::Descriptor(ends[1])};
   for (const int ours : {socket_.number(), output_.number()}) fcntl(ours, F_SETFL, O_NONBLOCK);
   const bool runs_tasks = setup.role == Role::Tasks;
   if (epoll) {
@@ -65,6 +68,8 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
         unblock_all_signals();
         exec_program(setup.command.at(0), setup.command);
       });
+  kill_group_when_closed({parent_death_pipe_[0].number(), parent_death_pipe_[1].number()},
+                         child_->pid());
   request({{"type", "hello"},
            {"protocol", kWorkerProtocol},
            {"role", runs_tasks ? "tasks" : "handlers"}},
@@ -79,7 +84,9 @@ void WorkerProcess::greeted(nlohmann::json& hello) {
   const bool is_first = setup_.code_version == 0;
   if (const nlohmann::json& error = hello["error"]; !error.is_null())
     return kill("cannot start: " + error.get<std::string>());
-  if (const int protocol = hello.at("protocol"); protocol != kWorkerProtocol)
+  const int protocol = hello.at("protocol");
+  has_other_code_ = protocol != kWorkerProtocol;
+  if (has_other_code_)
     return kill(fmt::format(
         "speaks protocol {}, not {}; {}", protocol, kWorkerProtocol,
         is_first ? "give it the library of this release, from `ovid new`" : "restart the box"));
@@ -89,7 +96,9 @@ void WorkerProcess::greeted(nlohmann::json& hello) {
   if (code_version_ == 0 || hello["code_version"] != code_version_)
     return kill(fmt::format("has the code version {}; expected an integer from 1",
                             hello["code_version"].dump()));
-  if (!is_first && (code_version_ != setup_.code_version || code_hash_ != setup_.code_hash))
+  has_other_code_ =
+      !is_first && (code_version_ != setup_.code_version || code_hash_ != setup_.code_hash);
+  if (has_other_code_)
     return kill(
         fmt::format("has found other code (version {}, hash {:08x}) than its box runs (version {}, "
                     "hash {:08x}); restart the box, or put its code back",

@@ -3,6 +3,7 @@
 // A child process that runs an application's code for its box, and the box's side of their protocol
 // (docs/internals/worker-protocol.md). Only wait() waits for the child.
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -22,7 +23,8 @@
 
 namespace ovid::app {
 
-/// Used on one thread. The process ends with this object, and with that thread.
+/// Used on one thread. The process ends with this object, and with that thread. Its process group
+/// ends with this object, and with this program.
 class WorkerProcess {
  public:
   enum class Role : std::uint8_t { Handlers, Tasks };
@@ -66,6 +68,8 @@ class WorkerProcess {
   const std::optional<std::string>& end() const { return end_; }
   /// Returns whether that was a signal such as SIGKILL or SIGSTOP, which a bug would not raise.
   bool was_interrupted() const { return was_interrupted_; }
+  /// Returns whether its greeting had another protocol, version or hash than expected.
+  bool has_other_code() const { return has_other_code_; }
 
  private:
   void greeted(nlohmann::json& hello);
@@ -80,6 +84,7 @@ class WorkerProcess {
   const base::Time started_;
   disk::Descriptor socket_;
   disk::Descriptor output_;  // the worker's standard output and standard error
+  std::array<disk::Descriptor, 2> parent_death_pipe_;
   std::optional<ChildProcess> child_;
   wire::LineSplitter replies_;
   wire::LineSplitter printed_;
@@ -94,6 +99,7 @@ class WorkerProcess {
   std::string first_output_;  // the end of what it has printed before its greeting
   bool has_greeted_ = false;
   bool was_interrupted_ = false;
+  bool has_other_code_ = false;
   bool is_killed_ = false;  // or it has closed its socket, and is killed at kill_at_
   bool is_signalled_ = false;
   base::Time kill_at_ = base::kNever;

@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -82,6 +83,15 @@ class Boxes(unittest.TestCase):
         self.assertEqual(reply[0], 500, reply)
         self.service.await_log(text, box=leader)
 
+    def assert_unavailable(self, cause, details):
+        """A client learns the cause, and only an operator the details."""
+        self.service.await_log(details)
+        self.assertEqual(run("count"), (503, "the application's worker is unavailable: the program "
+                                        f"probe {cause}; see `ovid status`"))
+        status = self.service.run("status", self.service.file)
+        self.assertRegex(status.stdout, f"the handler worker of probe .*{re.escape(details)}")
+        self.assertEqual(status.returncode, 1)
+
     def test_arguments_are_checked_and_completed(self):
         self.start()
         self.assertEqual(call("/Probe/k/echo", {"number": 10**30}), (200, [10**30, []]))
@@ -147,14 +157,21 @@ class Boxes(unittest.TestCase):
         self.assertEqual(run("count"), (200, 2))
 
     def test_no_child_outlives_its_box(self):
-        service = self.start()
-        spin = "print('spinning', flush=True), sum(range(10**15))"
+        """A wrapper starts each worker without `exec`, and each worker forks and then hangs."""
+        service = self.service = self.enterContext(Program().install())
+        service.program.rename(f"{service.program}.py")
+        service.program.write_text('#!/bin/sh\n"$0.py"\nexit $?\n')
+        service.program.chmod(0o755)
+        service.start_all()
+        self.pool = self.enterContext(ThreadPoolExecutor())
+        self.addCleanup(lambda: [os.kill(each, signal.SIGKILL) for each in service.children()])
+        spin = "os.fork() and print('spinning', flush=True), time.sleep(600)"
         call("/Probe/k/start", {"expression": spin})
         service.await_log("spinning")
         self.pool.submit(run, spin)
         service.await_log("spinning", 2)
         children = service.children()
-        self.assertEqual(len(children), 2)
+        self.assertEqual(len(children), 6)
         service.kill("a")
         wait_until(lambda: not any(map(runs, children)), "the end of the children")
 
@@ -163,16 +180,14 @@ class Boxes(unittest.TestCase):
         child = run("os.getpid()")[1]
         service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
         os.kill(child, signal.SIGKILL)
-        status, detail = run("count")
-        self.assertEqual(status, 503)
-        self.assertIn("the program probe has found other code (version 2", detail)
+        self.assert_unavailable("has changed", "has found other code (version 2")
+        service.install("serve(socket.socket(fileno=3))", "1 / 0")
+        self.assert_unavailable("cannot start", "ZeroDivisionError")
         service.program.unlink()
-        wait_until(lambda: "probe cannot be run" in run("count")[1], "the next start")
-        status = service.run("status", service.file)
-        self.assertIn("the handler worker of probe", status.stdout)
-        self.assertEqual(status.returncode, 1)
+        self.assert_unavailable("is missing", f"{service.program} cannot be run")
         self.assertEqual(service.call("kv", "put key 1"), "ok")
-        service.check("doctor", service.file)
+        self.assertRegex(" ".join(service.check("doctor", service.file).split()),
+                         "On box a, the handler worker of probe .* cannot be run")
         service.install()
         self.assertEqual(wait_until(lambda: (reply := run("count"))[0] == 200 and reply, "a call"),
                          (200, 2))

@@ -173,9 +173,18 @@ int run_remote_doctor(const RemoteGrid& plan, const DoctorOptions& options) {
     boxes = ask_identities(client, plan);
   }
   std::vector<Finding> findings = diagnose(plan, boxes);
-  if (plan.grid.is_service() && std::none_of(findings.begin(), findings.end(), is_wrong))
-    std::ranges::move(diagnose_disks(plan, GridClient(plan.file, options.key).survey().reports),
-                      std::back_inserter(findings));
+  if (plan.grid.is_service() && std::none_of(findings.begin(), findings.end(), is_wrong)) {
+    const Survey survey = GridClient(plan.file, options.key).survey();
+    std::ranges::move(diagnose_disks(plan, survey.reports), std::back_inserter(findings));
+    for (std::size_t id = 0; id < boxes.size(); ++id)
+      if (const auto own = survey.replies.find(boxes[id].member.name); own != survey.replies.end())
+        for (const std::string& problem : own->second.problems)
+          findings.push_back({"box_problem",
+                              {static_cast<int>(id)},
+                              fmt::format("On box {}, {}.", own->first, base::on_one_line(problem)),
+                              "run `ovid status`, and check the log of the box",
+                              false});
+  }
   const bool well = std::none_of(findings.begin(), findings.end(), is_wrong);
   std::string text =
       fmt::format("A grid of {} box{}:\n", boxes.size(), boxes.size() == 1 ? "" : "es");
