@@ -144,7 +144,7 @@ void check_responses(std::string_view rest) {
 
 /// Adds a header to every request, and perhaps to some bodies.
 std::string with_header(std::string stream, const std::string& header) {
-  for (const std::string_view end : {" HTTP/1.0\r\n", " HTTP/1.1\r\n"})
+  for (std::string end = " HTTP/1.0\r\n"; end[8] <= '9'; ++end[8])
     for (std::size_t at = 0; (at = stream.find(end, at)) != std::string::npos;)
       stream.insert(at += end.size(), header + "\r\n");
   return stream;

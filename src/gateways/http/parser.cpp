@@ -43,6 +43,16 @@ std::string body_limit_text() {
   return fmt::format("the limit is {} bytes", kBodyBytesMax);
 }
 
+/// RFC 9110 has a later minor version treated as 1.1, but Beast rejects it.
+std::string with_known_version(std::string_view head) {
+  std::string text(head);
+  const std::string_view line = head.substr(0, head.find("\r\n"));
+  if (const std::size_t last = line.size() - 1;
+      line.substr(0, last).ends_with(" HTTP/1.") && line[last] > '1' && line[last] <= '9')
+    text[last] = '1';
+  return text;
+}
+
 }  // namespace
 
 struct RequestParser::Beast {
@@ -70,7 +80,8 @@ bool is_supported() {
 Progress RequestParser::parse_head(std::string_view head) {
   beast_ = std::make_unique<Beast>();
   beast::error_code error;
-  beast_->parser.put(boost::asio::const_buffer(head.data(), head.size()), error);
+  const std::string text = with_known_version(head);
+  beast_->parser.put(boost::asio::const_buffer(text.data(), text.size()), error);
   request_.method = head.substr(0, head.find(' '));
   if (error == beast::http::error::body_limit) return reject(kBodyTooLarge, body_limit_text());
   if (error) return reject(kBadRequest, "malformed request: " + error.message());

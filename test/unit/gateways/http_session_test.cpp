@@ -198,6 +198,15 @@ TEST_F(HttpSession, PipelinedRequestsRunInOrderHoweverTheyAreSplit) {
   EXPECT_TRUE(session->finished());
 }
 
+TEST_F(HttpSession, ALaterMinorVersionIsTreatedAsHttp11) {
+  EXPECT_EQ(send("GET /openapi.json HTTP/1.2\r\nHost: h\r\n\r\n"), 200);
+  EXPECT_FALSE(has("Connection:"));
+  EXPECT_EQ(send("GET /openapi.json HTTP/1.9\r\nHost: h\r\n\r\n"), 200);
+  for (const std::string version : {"2.0", "1.12", "1.x", "1."})
+    EXPECT_EQ(HttpClient().send("GET /openapi.json HTTP/" + version + "\r\nHost: h\r\n\r\n"), 400)
+        << version;
+}
+
 TEST_F(HttpSession, AChunkThatArrivesInPiecesCountsOnce) {
   for (const char byte : chunked_post("80001;a=\"\r\nabc\"")) EXPECT_EQ(send({byte}), 0);
   EXPECT_EQ(send("\r\n"), 400);
