@@ -16,6 +16,7 @@ from support.configurations import store_service
 
 MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
 ENTER = "\ue007"
+SCROLL_BAR_WIDTH = 15  # The browser of the tests hides those of the page and of the groups.
 # Replaces the grid on the page by one of 48 boxes and 240 groups, of which one has no leader.
 ENLARGE = """
   const {view} = shown, [box] = view.boxes, [group] = view.groups;
@@ -101,13 +102,29 @@ def test_the_server_answers_only_its_page_and_needs_no_grid(service):
     assert server.returncode == 0
 
 
+def check_a_large_grid(page):
+    """The page must have lost contact, or a survey would replace the grid."""
+    page.run(ENLARGE)
+    for width in 400, 1280 - 2 * SCROLL_BAR_WIDTH:
+        page.emulate(width, 900, "dark")
+        page.run("showRates()")
+        assert page.run("return document.documentElement.scrollWidth") <= width
+    assert page.run("const all = byId('groups'); return all.scrollWidth <= all.clientWidth")
+    assert "kv/shard230" in page.run("return document.querySelector('#groups tbody tr').innerText")
+    assert "40 more groups" in page.text("groups")
+    photograph(page, "large")
+    page.run("byId('filter').focus()")
+    page.press("box7")
+    assert page.run("return document.querySelectorAll('#groups tbody tr').length") == 15
+
+
 def test_the_page_follows_a_store_through_failures(service, page):
     service.configure(store_service())
     service.start_all()
     address = serve(service)
     page.visit(address)
     shows(page, "verdict", "Healthy")
-    assert page.text("groups").count("★ leader") == 2
+    page.wait(lambda: page.text("groups").count("★ leader") == 2)
     client = service.redis("a")
 
     def is_measured():
@@ -119,17 +136,20 @@ def test_the_page_follows_a_store_through_failures(service, page):
 
     sent = []
     wait_until(is_measured, "rates")
-    leader = next(each["leader"] for each in service.status()["groups"] if each["agent"] == "kv")
+    leader = wait_until(lambda: next((each["leader"] for each in service.status()["groups"]
+                                      if each["agent"] == "kv"), None), "a leader")
     service.kill(leader)
     assert not next(box["up"] for box in next_view(address)["boxes"] if box["name"] == leader)
     shows(page, "findings", f"box {leader}: connection refused")
-    shows(page, "findings", f"ovid run {service.file} {leader}")
-    page.run("getSelection().selectAllChildren(document.querySelector('#findings code'))")
+    remedy = f"ovid run {service.file} {leader}"
+    shows(page, "findings", remedy)
+    page.run("""getSelection().selectAllChildren([...document.querySelectorAll("#findings code")]
+                  .find((each) => each.innerText.endsWith(arguments[0])))""", remedy)
     frozen = "b" if leader == "a" else "a"
     service.processes[frozen].send_signal(signal.SIGSTOP)
     shows(page, "findings", f"box {frozen}: no ")
     shows(page, "groups", "no leader")
-    assert page.run("return `${getSelection()}`").endswith(f"ovid run {service.file} {leader}")
+    assert page.run("return `${getSelection()}`").endswith(remedy)
     photograph(page, "outage")
     service.processes[frozen].send_signal(signal.SIGCONT)
     service.start_all()
@@ -156,19 +176,7 @@ def test_the_page_follows_a_store_through_failures(service, page):
     shows(page, "verdict", "Healthy")
     service.kill("page")
     shows(page, "contact", "Lost contact")
-
-    page.run(ENLARGE)
-    for width in 400, 1440:
-        page.emulate(width, 900, "dark")
-        page.run("showRates()")
-        assert page.run("return document.documentElement.scrollWidth") <= width
-    assert page.run("const all = byId('groups'); return all.scrollWidth <= all.clientWidth")
-    assert "kv/shard230" in page.run("return document.querySelector('#groups tbody tr').innerText")
-    assert "40 more groups" in page.text("groups")
-    photograph(page, "large")
-    page.run("byId('filter').focus()")
-    page.press("box7")
-    assert page.run("return document.querySelectorAll('#groups tbody tr').length") == 15
+    check_a_large_grid(page)
 
 
 def test_the_page_follows_a_change_of_plain_agents(service, page):
@@ -177,6 +185,8 @@ def test_the_page_follows_a_change_of_plain_agents(service, page):
     page.visit(serve(service))
     shows(page, "groups", "it")
     settings = service.settings()
+    service.configure("[boxes")
+    shows(page, "findings", "the file has become unusable")
     settings["boxes"]["d"] = "127.0.0.1:5404"
     settings["agents"]["it"]["shards"] = 2
     service.configure(settings)
@@ -188,7 +198,7 @@ def test_the_page_follows_a_change_of_plain_agents(service, page):
     service.start("d")
     shows(page, "groups", "it/shard2")
     page.wait(lambda: page.text("change") == page.text("findings") == "")
-    assert "4 of 4" in page.text("summary")
+    shows(page, "summary", "4 of 4")
 
 
 def test_an_application_shows_its_work_and_its_text_stays_text(service, page):
