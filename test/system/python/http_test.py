@@ -263,10 +263,12 @@ def test_a_gateway_with_tls_and_a_token_is_added_while_the_grid_runs(grid):
             assert reply.status != 401 or reply.headers["WWW-Authenticate"].startswith("Bearer")
             return reply.status, json.load(reply)
 
+    with socket.socket() as probe:
+        wait_until(lambda: probe.connect_ex(("127.0.0.1", TLS_PORT)) == 0, "the gateway")
     assert get("/Tally/tls/name?times=100000", "Bearer sesame") == (200, "tls" * 100_000)
     for wrong in None, "Bearer sesam", "Bearer sesame2", "Basic sesame":
         assert get("/Tally/tls/name", wrong)[0] == get("/openapi.json", wrong)[0] == 401
-    assert get("/health")[0] == 200
+    wait_until(lambda: get("/health")[0] == 200, "the health check to pass")
     with pytest.raises((OSError, http.client.HTTPException)):
         call("/health", port=TLS_PORT)
 
@@ -321,7 +323,8 @@ def test_slow_clients_delay_nobody(grid):
 
 
 def leader(grid):
-    return next(group["leader"] for group in grid.status()["groups"] if group["application"])
+    return wait_until(lambda: next((group["leader"] for group in grid.status()["groups"]
+                                    if group["agent"] == "it"), None), "a leader")
 
 
 def test_a_box_that_stops_answers_what_it_has_executed(grid):
@@ -344,12 +347,15 @@ def test_a_box_that_stops_answers_what_it_has_executed(grid):
 
 
 def test_a_box_without_a_majority_is_unhealthy_and_executes_nothing(grid):
-    assert call("/health")[0] == 200
+    def await_health(status):  # A box refreshes it periodically.
+        wait_until(lambda: call("/health")[0] == status, f"the health check to give {status}")
+
+    await_health(200)
     grid.kill("b", "c")
-    wait_until(lambda: call("/health")[0] == 503, "the health check to fail")
+    await_health(503)
     assert call("/Tally/alone/add", {"count": 1})[0] == 503
     grid.start_all()
-    assert call("/health")[0] == 200
+    await_health(200)
     assert call("/Tally/alone/total") == (200, 0)
 
 
@@ -374,14 +380,14 @@ def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(
         waiters = []
         for batch in batches:  # so that the listener's backlog does not overflow
             waiters += [stack.enter_context(Connection(box, get_request(
-                f"/Tally/w{each}/total?at_least=1&wait=300"))) for each in batch]
+                f"/Tally/w{each}/total?at_least=1&wait=3600"))) for each in batch]
             assert call("/Tally/w0/total", port=PORTS[box]) == (200, 0)
-        assert usage_of(process)[0] <= threads
+        # If the box has begun to lead, its first handler has started the watchdog's thread.
+        assert usage_of(process)[0] <= threads + 1
         print(f"{count} waiting: {process.rss_kib() - memory} KiB more, {threads} threads")
         grid.kill(victim)
         grid.start_all()
         apply(grid, lambda file: file["agents"]["it"].update(shards=2))
-        # If the box has begun to lead, its first handler has started the watchdog's thread.
         assert usage_of(process)[0] <= threads + 1
         writers = [stack.enter_context(Connection(victim)) for _ in batches[0]]
         for batch in batches:
