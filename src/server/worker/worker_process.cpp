@@ -151,6 +151,11 @@ void WorkerProcess::check_exit(base::Time now) {
   kill({});
   // Its last lines explain a crash, and take at most the capacity of the pipe.
   for (int left = 4; left > 0 && read_output();) --left;
+  const auto log_unfinished = [this](std::string_view line) {
+    if (!line.empty()) setup_.log(base::Severity::Info, line);
+    return true;
+  };
+  printed_.feed("\n", log_unfinished, [] {});
   end_ = kill_reason_.empty() ? fmt::format("has ended ({})", exit->text) : kill_reason_;
   for (const int signal : {SIGKILL, SIGTERM, SIGINT, SIGHUP})
     was_interrupted_ |= kill_reason_.empty() && exit->signal == signal;

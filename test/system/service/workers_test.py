@@ -85,7 +85,8 @@ class Boxes(unittest.TestCase):
 
     def assert_unavailable(self, cause, details):
         """A client learns the cause, and only an operator the details."""
-        self.service.await_log(details)
+        logged = f"error: probe: handler worker: .*{re.escape(details)}"
+        wait_until(lambda: re.search(logged, self.service.log("a")), logged)
         self.assertEqual(run("count"), (503, "the application's worker is unavailable: the program "
                                         f"probe {cause}; see `ovid status`"))
         status = self.service.run("status", self.service.file)
@@ -120,8 +121,9 @@ class Boxes(unittest.TestCase):
     def test_a_handler_that_raises_or_ends_its_process_fails_one_call(self):
         self.start()
         self.assert_fails(run("1 / 0"), "Probe/k/run failed: ZeroDivisionError")
-        self.assert_fails(run("os._exit(7)"),
+        self.assert_fails(run("os.write(2, b'no line feed'), os._exit(7)"),
                           "ended its process 3 times; the last one has ended (exit status 7)")
+        self.assertEqual(self.service.log("a").count("handler worker: no line feed\n"), 3)
         self.assert_fails(run("os.write(3, b'nonsense\\n')"), "last one has sent a malformed reply")
         self.assert_fails(run("os.close(3), time.sleep(.05), os._exit(8)"),
                           "3 times; the last one has ended (exit status 8)")
