@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"sort"
 	"strconv"
 	"strings"
@@ -149,6 +150,9 @@ func (cs codecs) initStruct(c *codec) error {
 	return nil
 }
 
+// supportedTag allows only the names that encoding/json accepts; it ignores any other.
+var supportedTag = regexp.MustCompile(`^[-\pL\p{Nd} !#$%&()*+./:;<=>?@[\]^_{|}~]*(,|,omitempty)?$`)
+
 // addFields adds the fields of t, which is c's struct or is embedded in it at index.
 func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 	for i := 0; i < t.NumField(); i++ {
@@ -164,7 +168,7 @@ func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 			err = errors.New(": an embedded pointer needs a name in a json tag")
 		case !f.IsExported():
 			err = errors.New(": JSON would drop this unexported field")
-		case options != "" && options != "omitempty" || strings.ContainsAny(name, "\"'`\\"):
+		case !supportedTag.MatchString(tag):
 			err = fmt.Errorf(": unsupported json tag %q; expected a name, and omitempty", tag)
 		default:
 			added := field{name: orDefault(name, f.Name), goName: f.Name, index: at,

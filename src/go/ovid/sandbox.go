@@ -1,6 +1,7 @@
 package ovid
 
 import (
+	"math"
 	"reflect"
 	"sort"
 	"time"
@@ -12,9 +13,10 @@ type Sandbox[E any] struct {
 	World *World // has the entity's [Messages], [Timers] and [Tasks]
 	Log   []string
 
-	owner *entityType
-	key   string
-	now   time.Duration // also the time since the Unix epoch
+	delayMin time.Duration // makes a timer that repeats without delay let time pass
+	owner    *entityType
+	key      string
+	now      time.Duration // also the time since the Unix epoch
 }
 
 // NewSandbox returns a sandbox with this entity. It panics if the application is invalid.
@@ -68,7 +70,7 @@ func (s *Sandbox[E]) setTimer(timer item) {
 	}
 	if timer.Delay != nil {
 		timer.EntityType, timer.EntityKey = s.owner.StoredName, s.key
-		*timer.Delay += s.now.Seconds()
+		*timer.Delay = s.now.Seconds() + math.Max(*timer.Delay, s.delayMin.Seconds())
 		timers = append(timers, timer)
 		sort.SliceStable(timers, func(i, j int) bool { return *timers[i].Delay < *timers[j].Delay })
 	}
@@ -78,6 +80,8 @@ func (s *Sandbox[E]) setTimer(timer item) {
 // Advance lets time pass, and fires the timers that become due. It stops at the first error.
 func (s *Sandbox[E]) Advance(d time.Duration) error {
 	end, lists := s.now+d, s.World.lists
+	s.delayMin = time.Millisecond
+	defer func() { s.delayMin = 0 }()
 	for len(lists["timers"]) > 0 && duration(*lists["timers"][0].Delay) <= end {
 		timer := lists["timers"][0]
 		s.now, lists["timers"] = duration(*timer.Delay), lists["timers"][1:]
