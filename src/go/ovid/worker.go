@@ -2,6 +2,8 @@ package ovid
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,6 +43,8 @@ type request struct {
 	item
 	ID       uint64            `json:"id"`
 	Type     string            `json:"type"`
+	Role     string            `json:"role"`
+	Repeats  bool              `json:"repeats"`
 	Cause    string            `json:"cause"`
 	Now      float64           `json:"now"`
 	UnixTime float64           `json:"unix_time"`
@@ -109,12 +113,12 @@ func (a *App) Main() {
 		os.Exit(2)
 	}
 	syscall.CloseOnExec(socketFD)
+	w := &worker{socket: os.NewFile(socketFD, "ovid")}
+	w.lines = bufio.NewReaderSize(w.socket, 64<<10)
+	w.program, w.invalid = compile(a, time.Now().UnixNano()^int64(os.Getpid())<<32)
 	go exitOnHangup()
-	if err := a.serve(os.NewFile(socketFD, "ovid")); err != nil {
-		fmt.Fprintln(os.Stderr, "error:", err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+	go w.serve()
+	select {}
 }
 
 // exitOnHangup ends the process even if a handler hangs. Without it, the next read still would.
@@ -131,40 +135,83 @@ func exitOnHangup() {
 	}
 }
 
-func (a *App) serve(socket *os.File) error {
-	p, invalid := compile(a, time.Now().UnixNano()^int64(os.Getpid())<<32)
-	for lines := bufio.NewReaderSize(socket, 64<<10); ; {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-			return nil
-		} else if err != nil {
-			return err
-		}
+type worker struct {
+	*program
+	invalid error // why there is no program
+	socket  *os.File
+	lines   *bufio.Reader
+}
+
+// serve replies to requests until the process exits.
+func (w *worker) serve() {
+	defer func() { go w.serve() }() // A handler may end this goroutine with runtime.Goexit.
+	for {
 		req := new(request)
-		if err := json.Unmarshal(line, req); err != nil {
-			return fmt.Errorf("malformed request: %w", err)
+		line, err := w.lines.ReadBytes('\n')
+		if err == nil {
+			err = json.Unmarshal(line, req)
 		}
 		switch {
-		case invalid != nil:
-			write(socket, req.ID, reply{ID: req.ID, Error: invalid.Error()})
+		case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
+			os.Exit(0)
+		case err != nil:
+			fmt.Fprintln(os.Stderr, "error: cannot read a request:", err)
+			os.Exit(1)
+		case w.invalid != nil:
+			w.send(&reply{ID: req.ID, Error: w.invalid.Error()})
 		case req.Type == "hello":
-			write(socket, req.ID, p.hello(req.ID))
+			if req.Role == "handlers" {
+				time.Local = handlerZone
+			}
+			w.write(req.ID, w.hello(req.ID))
 		case req.Type == "task":
-			go func() { write(socket, req.ID, p.answer(req)) }()
+			go w.answer(req, w.send)
+		case req.Repeats:
+			w.repeat(req)
 		default:
-			write(socket, req.ID, p.answer(req))
+			w.answer(req, w.send)
 		}
 	}
 }
 
+// handlerZone is time.Local for handlers, so that boxes in different time zones agree.
+var handlerZone = time.FixedZone("UTC", 0)
+
+// repeat answers while time.Now shows another date and time of day. Go cannot move its clock, so
+// time.Local gets an offset, which applies only to the present minutes and so spares other times.
+func (w *worker) repeat(req *request) {
+	now, offset := time.Now().Unix(), -int32(23*3600+31*60)<<(req.ID%10) // up to 500 days
+	zone := new(bytes.Buffer)
+	for _, part := range []any{
+		// The format TZif has a block of version 1, which is empty here, and one of version 2.
+		[44]byte{'T', 'Z', 'i', 'f', '2'}, [32]byte{'T', 'Z', 'i', 'f', '2'},
+		// Two transitions lead to the second of two offsets and back. Their name has four bytes.
+		[]int32{2, 2, 4}, []int64{now - 60, now + 60}, []byte{1, 0},
+		[6]byte{}, offset, [2]byte{}, []byte("UTC\x00"),
+	} {
+		_ = binary.Write(zone, binary.BigEndian, part) // A Buffer takes any value of a fixed size.
+	}
+	time.Local = must(time.LoadLocationFromTZData("UTC", zone.Bytes()))
+	w.answer(req, func(rep *reply) {
+		time.Local = handlerZone
+		if rep.Error != "" && rep.Traceback == "" {
+			w.answer(req, w.send) // JSON cannot hold a large offset, and that error would mislead.
+		} else {
+			w.send(rep)
+		}
+	})
+}
+
+func (w *worker) send(rep *reply) { w.write(rep.ID, rep) }
+
 // write may run concurrently, because an os.File completes one Write before it starts the next.
-func write(socket *os.File, id uint64, message any) {
+func (w *worker) write(id uint64, message any) {
 	var line encoder
 	if err := line.marshal(message); err != nil || line.Len() >= lineBytesMax {
-		write(socket, id, reply{ID: id, Error: "the reply cannot be encoded within 64 MiB"})
+		w.send(&reply{ID: id, Error: "the reply cannot be encoded within 64 MiB"})
 		return
 	}
-	_, _ = socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
+	_, _ = w.socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
 }
 
 func (p *program) hello(id uint64) object {
@@ -182,14 +229,17 @@ func (p *program) hello(id uint64) object {
 		"workload": p.Workload != nil}
 }
 
-// answer turns an error or a panic into the reply's outcome.
-func (p *program) answer(req *request) (rep *reply) {
-	rep = &reply{ID: req.ID}
-	returned := false
+// answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.
+func (p *program) answer(req *request, send func(*reply)) {
+	rep, returned := &reply{ID: req.ID}, false
 	defer func() {
 		if value := recover(); !returned {
+			if value == nil {
+				value = "nil, or a call of runtime.Goexit"
+			}
 			rep.Error, rep.Traceback = fmt.Sprint("panic: ", value), traceback()
 		}
+		send(rep)
 	}()
 	var refusal Refused
 	switch err := p.dispatch(req, rep); {
@@ -201,7 +251,6 @@ func (p *program) answer(req *request) (rep *reply) {
 		rep.Error = orDefault(err.Error(), "an error without a message")
 	}
 	returned = true
-	return rep
 }
 
 func (p *program) dispatch(req *request, rep *reply) (err error) {

@@ -36,6 +36,8 @@ func (c *Cart) AddItem(ctx *Context, args addArgs) error {
 		Otherwise(started, (*Cart).Failed)
 	case "later":
 		After(ctx, time.Duration(args.Count)*time.Second, (*Cart).Clear, None{})
+	case "again":
+		After(ctx, 0, (*Cart).AddItem, args)
 	case "refuse":
 		return fmt.Errorf("wrapped: %w", Refused("no"))
 	case "wait":
@@ -165,7 +167,7 @@ func TestReplies(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &req); err != nil {
 			t.Fatal(line, err)
 		}
-		expect(t, line, must(compile(carts, 1)).answer(&req), want...)
+		must(compile(carts, 1)).answer(&req, func(rep *reply) { expect(t, line, rep, want...) })
 	}
 }
 
@@ -226,6 +228,9 @@ func TestInvalidDeclarations(t *testing.T) {
 		".A: JSON would lose the type":         {Type: struct{ A map[string]any }{}},
 		".A: JSON cannot have keys":            {Type: struct{ A map[Base]int }{}},
 		".A: ovid.writeOnly needs":             {Type: struct{ A *writeOnly }{}},
+		".A: unsupported json tag": {Type: struct {
+			A int `json:"°C"`
+		}{}},
 		".ID: another field has the JSON name": {Type: struct {
 			Base
 			ID int
@@ -295,5 +300,13 @@ func TestSandbox(t *testing.T) {
 	}
 	if err := cart.Advance(time.Second); err != nil || len(cart.State.Items) > 0 {
 		t.Errorf("the timer left %+v, %v", cart.State, err)
+	}
+}
+
+func TestATimerThatRepeatsWithoutDelayLetsTimePass(t *testing.T) {
+	cart := NewSandbox(carts, "k", Cart{})
+	err := cart.Step(func(c *Cart, ctx *Context) error { return c.AddItem(ctx, addArgs{"again", 0}) })
+	if err != nil || cart.Advance(3*time.Millisecond) != nil || len(cart.State.Items) != 5 {
+		t.Errorf("got %+v, %v; want the call, and a timer at each of 0 to 3 ms", cart.State, err)
 	}
 }

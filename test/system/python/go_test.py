@@ -19,10 +19,18 @@ func (a *Account) Hang(*ovid.Context, ovid.None) error {
     }
 }
 
+func (a *Account) Quit(*ovid.Context, ovid.None) error {
+    runtime.Goexit()
+    return nil
+}
+
 func init() {
     meeting := make(chan int)
     app.Tasks = []ovid.AnyTask{&ovid.Task[int, int]{Name: "meet", Timeout: 1e9,
         Func: func(_ context.Context, _ ovid.Attempt, mine int) (int, error) {
+            if mine == 0 {
+                runtime.Goexit()
+            }
             select {
             case meeting <- mine:
                 return mine, nil
@@ -30,6 +38,15 @@ func init() {
                 return theirs, nil
             }
         }}}
+}
+"""
+
+STAMPING = """
+func (a *Account) stamp() {
+    now := time.Now()
+    a.At = map[string]time.Time{"now": now, "constant": time.Unix(1e9, 0)}[os.Getenv("CASE")]
+    a.Part = map[string]int{"minute": now.Minute(), "day": now.Day(),
+        "year": now.Year()}[os.Getenv("CASE")]
 }
 """
 
@@ -96,8 +113,20 @@ def test_equal_sources_give_equal_programs(tmp_path):
     assert len(set(map(pathlib.Path.read_bytes, programs))) == 1
 
 
-def test_tasks_run_concurrently_and_a_hanging_worker_exits_with_its_socket(project):
-    program = built(project, ('"fmt"', '"context"\n"fmt"'), appended=WAITING)
+def test_the_date_of_the_machine_is_reported_but_not_its_time_zone(project, monkeypatch):
+    built(project, ('"fmt"', '"fmt"\n"os"\n"time"'),
+          ("type Account struct {", "type Account struct {\nAt time.Time\nPart int"),
+          ("a.Cents += args.Cents", "a.Cents += args.Cents\na.stamp()"), appended=STAMPING)
+    monkeypatch.setenv("TZ", "Asia/Tokyo")
+    for case in ("now", "minute", "day", "year", "constant"):
+        monkeypatch.setenv("CASE", case)
+        done = run(project, support.OVID, "explore", "log.toml", "--exhaustive", "--calls", "1")
+        assert ("is not deterministic" in done.stdout) == (case != "constant"), done.stdout
+        assert done.returncode == (case != "constant") and "JSON" not in done.stdout
+
+
+def test_a_worker_survives_goexit_runs_tasks_concurrently_and_exits_with_its_socket(project):
+    program = built(project, ('"fmt"', '"context"\n"fmt"\n"runtime"'), appended=WAITING)
     ours, theirs = socket.socketpair()
     ours.settimeout(TIMEOUT)
     with theirs:
@@ -105,6 +134,12 @@ def test_tasks_run_concurrently_and_a_hanging_worker_exits_with_its_socket(proje
                                   stdout=subprocess.PIPE)
     try:
         with ours, ours.makefile("rw") as lines:
+            for request in [{"type": "task", "name": "meet", "arguments": "[0]"},
+                            {"type": "handle", "cause": "send", "entity_type": "Account",
+                             "method": "quit", "arguments": "[]"}] * 2:
+                print(json.dumps(request | {"id": 9}), file=lines, flush=True)
+                reply = json.loads(lines.readline())
+                assert "Goexit" in reply["error"] and "main.go" in reply["traceback"]
             for request in ({"id": 1, "type": "task", "name": "meet", "arguments": "[1]"},
                             {"id": 2, "type": "task", "name": "meet", "arguments": "[2]"},
                             {"id": 3, "type": "handle", "cause": "send", "entity_type": "Account",
