@@ -355,9 +355,9 @@ class Operator final : public Plugin {
 
   /// From the latest backup, or else from that of an empty store.
   app::RestoredAgent backup_of(const std::string& store) const {
-    return {store, run_.grid.agents.at(run_.id_of(store)).type,
-            backups_.contains(store) ? backups_.at(store)
-                                     : BackupChecker::Images{{cluster::SlotSet(1)}}};
+    BackupChecker::Images images{{cluster::SlotSet(1)}};
+    if (backups_.contains(store)) images = backups_.at(store);
+    return {store, run_.grid.agents.at(run_.id_of(store)).type, std::move(images)};
   }
 
   /// Half of the restores include all other stores.
