@@ -21,6 +21,7 @@ namespace {
 
 constexpr std::size_t kNestingMax = 100;
 constexpr std::string_view kIdempotencyOption = "idempotency_key=";
+constexpr std::string_view kQueryOption = "query";
 constexpr std::array<std::string_view, 8> kStatusNames{
     "ok", "refused", "not-yet", "invalid", "not-found", "conflict", "unavailable", "failed"};
 
@@ -140,7 +141,9 @@ std::string path_of(const EntityId& entity) {
 
 std::string text_of(const Call& call) {
   std::string text = path_of(call.entity) + "/" + percent_encoded(call.method);
-  if (!call.idempotency_key.empty())
+  if (call.is_query)
+    text += fmt::format("?{}", kQueryOption);
+  else if (!call.idempotency_key.empty())
     text += fmt::format("?{}{}", kIdempotencyOption, percent_encoded(call.idempotency_key));
   return call.arguments == "{}" ? text : text + " " + call.arguments;
 }
@@ -152,16 +155,16 @@ std::variant<Call, std::string> parse_call(std::string_view text) {
     return fmt::format("\"{}\" is not of the form TYPE/KEY/METHOD", base::shown(path));
   const auto [type, rest] = base::halves_of(path, '/');
   const auto [key, method] = base::halves_of(rest, '/');
-  if (!option.empty() && !option.starts_with(kIdempotencyOption))
+  const bool has_key = option.starts_with(kIdempotencyOption);
+  Call call{.is_query = option == kQueryOption};
+  if (!option.empty() && !has_key && !call.is_query)
     return fmt::format("unknown option \"{}\"; write %3F for a question mark", base::shown(option));
-  Call call;
   if (!percent_decode(type, call.entity.type) || !percent_decode(key, call.entity.key) ||
       !percent_decode(method, call.method) ||
-      !percent_decode(option.substr(std::min(option.size(), kIdempotencyOption.size())),
-                      call.idempotency_key))
+      (has_key && !percent_decode(option.substr(kIdempotencyOption.size()), call.idempotency_key)))
     return "a percent sign lacks its two hexadecimal digits; write %25 for the sign itself";
   if (std::string why = key_objection(call.entity.key); !why.empty()) return why;
-  if (!option.empty() &&
+  if (has_key &&
       (call.idempotency_key.empty() || call.idempotency_key.size() > kIdempotencyKeyBytesMax))
     return fmt::format("an idempotency key must have 1 to {} bytes", kIdempotencyKeyBytesMax);
   if (arguments.size() > kJsonBytesMax)
@@ -209,6 +212,10 @@ std::variant<Event, Reply> event_of(const Call& call, const Schema& schema) {
                  fmt::format("{} has no public method \"{}\"; it has {}", type->name,
                              base::shown(call.method), fmt::join(known, ", "))};
   }
+  if (call.is_query && method->access != Schema::Access::Query)
+    return Reply{Status::Unavailable,
+                 fmt::format("{}.{} is not a query in the version that the application runs",
+                             type->name, method->name)};
   return Event{method->access == Schema::Access::Query ? Event::Cause::Query : Event::Cause::Call,
                {type->stored_name, call.entity.key},
                method->stored_name,

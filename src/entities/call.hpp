@@ -2,7 +2,7 @@
 
 // The calls that clients make to an application, and its replies:
 //
-//   call  = type "/" key "/" method ["?idempotency_key=" key] [" " arguments]
+//   call  = type "/" key "/" method ["?idempotency_key=" key / "?query"] [" " arguments]
 //   reply = status " " text
 //
 // Names and keys are percent-encoded. The arguments are a JSON object or array.
@@ -27,6 +27,8 @@ struct Call {
   /// A retry with an idempotency key must repeat these bytes, so clients normalize them.
   std::string arguments = "{}";
   std::string idempotency_key{};  ///< empty: none
+  /// Whether the call must not be executed by code in which the method is not a query.
+  bool is_query = false;
 
   bool operator==(const Call&) const = default;
 };

@@ -46,6 +46,7 @@ class AnyResults final : public cluster::Calls {
     const auto parsed = entities::parse_call(request);
     const auto* call = std::get_if<entities::Call>(&parsed);
     check(call && (call->method == "place" || call->method == "result"), "calls are public");
+    check(call->is_query == (call->method == "result"), "queries are marked");
     check(nlohmann::json::accept(call->arguments) && call->arguments.starts_with('{'),
           "arguments are JSON objects");
     check(!std::exchange(open_, *call), "a session has one call at a time");

@@ -205,6 +205,8 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
     return response_for(kBadRequest, why);
   if (!call.arguments.starts_with('{'))
     return response_for(kBadRequest, "the body must be a JSON object, with the arguments by name");
+  // The leader may run other code than this box, in which the method changes the entity.
+  call.is_query = invocation.is_query;
   invocation.text = text_of(call);
   if (call.arguments.size() > kBodyBytesMax || invocation.text.size() > agent::kContentsBytesMax)
     return response_for(kBodyTooLarge, fmt::format("the call exceeds {} bytes", kBodyBytesMax));

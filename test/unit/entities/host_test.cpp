@@ -50,6 +50,13 @@ TEST(EntityHost, ACallThatFailsOrExceedsALimitChangesNothing) {
   }
 }
 
+TEST(EntityHost, ACallThatExpectsAQueryChangesNothing) {
+  TestShard shard;
+  EXPECT_EQ(shard.request("Box/a/act?query"),
+            "unavailable Box.act is not a query in the version that the application runs");
+  EXPECT_EQ(shard.stored.bytes(), 0U);
+}
+
 TEST(EntityHost, AStepWritesTheSameBytesAmongManyEntities) {
   TestShard shard;
   const auto cost_of = [&](const std::string& key) {

@@ -116,7 +116,7 @@ TEST_F(HttpSession, StatusesTellWhatHasHappened) {
 
 TEST_F(HttpSession, AQueryReadsItsArgumentsByTheirTypes) {
   send(http_get("http://localhost/Order/a%2Fb+c/result?name=17+%22&n=17"));
-  EXPECT_EQ(called(), R"(Order/a%2Fb+c/result {"n":17,"name":"17 \""})");
+  EXPECT_EQ(called(), R"(Order/a%2Fb+c/result?query {"n":17,"name":"17 \""})");
 }
 
 TEST_F(HttpSession, ABadRequestMakesNoCallAndKeepsTheConnection) {
@@ -192,7 +192,7 @@ TEST_F(HttpSession, PipelinedRequestsRunInOrderHoweverTheyAreSplit) {
     EXPECT_EQ(send({byte}), 0);
   EXPECT_EQ(called(), R"(Order/17/place {"a":1})");
   EXPECT_EQ(reply("ok null"), 200);
-  EXPECT_EQ(called(), "Order/17/result");
+  EXPECT_EQ(called(), "Order/17/result?query");
   EXPECT_EQ(reply("ok 12"), 200);
   EXPECT_TRUE(has("Content-Length: 3\r\n") && received.ends_with("Connection: close\r\n\r\n"));
   EXPECT_TRUE(session->finished());
