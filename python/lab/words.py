@@ -1,5 +1,6 @@
 """The output of a child, and its last lines when it has ended."""
 import contextlib
+import ctypes
 import fcntl
 import mmap
 import os
@@ -11,6 +12,7 @@ from .verdict import tail
 
 _TAIL_BYTES = 4096
 _MEMORY_BYTES_MAX = 1 << 20
+_MFD_CLOEXEC = 1
 
 
 class Words:
@@ -28,7 +30,10 @@ class Words:
     @staticmethod
     def kept() -> "Words":
         try:
-            fd = os.memfd_create("words")
+            # conda-forge's Python has no os.memfd_create, because it is built for an old libc.
+            fd = ctypes.CDLL(None).memfd_create(b"words", _MFD_CLOEXEC)
+            if fd < 0:
+                raise OSError("cannot create a memory file")
             # Append mode, because all writers share it.
             fcntl.fcntl(fd, fcntl.F_SETFL, fcntl.fcntl(fd, fcntl.F_GETFL) | os.O_APPEND)
             return Words(fd, in_memory=True)
