@@ -1,5 +1,6 @@
 """Interprets what a check returns, and refuses the results with which it could never fail."""
 import ast
+import dis
 import functools
 import linecache
 import types
@@ -52,7 +53,7 @@ def _mistake(check: Invariant, result: Any, none_passes: bool) -> tuple[str, str
             return "a function", "call it"
         # A predicate may return an object or None, and any check `agents and agents[0]`.
         code = _code_of(check)
-        mentions_false = code and any(each is False for each in code.co_consts)
+        mentions_false = code and any(each.argval is False for each in dis.get_instructions(code))
         if none_passes and not mentions_false and False not in _truths(code, none_passes):
             return f"an object of type {cls.__name__}", "return a bool, since None passes too"
         return None
