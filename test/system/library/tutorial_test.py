@@ -46,6 +46,9 @@ def setUpModule() -> None:  # pylint: disable=invalid-name
     INSTALLED.append(pathlib.Path(folder.name).resolve())
     subprocess.run(["meson", "install", "-C", str(BUILD), "--no-rebuild", "--quiet",
                     "--destdir", folder.name], check=True, stdout=subprocess.DEVNULL)
+    # PKG_CONFIG_SYSROOT_DIR would not do: conda-forge's pkg-config adds the folder a second time.
+    description = installed("pkgconfig/ovid.pc")
+    description.write_text(description.read_text().replace("prefix=", f"prefix={INSTALLED[0]}", 1))
 
 
 def installed(name: str) -> pathlib.Path:
@@ -63,8 +66,7 @@ class TutorialTest(unittest.TestCase):
         self.project = pathlib.Path(folder.name)
         self.files: Dict[str, str] = {}
         library = installed("libovid.so").parent
-        self.environment = {**os.environ, "PKG_CONFIG_SYSROOT_DIR": str(INSTALLED[0]),
-                            "PKG_CONFIG_PATH": str(library / "pkgconfig"),
+        self.environment = {**os.environ, "PKG_CONFIG_PATH": str(library / "pkgconfig"),
                             "LD_LIBRARY_PATH": str(library)}
 
     def write(self, name: str, text: str) -> None:
