@@ -398,7 +398,9 @@ class Emulation {
     if (number_ == SYS_getcpu)
       for (const Word each : {arguments_[0], arguments_[1]}) thread_.store(each, 0);
     if (number_ == SYS_sched_getaffinity) thread_.store(arguments_[2], Word{1});
-    scheduler_.has_counted_processors |= number_ == SYS_sched_getaffinity;
+    // pthread_getattr_np, with which Python and Rust find their stacks, asks for 32 bytes.
+    const bool seeks_stack = arguments_[0] != 0 && arguments_[1] == 32;
+    scheduler_.has_counted_processors |= number_ == SYS_sched_getaffinity && !seeks_stack;
     reply(number_ == SYS_sched_getaffinity ? sizeof(Word) : 0);
   }
 

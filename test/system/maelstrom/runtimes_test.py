@@ -211,6 +211,9 @@ def test_the_single_processor_is_named_only_to_a_program_that_counted():
     starved = "if len(os.sched_getaffinity(0)) == 1: signal.pause()"
     assert "single processor" in run(255, echo("pass", starved), "echo", SHORT)
     assert "processor" not in run(255, echo("pass", "signal.pause()"), "echo", SHORT)
+    seeks_stack = ("from ctypes import *; libc = CDLL(None); libc.pthread_self.restype = c_ulong; "
+                   "libc.pthread_getattr_np(c_ulong(libc.pthread_self()), c_buffer(128)); ")
+    assert "processor" not in run(255, echo("pass", seeks_stack + "signal.pause()"), "echo", SHORT)
 
 
 @pytest.mark.parametrize("attempt, message", [
