@@ -71,7 +71,7 @@ class Applications(unittest.TestCase):
         self.require("redis-tools", "redis-cli")
         self.client.pipeline([("SET", "s", "four"), ("RPUSH", "l", 1, 2, 3), ("HSET", "h", 1, 2)])
         report = self.check("redis-cli", "-p", "6382", "--bigkeys")
-        self.assertRegex(report, r"Biggest +list found '\"?l\"?' has 3 items")
+        self.assertRegex(report, r"Biggest +list found ['\"]+l['\"]+ has 3 items")
         table = self.background("stdbuf", "-oL", "redis-cli", "-p", "6382", "--stat").stdout
         self.assertRegex([table.readline() for _ in range(3)][2], r"^3 +[\d.]+[BK] +\d+ +0 +\d+ ")
 

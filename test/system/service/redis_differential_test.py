@@ -10,7 +10,8 @@ import redis_sessions
 import script_commands
 import stream_commands
 import string_commands
-from support import LONG, ROOT, has_scripts, isolate, require_programs, require_scripts, wait_until
+from support import (LONG, ROOT, has_scripts, isolate, require_programs, require_scripts, skip,
+                     wait_until)
 from support.configurations import store_service
 from support.resp import Redis
 from support.service import Service
@@ -202,5 +203,7 @@ class Differential(unittest.TestCase):
 
 if __name__ == "__main__":
     require_programs("redis-server")
+    if " v=7.0." not in subprocess.check_output(["redis-server", "--version"], text=True):
+        skip("the store replies as Redis 7.0 does, and redis-server is another version")
     isolate()
     unittest.main()

@@ -26,6 +26,8 @@ copy_extensions = copy
 [own_policy]
 commonName = supplied
 """
+# Python 3.13 and later require these extensions of an authority.
+INTERMEDIATE = "basicConstraints=critical,CA:true -addext keyUsage=keyCertSign"
 
 
 def with_tls(name, **gateway):
@@ -85,7 +87,7 @@ class Tls(ServiceCase):
 
     def test_an_intermediate_authority_admits_its_own_clients_only(self):
         for name in "issuer", "sibling":
-            self.issue(name, "client", extension="basicConstraints=CA:true")
+            self.issue(name, "client", extension=INTERMEDIATE)
             self.issue(f"of_{name}", name)
         apply(self.service, with_tls("old", tls_client_ca_file="issuer.crt"))
         self.assertEqual(self.connect("old", "of_issuer")("SET", "k", 1), "OK")
@@ -110,7 +112,7 @@ class Tls(ServiceCase):
 
     def test_status_and_the_feed_warn_before_a_certificate_of_the_chain_expires(self):
         self.assertEqual(self.service.status()["warnings"], [])
-        self.issue("issuer", "old", (-1, 5), "basicConstraints=CA:true")
+        self.issue("issuer", "old", (-1, 5), INTERMEDIATE)
         self.issue("leaf", "issuer")
         with open(self.files / "leaf.crt", "a") as chain:
             chain.write((self.files / "issuer.crt").read_text())
