@@ -65,12 +65,15 @@ struct RequestParser::Beast {
   /// Beast allows a line feed in a quoted extension, where other parsers would end the line.
   std::function<void(std::uint64_t, beast::string_view, beast::error_code&)> check_chunk =
       [this](std::uint64_t size, beast::string_view extensions, beast::error_code& error) {
+        has_last_chunk = size == 0;
         if (size > kBodyBytesMax - parser.get().body().size())
           error = beast::http::error::body_limit;
         if (view_of(extensions).find('\n') != std::string_view::npos)
           error = beast::http::error::bad_chunk_extension;
       };
   beast::http::request_parser<beast::http::string_body> parser;
+  /// Whether only trailers remain. Recent versions of Beast consume them line by line.
+  bool has_last_chunk = false;
 };
 
 bool is_supported() {
@@ -134,7 +137,8 @@ Progress RequestParser::parse_body(std::string_view& input) {
   auto& parser = beast_->parser;
   while (!parser.is_done()) {
     // Beast asserts that it gets the last chunk whole, and every chunked body ends with one.
-    if (input.size() < (parser.chunked() ? kLastChunk.size() : 1)) return Progress::NeedsInput;
+    const bool awaits_chunk = parser.chunked() && !beast_->has_last_chunk;
+    if (input.size() < (awaits_chunk ? kLastChunk.size() : 1)) return Progress::NeedsInput;
     const std::string_view window = input.substr(0, kHeadBytesMax);
     beast::error_code error;
     const std::size_t used =
