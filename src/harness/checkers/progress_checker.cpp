@@ -39,6 +39,8 @@ void ProgressChecker::configure(cluster::Settings& settings) {
   // So that batches reach their bound. With less than 1 KiB in flight, the clients would overload a
   // distant leader, and no latency is promised under overload.
   settings.tuning.batch_bytes = settings.tuning.pipeline_slots == 1 ? 1024 : 512;
+  // An import of slots can fill a batch by itself, and the clients still need their 1 KiB.
+  if (run_.scenario.files.size() > 1) settings.tuning.batch_bytes *= 2;
 }
 
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.
