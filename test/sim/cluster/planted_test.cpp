@@ -18,6 +18,7 @@
 #include "../../unit/cluster/version_kinds.hpp"
 #include "bank_kinds.hpp"
 #include "stream_kinds.hpp"
+#include <fmt/format.h>
 
 #include "app/commands/sim/sim_command.hpp"
 
@@ -67,6 +68,9 @@ bool is_scripted(const ovid::test::PlantedBug& bug) {
   return ovid::test::scenarios::all().contains(bug.scenario);
 }
 
+/// The scripted runs that this build lacks a feature for. The run of the correct code finds them.
+std::set<std::string> skipped_runs;
+
 /// A scripted run does not depend on the seed. The correct code gets those of all bugs.
 std::optional<std::string> run_scripted(std::uint64_t seed) {
   using namespace ovid::test;
@@ -74,7 +78,14 @@ std::optional<std::string> run_scripted(std::uint64_t seed) {
   std::set<std::string> names;
   for (const PlantedBug& bug : kPlanted)
     if (is_scripted(bug) && (planted == 0 || &bug == &active_bug())) names.insert(bug.scenario);
-  for (const std::string& name : names) scenarios::all().at(name)();
+  for (const std::string& name : names) {
+    try {
+      scenarios::all().at(name)();
+    } catch (const scenarios::Skipped& skipped) {
+      fmt::print("skipped: {}: {}\n", name, skipped.reason);
+      skipped_runs.insert(name);
+    }
+  }
   return std::nullopt;
 }
 
@@ -89,9 +100,12 @@ int main(int argc, char** argv) {
   const auto simulated = [&](std::uint64_t) { return campaigns.at(test::active_bug().scenario); };
   if (argc > 1 && std::string_view(argv[1]) == "--scripted") {
     argv[1] = argv[0];
+    const auto selects = [](const test::PlantedBug& bug) {
+      return is_scripted(bug) && !skipped_runs.contains(bug.scenario);
+    };
     return test::search_planted(
         argc - 1, argv + 1,
-        {.seeds = 1, .run = run_scripted, .simulated = simulated, .selects = is_scripted});
+        {.seeds = 1, .run = run_scripted, .simulated = simulated, .selects = selects});
   }
   const auto run = [&](std::uint64_t seed) {
     return is_scripted(test::active_bug()) ? run_scripted(seed)
