@@ -44,6 +44,7 @@ class Tls(ServiceCase):
         for name in ("old", "new", "client"):
             subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
                            f"-subj /CN={name} -addext subjectAltName=IP:127.0.0.1 "
+                           "-addext keyUsage=digitalSignature,keyCertSign "
                            f"-keyout {name}.key -out {name}.crt".split(),
                            cwd=self.files, check=True, capture_output=True)
         self.service.start_all()
