@@ -31,7 +31,7 @@ def check(root: pathlib.Path) -> List[Finding]:
 
 
 def _not_runnable(name: str, source: bytes, executable: bool) -> Iterator[Finding]:
-    if executable and not source.startswith(b"#!"):
+    if executable and not source.startswith((b"#!", b"\x7fELF")):
         yield Finding(name, 1, "is executable, but its first line does not name an interpreter")
 
 
