@@ -53,8 +53,7 @@ def _mistake(check: Invariant, result: Any, none_passes: bool) -> tuple[str, str
             return "a function", "call it"
         # A predicate may return an object or None, and any check `agents and agents[0]`.
         code = _code_of(check)
-        mentions_false = code and any(each.argval is False for each in dis.get_instructions(code))
-        if none_passes and not mentions_false and False not in _truths(code, none_passes):
+        if none_passes and not _mentions_false(code) and False not in _truths(code, none_passes):
             return f"an object of type {cls.__name__}", "return a bool, since None passes too"
         return None
     is_always_true = _truths(_code_of(check), none_passes) == {True}
@@ -97,6 +96,12 @@ def _definitions(code: types.CodeType | None) -> list[ast.FunctionDef | ast.Lamb
     return [node for node in ast.walk(tree) if isinstance(node, _FUNCTIONS)
             and getattr(node, "name", "<lambda>") == code.co_name and code.co_firstlineno == min(
                 each.lineno for each in [node, *getattr(node, "decorator_list", ())])]
+
+
+@functools.cache
+def _mentions_false(code: types.CodeType | None) -> bool:
+    """Reads the instructions, because Python 3.15 may leave False out of a function's constants."""
+    return code is not None and any(each.argval is False for each in dis.get_instructions(code))
 
 
 @functools.cache
