@@ -382,12 +382,12 @@ def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(
             waiters += [stack.enter_context(Connection(box, get_request(
                 f"/Tally/w{each}/total?at_least=1&wait=3600"))) for each in batch]
             assert call("/Tally/w0/total", port=PORTS[box]) == (200, 0)
-        # If the box has begun to lead, its first handler has started the watchdog's thread.
-        assert usage_of(process)[0] <= threads + 1
+        assert usage_of(process)[0] <= threads
         print(f"{count} waiting: {process.rss_kib() - memory} KiB more, {threads} threads")
         grid.kill(victim)
         grid.start_all()
         apply(grid, lambda file: file["agents"]["it"].update(shards=2))
+        # If the box has begun to lead, its first handler has started the watchdog's thread.
         assert usage_of(process)[0] <= threads + 1
         writers = [stack.enter_context(Connection(victim)) for _ in batches[0]]
         for batch in batches:
