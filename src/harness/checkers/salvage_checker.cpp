@@ -321,7 +321,7 @@ class SalvageChecker final : public Plugin {
   /// `lost` has the bytes of the lost batches.
   void check_losses(const salvage::SalvagedAgent& found, std::string_view lost) const {
     const salvage::Report& report = found.report;
-    const Lists lists = lists_in(found.images);
+    const Lists lists = lists_in(with_partial_imports(found));
     const cluster::SlotSet missing = salvage::missing_slots(found.images);
     std::set<std::uint64_t> dropped;
     for (const auto& [element, at] : appends_.elements) {
@@ -347,7 +347,13 @@ class SalvageChecker final : public Plugin {
     for (DiskCopy& each : copies)
       for (std::uint64_t left = random_(12); left > 0; --left)
         each.zero(std::size_t{1} << random_(13), random_);
-    lists_in(salvage_of(all_of(copies)).images);
+    lists_in(with_partial_imports(salvage_of(all_of(copies))));
+  }
+
+  /// The images that `ovid restore --salvage` uses.
+  static std::vector<cluster::Image> with_partial_imports(salvage::SalvagedAgent found) {
+    salvage::fill_missing_slots(found.images, std::move(found.partial_imports));
+    return std::move(found.images);
   }
 
   static bool has(std::string_view text, std::string_view part) {

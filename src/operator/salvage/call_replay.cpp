@@ -85,10 +85,8 @@ class CallReplay {
 
   Shard replay() {
     for (const Batch& batch : log_.batches.subspan(log_.applied)) apply(batch);
-    const cluster::Image state = store_.snapshot();
-    shard_.image.has_checkpoint = state.has_checkpoint;
-    shard_.image.values = state.values;
-    shard_.image.time = timestamp_.time;
+    shard_.image = image_of(shard_.image.slots);
+    if (incoming_) shard_.partial_import = take_partial_import();
     if (const std::uint64_t calls = shard_.report.unapplied_calls; calls > 0)
       warn(fmt::format("{} could not be applied, because what a lost entry did is unknown",
                        base::counted(calls, "call")));
@@ -99,6 +97,16 @@ class CallReplay {
 
  private:
   void warn(const std::string& text) { shard_.report.warnings.push_back(task_.name + ": " + text); }
+
+  cluster::Image image_of(SlotSet slots) const {
+    cluster::Image image = shard_.image;
+    cluster::Image state = store_.snapshot();
+    image.slots = std::move(slots);
+    image.has_checkpoint = state.has_checkpoint;
+    image.values = std::move(state.values);
+    image.time = timestamp_.time;
+    return image;
+  }
 
   void adopt(const cluster::Machine& machine) {
     const cluster::MachineState& state = machine.state();
@@ -353,13 +361,27 @@ class CallReplay {
   void finish_import(bool has_end) {
     Incoming incoming = std::exchange(incoming_, std::nullopt).value();
     if (!has_end) incoming.skip_missing_pieces();
-    const agent::SlotRange slots = incoming.holds_back() ? mend(incoming) : incoming.slots.value();
+    const agent::SlotRange slots =
+        incoming.holds_back() ? mend(incoming, shard_.report) : incoming.slots.value();
     imported_ = incoming.move;
     if (slots.first < slots.end) shard_.image.slots = cluster::with(shard_.image.slots, slots);
   }
 
+  /// Leaves only the whole keys of the unfinished import in the store. What they lack is no loss of
+  /// this shard, because the former owner may still have the slots.
+  std::optional<cluster::Image> take_partial_import() {
+    Incoming incoming = std::exchange(incoming_, std::nullopt).value();
+    incoming.skip_missing_pieces();
+    Report unused;
+    const agent::SlotRange slots = mend(incoming, unused);
+    if (slots.first == slots.end) return std::nullopt;
+    for (const agent::SlotRange others : cluster::without(SlotSet(1), {slots}))
+      step(cluster::Drop{others});
+    return image_of({slots});
+  }
+
   /// Imports the slots anew, from what the store has and what was held back. Returns them.
-  agent::SlotRange mend(Incoming& incoming) {
+  agent::SlotRange mend(Incoming& incoming, Report& report) {
     base::Rope first = count_piece_of(incoming.move, log_.batches);
     if (incoming.slots) {
       // The deadlines go back to the time of the exporter, like those that were held back.
@@ -378,8 +400,8 @@ class CallReplay {
     // If no piece is missing, the count may differ by the keys that have expired meanwhile.
     if ((incoming.is_damaged || !incoming.exporter_time) &&
         (mended.dropped > 0 || !mended.is_dropped_exact))
-      shard_.report.drop_keys(task_.name + ": a move of hash slots to it is incomplete",
-                              mended.dropped, mended.is_dropped_exact);
+      report.drop_keys(task_.name + ": a move of hash slots to it is incomplete", mended.dropped,
+                       mended.is_dropped_exact);
     const agent::SlotRange slots = incoming.slots.value_or(mended.slots);
     if (slots.first == slots.end) return slots;
     step(cluster::Drop{slots});

@@ -38,7 +38,11 @@ bool has_usable_checkpoint(const Batch& batch) {
 class ImageContext {
  public:
   ImageContext(const Rebuilding& task, const cluster::Applier& applier)
-      : task_(task), shard_(shard_of(applier)), imported_(applier.machine().state().imported) {}
+      : task_(task),
+        shard_(shard_of(applier)),
+        imported_(applier.machine().state().imported),
+        move_(applier.machine().wiring().layout.move),
+        importing_(applier.machine().state().importing) {}
 
   void follow(const Batch& batch) {
     raise_level(batch.level);
@@ -52,11 +56,14 @@ class ImageContext {
       if (const auto* stamp = std::get_if<cluster::Timestamp>(&entry)) raise_time(stamp->time);
       if (const auto* next = std::get_if<cluster::SwitchVersion>(&entry))
         shard_.image.version = std::max(shard_.image.version, next->version);
+      if (const auto* import = std::get_if<cluster::Import>(&entry))
+        if (move_ && move_->id == import->move && move_->id != imported_) importing_ = move_;
     }
     for (const cluster::Step& step : steps_in(batch)) shard_.image.uses_time |= step.asked_time;
   }
 
   const cluster::SlotSet& slots() const { return shard_.image.slots; }
+  const std::optional<cluster::SlotMove>& importing() const { return importing_; }
   Shard take() { return std::move(shard_); }
 
  private:
@@ -69,6 +76,8 @@ class ImageContext {
     shard_.served = wiring.served_slots;
     shard_.version = layout.version;
     shard_.plan = wiring.plan;
+    move_ = layout.move;
+    if (importing_ != move_) importing_.reset();
   }
 
   void raise_level(cluster::Level level) {
@@ -85,6 +94,8 @@ class ImageContext {
   const Rebuilding& task_;
   Shard shard_;
   const cluster::Version imported_;
+  std::optional<cluster::SlotMove> move_;       // of the layout that the log has reached
+  std::optional<cluster::SlotMove> importing_;  // the same, once an entry of it is applied
 };
 
 /// `held` are the group's slots after the batch.
@@ -121,6 +132,13 @@ Shard resume_table(const Rebuilding& task, const cluster::Applier& applier,
   }
   Shard shard = context.take();
   shard.image.values = table.pages();
+  if (const std::optional<cluster::SlotMove>& move = context.importing()) {
+    cluster::Image& part = shard.partial_import.emplace(shard.image);
+    part.slots = {move->slots};
+    for (const agent::SlotRange others : cluster::without(cluster::SlotSet(1), part.slots))
+      table.drop(others);
+    part.values = table.pages();
+  }
   return shard;
 }
 

@@ -279,7 +279,8 @@ class ShardBuilder {
     const std::span<const Batch> left = log.batches.subspan(log.applied);
     // Intact directories may have entries from long after their last state.
     if (is_store_ && (task_.grid.is_damaged || !task_.skips.empty())) {
-      done.shard = left.empty() ? shard_of(applier) : replay_calls(task_, applier, log);
+      const bool is_complete = left.empty() && !applier.machine().state().importing;
+      done.shard = is_complete ? shard_of(applier) : replay_calls(task_, applier, log);
       return "their writes are lost, and later calls may have had other results than their clients "
              "saw";
     }

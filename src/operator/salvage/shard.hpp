@@ -20,6 +20,8 @@ struct Shard {
   cluster::GroupPlan plan{};     ///< in that layout
   Report report{};
   std::set<std::uint64_t> skipped{};  ///< the calls that were left out
+  /// What has arrived of a move within which a damaged log ends. Only a store or a table has one.
+  std::optional<cluster::Image> partial_import{};
 };
 
 /// All is borrowed.

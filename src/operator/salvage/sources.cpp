@@ -99,6 +99,7 @@ class AgentGroups {
       return each.plan.created < replaced_before;
     });
     keep_latest_claims(shards);
+    collect_partial_imports(shards);
     return shards;
   }
 
@@ -109,6 +110,14 @@ class AgentGroups {
     if (!result_.type.empty() && result_.type != found->second.type)
       throw std::runtime_error("the directories hold agents of different types");
     result_.type = found->second.type;
+  }
+
+  /// The latest come first.
+  void collect_partial_imports(std::vector<Shard>& shards) {
+    std::multimap<cluster::Version, cluster::Image, std::greater<>> ranked;
+    for (Shard& each : shards)
+      if (each.partial_import) ranked.emplace(each.version, *std::move(each.partial_import));
+    for (auto& [version, image] : ranked) result_.partial_imports.push_back(std::move(image));
   }
 
   void retire(const cluster::SlotSet& slots) {

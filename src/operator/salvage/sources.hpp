@@ -30,6 +30,9 @@ struct SalvagedAgent {
   std::vector<cluster::Image> images{};  ///< own their bytes, and have no slot in common
   cluster::SlotSet retired{};            ///< of groups that were ignored for that reason
   Report report{};
+  /// See Shard::partial_import. These are the last resort for slots that no other source has. The
+  /// report does not count what they lack.
+  std::vector<cluster::Image> partial_imports{};
 };
 
 /// A slot comes from the first grid that has it, and there from the group that held it last. Groups

@@ -1,5 +1,6 @@
 """Operates an application on real boxes: calls, stuck work, backups, restores and salvages."""
 import json
+import os
 import pathlib
 import shutil
 
@@ -161,3 +162,36 @@ def test_shards_of_different_moments_need_a_salvage(operator):
     assert "send lost" in salvaged.stderr and "send possibly repeated" in salvaged.stderr
     operator.run("resume")
     post_to_all("third")
+
+
+def test_a_salvage_keeps_the_entities_of_a_move_within_which_a_log_ends(operator):
+    service = operator.service
+
+    def place(boxes):
+        settings = service.settings()
+        settings["agents"]["it"].update(replicas=1, shards=len(boxes), boxes=list(boxes))
+        service.configure(settings)
+        service.check("apply", service.file, "--yes")
+
+    keys = [f"{{a}}{number}" for number in range(8)]
+    letter = "<moved>".ljust(60_000, "v")
+    place("a")
+    for key in keys:
+        operator.call(key + "/remind", seconds=0, text=letter)
+        operator.read(key, 1)
+    place("ab")
+    service.stop("a", "b")
+    for box in "ab":
+        shutil.copytree(service.data(box), service.directory / box)
+    service.start_all()
+    log, = (service.directory / "b").glob("*.log")
+    os.truncate(log, log.read_bytes().rindex(b"<moved>"))
+
+    restore = "restore", "a", "b", "--delete-data"
+    operator.fails(1, "no complete data", *restore)
+    operator.fails(0, "part of a move that survives", *restore, "--salvage")
+    operator.run("resume")
+    found = [operator.read(key) for key in keys]
+    assert 4 <= found.count([letter]) == len(keys) - found.count([]) < len(keys)
+    operator.call(keys[0] + "/post", to="other", text="again")
+    assert operator.read("other", 1) == ["again"]

@@ -1,6 +1,7 @@
 """Damaged, cut and copied data directories, damaged backups, and the cost of a restart."""
 import os
 import re
+import shutil
 import unittest
 
 from support import SANITIZED, isolate, wait_until
@@ -158,6 +159,47 @@ class Salvage(ServiceCase):
             os.truncate(log, log.read_bytes().index(b"<5>"))
             self.restore_directories(service, "abc")
             self.assertEqual(missing(service, 20), [])
+
+    def test_a_move_within_which_a_log_ends_is_the_last_resort(self):
+        def restored(*sources):
+            result = service.run("restore", service.file, "kv", *sources, "--delete-data")
+            self.assertEqual(result.returncode, 0, result)
+            redis = service.redis("a")
+            kept = {key: value for key in values if (value := redis("GET", key)) is not None}
+            self.assertTrue(kept.items() <= values.items())
+            return len(kept), result.stderr
+
+        def place(boxes):
+            settings = service.settings()
+            settings["agents"]["kv"].update(replicas=1, shards=len(boxes), boxes=list(boxes))
+            service.configure(settings)
+            service.check("apply", service.file, "--yes")
+
+        def save(box, name):
+            service.stop(box)
+            shutil.copytree(service.data(box), service.directory / name)
+            service.start_all()
+
+        values = {f"{{a}}{number}": f"<moved>{number}".ljust(100_000, "v") for number in range(8)}
+        with self.store() as service:
+            place("a")
+            for key, value in values.items():
+                self.assertEqual(service.redis("a")("SET", key, value), "OK")
+            service.check("backup", service.file, "kv", "-o", "kv.backup")
+            save("a", "before")
+            place("ab")
+            save("a", "source")
+            save("b", "target")
+            log, = (service.directory / "target").glob("*.log")
+            os.truncate(log, log.read_bytes().rindex(b"<moved>"))
+
+            self.assert_fails(service, "no complete data.*keep what is left of them with --salvage",
+                              "restore", "kv", "source", "target", "--delete-data")
+            kept, report = restored("source", "target", "--salvage")
+            self.assertIn(kept, (6, 7))
+            self.assertRegex(report, "part of a move that survives(?s:.*)keys dropped: an unknown")
+            self.assertEqual(restored("source", "target", "kv.backup", "--salvage")[0], 8)
+            self.assertEqual(restored("before", "target", "--salvage")[0], 8)
 
     def test_a_damaged_backup_is_salvaged_only_on_request(self):
         with self.store("a", shards=2) as service:

@@ -382,6 +382,11 @@ class ShardLog {
   }
 
   salvage::Shard intact() { return without({}); }
+  salvage::Shard ending_before(std::size_t end) {
+    std::set<std::size_t> lost;
+    while (end < batches.size()) lost.insert(end++);
+    return without(lost);
+  }
   /// These batches are lost, and so is an additional one before the batch `follows_gap`.
   salvage::Shard without(const std::set<std::size_t>& lost, std::size_t follows_gap = SIZE_MAX) {
     base::FieldWriter records;
@@ -506,6 +511,24 @@ TEST_P(SalvagedImport, ALostEntryOfItCostsOnlyWholeKeysAndCountsThem) {
     for (std::size_t later = batch + 1; later < end_; ++later) rest.insert(later);
     expect_counted(log_->without(rest));
   }
+}
+
+TEST_P(SalvagedImport, ALogThatEndsWithinItKeepsTheWholeKeysThatHaveArrived) {
+  Contents arrived;
+  for (std::size_t end = first_ + 1; end < end_; ++end) {
+    SCOPED_TRACE(end);
+    const salvage::Shard shard = log_->ending_before(end);
+    const cluster::Image part = shard.partial_import.value_or(cluster::Image());
+    const agent::SlotRange moved = agent::SlotRange::of_key("a");
+    ASSERT_TRUE(cluster::covers(part.slots, moved));
+    EXPECT_FALSE(cluster::covers(shard.image.slots, moved));
+    EXPECT_EQ(shard.report.dropped_keys, 0U);
+    const Contents earlier = std::exchange(arrived, contents_of(keyspace_of(part)));
+    EXPECT_TRUE(std::ranges::includes(all_, arrived)) << "a key has other contents";
+    EXPECT_TRUE(std::ranges::includes(arrived, earlier));
+  }
+  EXPECT_GE(arrived.size(), 5U);
+  EXPECT_FALSE(log_->ending_before(end_).partial_import);
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, SalvagedImport, testing::Values(2, cluster::kLevels.max));

@@ -67,6 +67,7 @@ struct Backup {
   std::vector<cluster::Image> images{};
   bool is_salvaged = false;  ///< from a damaged source
   salvage::Report report{};
+  std::vector<cluster::Image> partial_imports{};  ///< see salvage::SalvagedAgent
 };
 
 /// Verifies the whole file and shows progress. Throws like BackupWriter.

@@ -200,7 +200,10 @@ Backup salvage_service(const std::vector<salvage::Directory>& directories,
     warn_of_loss(
         "some hash slots are only in shards that the grid has since retired or replaced, which are "
         "not used; for that older state, list only the directories from before that change");
-  return {{.type = found.type}, std::move(found.images), false, std::move(found.report)};
+  return {.header = {.type = found.type},
+          .images = std::move(found.images),
+          .report = std::move(found.report),
+          .partial_imports = std::move(found.partial_imports)};
 } catch (const std::runtime_error& error) {
   throw base::CannotStart(fmt::format("{}: {}", fmt::join(options.sources, ", "), error.what()));
 }
@@ -244,6 +247,29 @@ Backup salvage_directories(const std::vector<std::string>& paths, const Operator
   return all;
 }
 
+/// With --salvage, the slots that no source has whole get what a move has left of them, or nothing.
+void salvage_missing_slots(Backup& all, const OperatorOptions& options) {
+  const std::size_t lacking = cluster::count_of(salvage::missing_slots(all.images));
+  salvage::fill_missing_slots(all.images, std::exchange(all.partial_imports, {}));
+  const cluster::SlotSet missing = salvage::missing_slots(all.images);
+  const std::size_t partial = lacking - cluster::count_of(missing);
+  const std::string lack = fmt::format("no {}data for {} of {} hash slots",
+                                       partial > 0 ? "complete " : "", lacking, agent::kHashSlots);
+  if (!options.salvage || all.images.empty()) {
+    const std::string remedy = partial > 0 ? "keep what is left of them" : "leave them empty";
+    throw base::CannotStart(lack +
+                            "; list a surviving directory for every shard, or a backup last" +
+                            (all.images.empty() ? "" : ", or " + remedy + " with --salvage"));
+  }
+  if (partial == 0)
+    warn_of_loss(lack + "; they stay empty");
+  else
+    warn_of_loss(fmt::format("{}; for {} of them, using the part of a move that survives{}", lack,
+                             partial, missing.empty() ? "" : "; the others stay empty"));
+  if (!missing.empty()) all.images.push_back({missing});
+  all.report.is_dropped_exact = false;
+}
+
 }  // namespace
 
 Backup read_restore_source(const OperatorOptions& options) {
@@ -271,17 +297,7 @@ Backup read_restore_source(const OperatorOptions& options) {
     missing = salvage::missing_slots(all.images);
     all.is_salvaged |= backup.is_salvaged;
   }
-  if (!missing.empty()) {
-    const std::string lack = fmt::format("no data for {} of {} hash slots",
-                                         cluster::count_of(missing), agent::kHashSlots);
-    if (!options.salvage || all.images.empty())
-      throw base::CannotStart(lack +
-                              "; list a surviving directory for every shard, or a backup last" +
-                              (all.images.empty() ? "" : ", or leave them empty with --salvage"));
-    warn_of_loss(lack + "; they stay empty");
-    all.images.push_back({missing});
-    all.report.is_dropped_exact = false;
-  }
+  if (!missing.empty()) salvage_missing_slots(all, options);
   all.is_salvaged |= all.report.has_losses() || !options.skipped_calls.empty();
   if (all.is_salvaged) warn_of_loss(all.report.summary());
   if (target_application(all.header.type, options)) reconcile_shards(all, options);
