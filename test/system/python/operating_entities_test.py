@@ -189,7 +189,7 @@ def test_a_salvage_keeps_the_entities_of_a_move_within_which_a_log_ends(operator
 
     restore = "restore", "a", "b", "--delete-data"
     operator.fails(1, "no complete data", *restore)
-    operator.fails(0, "part of a move that survives", *restore, "--salvage")
+    operator.fails(0, "entities from that move may lack their timers", *restore, "--salvage")
     operator.run("resume")
     found = [operator.read(key) for key in keys]
     assert 4 <= found.count([letter]) == len(keys) - found.count([]) < len(keys)

@@ -264,8 +264,13 @@ void salvage_missing_slots(Backup& all, const OperatorOptions& options) {
   if (partial == 0)
     warn_of_loss(lack + "; they stay empty");
   else
-    warn_of_loss(fmt::format("{}; for {} of them, using the part of a move that survives{}", lack,
-                             partial, missing.empty() ? "" : "; the others stay empty"));
+    warn_of_loss(
+        lack + "; using the part of a move that survives" +
+        (missing.empty() ? "" : fmt::format(" for {}, and leaving the others empty", partial)));
+  if (partial > 0 && target_application(all.header.type, options))
+    warn_of_loss(
+        "the entities from that move may lack their timers, sends, tasks, parked events and "
+        "idempotency keys");
   if (!missing.empty()) all.images.push_back({missing});
   all.report.is_dropped_exact = false;
 }
