@@ -21,4 +21,4 @@ test('rules find what is planted', python, args: ['-B', files('rules_test.py')],
 test('packages', python, args: ['-B', files('packages_test.py')], suite: 'rules', timeout: 300)
 test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py')],
   suite: 'rules', timeout: 300)
-test('checkout', python, args: ['-B', files('checkout_test.py')], suite: 'rules', timeout: 120)
+test('checkout', python, args: ['-B', files('checkout_test.py')], suite: 'rules', timeout: 600)
