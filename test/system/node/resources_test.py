@@ -177,8 +177,12 @@ class Resources(grid.SystemTest):
             os.kill(loop, signal.SIGCONT)
         os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
         os.sched_setaffinity(thread, {processor})
-        self.assertTrue(eventually(
-            lambda: node.events("silence_excused", because=NO_PROCESSOR)), node.log())
+
+        def is_excused() -> bool:
+            g.broadcast(1, 30_000 * b"x")  # the scheduler may let a thread with little work run
+            return bool(node.events("silence_excused", because=NO_PROCESSOR))
+
+        self.assertTrue(eventually(is_excused), node.log())
         for loop in self.loops:
             os.kill(loop, signal.SIGSTOP)
         with contextlib.suppress(PermissionError):  # other programs may keep the CPU busy
