@@ -87,6 +87,7 @@ class DirectorySorter {
         owners[stretch_of(each)] = cluster::decode_stored<cluster::Manifest>(*each.bytes).group;
       }
     }
+    const std::size_t earlier_snapshots = snapshots.size();
     for (const int stream : {first + 1, first + 2})
       for (Snapshot& each : find_snapshots(values_after(from_, stream, erased), from_.holes)) {
         grid = each.header.layout.grid;
@@ -102,10 +103,16 @@ class DirectorySorter {
       }
     for (const int stream : {first + 3, first + 4})
       add_journals(values_after(from_, stream, erased), owners);
-    if (!owners.empty()) has_intact_end[owners.rbegin()->second] = ends_intact(first, erased);
+    const bool is_intact = ends_intact(first, erased, owners);
+    if (!owners.empty())
+      has_intact_end[owners.rbegin()->second] = is_intact;
+    else if (!is_intact)  // Only the snapshots still say whose log it was.
+      for (const Snapshot& each : std::span(snapshots).subspan(earlier_snapshots))
+        has_intact_end.try_emplace(each.header.state.life, false);
   }
 
-  bool ends_intact(int first, std::uint64_t erased) const {
+  /// An entry whose group is unknown is left out, so it counts as damage.
+  bool ends_intact(int first, std::uint64_t erased, const Owners& owners) const {
     std::uint64_t damage = from_.holes.empty() ? 0 : from_.holes.back().first;
     std::uint64_t last_entry = erased;
     for (const int stream : {first + 3, first + 4}) {
@@ -114,7 +121,8 @@ class DirectorySorter {
         return !each.bytes || has_commands(*each.bytes);
       });
       if (last == values.rend()) continue;
-      std::uint64_t& latest = last->bytes ? last_entry : damage;
+      const bool is_used = last->bytes && owner_in(owners, stretch_of(*last)) != 0;
+      std::uint64_t& latest = is_used ? last_entry : damage;
       latest = std::max(latest, last->number);
     }
     return !is_cut_ && damage <= last_entry;

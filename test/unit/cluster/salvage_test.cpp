@@ -533,6 +533,59 @@ TEST_P(SalvagedImport, ALogThatEndsWithinItKeepsTheWholeKeysThatHaveArrived) {
 
 INSTANTIATE_TEST_SUITE_P(Levels, SalvagedImport, testing::Values(2, cluster::kLevels.max));
 
+/// Only the first part of a batch says whose it is.
+TEST(SalvagedEnd, IsDamagedIfOnlyLaterPartsOfTheLastBatchSurvive) {
+  SingleReplica grid(kStore);
+  grid.send({"SET", "early", "value"});
+  grid.send({"SET", "last", std::string(20'000, 'l')});
+  TestBox::Disk disk = grid['a'].disk;
+  const auto has_part = [](std::string_view value) {
+    return value.find("llll") != std::string_view::npos;
+  };
+  std::vector<std::string> parts;
+  for (auto& [id, stream] : disk) {
+    const auto first = std::ranges::find_if(stream.appended, has_part);
+    if (first == stream.appended.end()) continue;
+    // Each part gets a value of its own, and the record of their decision is not written yet.
+    salvage::SalvagedLog log;
+    for (const std::string& value : stream.appended)
+      log.add(std::vector{store::Salvaged{.bytes = value}});
+    for (const salvage::Link& link : log.links_from({})) {
+      base::FieldWriter record;
+      record.word("accept 1.0").number(link.slot).string(link.command);
+      if (has_part(link.command)) parts.push_back(record.take());
+    }
+    stream.appended.erase(first, stream.appended.end());
+    stream.appended.insert(stream.appended.end(), parts.begin(), parts.end());
+  }
+  ASSERT_GE(parts.size(), 3U);
+  const BoxFiles files(disk);
+  EXPECT_FALSE(salvage_x(grid, {&files}).report.has_losses());
+  for (const auto& [stream, values] : files.read().salvaged.agents)
+    for (const store::Salvaged& each : values)
+      if (each.bytes == parts[0]) BoxFiles::flip(*each.bytes, true);
+  const salvage::SalvagedAgent found = salvage_x(grid, {&files});
+  EXPECT_EQ(contents_of(keyspace_of(found.images.at(0))).size(), 1U);
+  EXPECT_TRUE(found.report.has_losses()) << fmt::to_string(fmt::join(found.report.warnings, "\n"));
+
+  // Without the manifest and the earlier batches, only the snapshot names the group.
+  for (auto& [id, stream] : disk) {
+    if (std::ranges::any_of(stream.appended, has_part))
+      stream.appended.assign(parts.begin(), parts.end());
+  }
+  const BoxFiles unnamed(disk);
+  for (const auto& [stream, values] : unnamed.read().salvaged.agents) {
+    const int offset = stream.value - cluster::kFirstReplicaStream;
+    const bool has_manifest = offset >= 0 && offset % cluster::ReplicaStore::kStreams == 0;
+    for (const store::Salvaged& each : values)
+      if (each.bytes && (has_manifest || each.bytes == parts[0]))
+        BoxFiles::flip(*each.bytes, false);
+  }
+  const salvage::SalvagedAgent from_snapshot = salvage_x(grid, {&unnamed});
+  EXPECT_EQ(from_snapshot.images.size(), 1U);
+  EXPECT_TRUE(from_snapshot.report.has_losses());
+}
+
 TEST(SalvagedStream, ALostChangeOfAConsumerGroupIsReported) {
   SingleReplica grid(kStore);
   grid.send({"XADD", "jobs", "1-1", "job", "one"});
