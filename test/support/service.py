@@ -79,6 +79,19 @@ class Service(Cluster):
     def data(self, box):
         return self.directory / "ovid-data" / self.settings()["name"] / box
 
+    def save(self, box, name):
+        """Copies the data of the box to the directory `name`, while the box is stopped."""
+        self.stop(box)
+        shutil.copytree(self.data(box), self.directory / name)
+        self.start_all()
+
+    def place(self, agent, boxes):
+        """Gives the agent one shard, with a single replica, on each of these boxes."""
+        settings = self.settings()
+        settings["agents"][agent].update(replicas=1, shards=len(boxes), boxes=list(boxes))
+        self.configure(settings)
+        self.check("apply", self.file, "--yes")
+
     def wipe(self, *boxes):
         """Kills the boxes and deletes their data."""
         self.kill(*(box for box in boxes if box in self.processes))

@@ -134,10 +134,7 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
 
 def test_shards_of_different_moments_need_a_salvage(operator):
     service = operator.service
-    settings = service.settings()
-    settings["agents"]["it"].update(replicas=1, boxes=["a", "b"])
-    service.configure(settings)
-    service.check("apply", service.file, "--yes")
+    service.place("it", "ab")
     keys = [f"key{number}" for number in range(8)]
 
     def post_to_all(text):
@@ -146,15 +143,10 @@ def test_shards_of_different_moments_need_a_salvage(operator):
         wait_until(lambda: all(text in operator.read(key) for key in keys)
                    and operator.total("sends") == 0, "the acknowledgements")
 
-    def save(box, name):
-        service.stop(box)
-        shutil.copytree(service.data(box), service.directory / name)
-        service.start_all()
-
     post_to_all("first")
-    save("a", "early")
+    service.save("a", "early")
     post_to_all("second")
-    save("b", "late")
+    service.save("b", "late")
     restore = "restore", "early", "late", "--delete-data"
     operator.fails(1, "--salvage", *restore)
     salvaged = operator.run(*restore, "--salvage")
@@ -166,24 +158,15 @@ def test_shards_of_different_moments_need_a_salvage(operator):
 
 def test_a_salvage_keeps_the_entities_of_a_move_within_which_a_log_ends(operator):
     service = operator.service
-
-    def place(boxes):
-        settings = service.settings()
-        settings["agents"]["it"].update(replicas=1, shards=len(boxes), boxes=list(boxes))
-        service.configure(settings)
-        service.check("apply", service.file, "--yes")
-
     keys = [f"{{a}}{number}" for number in range(8)]
     letter = "<moved>".ljust(60_000, "v")
-    place("a")
+    service.place("it", "a")
     for key in keys:
         operator.call(key + "/remind", seconds=0, text=letter)
         operator.read(key, 1)
-    place("ab")
-    service.stop("a", "b")
+    service.place("it", "ab")
     for box in "ab":
-        shutil.copytree(service.data(box), service.directory / box)
-    service.start_all()
+        service.save(box, box)
     log, = (service.directory / "b").glob("*.log")
     os.truncate(log, log.read_bytes().rindex(b"<moved>"))
 

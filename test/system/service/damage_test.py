@@ -1,7 +1,6 @@
 """Damaged, cut and copied data directories, damaged backups, and the cost of a restart."""
 import os
 import re
-import shutil
 import unittest
 
 from support import SANITIZED, isolate, wait_until
@@ -169,27 +168,16 @@ class Salvage(ServiceCase):
             self.assertTrue(kept.items() <= values.items())
             return len(kept), result.stderr
 
-        def place(boxes):
-            settings = service.settings()
-            settings["agents"]["kv"].update(replicas=1, shards=len(boxes), boxes=list(boxes))
-            service.configure(settings)
-            service.check("apply", service.file, "--yes")
-
-        def save(box, name):
-            service.stop(box)
-            shutil.copytree(service.data(box), service.directory / name)
-            service.start_all()
-
         values = {f"{{a}}{number}": f"<moved>{number}".ljust(100_000, "v") for number in range(8)}
         with self.store() as service:
-            place("a")
+            service.place("kv", "a")
             for key, value in values.items():
                 self.assertEqual(service.redis("a")("SET", key, value), "OK")
             service.check("backup", service.file, "kv", "-o", "kv.backup")
-            save("a", "before")
-            place("ab")
-            save("a", "source")
-            save("b", "target")
+            service.save("a", "before")
+            service.place("kv", "ab")
+            service.save("a", "source")
+            service.save("b", "target")
             log, = (service.directory / "target").glob("*.log")
             os.truncate(log, log.read_bytes().rindex(b"<moved>"))
 
