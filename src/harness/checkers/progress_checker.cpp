@@ -41,6 +41,9 @@ void ProgressChecker::configure(cluster::Settings& settings) {
   settings.tuning.batch_bytes = settings.tuning.pipeline_slots == 1 ? 1024 : 512;
   // An import of slots can fill a batch by itself, and the clients still need their 1 KiB.
   if (run_.scenario.files.size() > 1) settings.tuning.batch_bytes *= 2;
+  // The pipeline counts log slots, so a batch that took several would leave less in flight.
+  settings.tuning.chunk_bytes =
+      std::max(settings.tuning.chunk_bytes, 2 * settings.tuning.batch_bytes);
 }
 
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.

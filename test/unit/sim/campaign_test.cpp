@@ -104,6 +104,20 @@ TEST(ASeed, DrawsFactorsOfTheWaitsOfARealNodeOfTheGrid) {
   EXPECT_EQ(hellos, (std::set<base::Duration>{50ms, 100ms, 150ms, 750ms, 1500ms, 2250ms}));
 }
 
+TEST(ASeed, DrawsNoTinyConnectionWhereLatencyIsChecked) {
+  const auto smallest = [](bool progress) {
+    CampaignOptions campaign = options("all");
+    campaign.draw = true;
+    campaign.mode = ServiceMode{.progress = progress};
+    std::set<std::size_t> capacities;
+    for (std::uint64_t seed = 1; seed <= 50; ++seed)
+      capacities.insert(drawn_by(campaign, seed).network.in_flight_max);
+    return *capacities.begin();
+  };
+  EXPECT_EQ(smallest(false), 8U);
+  EXPECT_EQ(smallest(true), 64U);
+}
+
 TEST(ASeed, LetsAFaultLastForEverWhereAllCanNoticeItInTime) {
   const auto permanent = [](int nodes) {
     CampaignOptions campaign = options("all");
