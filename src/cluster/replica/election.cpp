@@ -16,6 +16,8 @@ constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
 constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
 /// A planned leader that is farther from a majority would slow down every call of its shard.
 constexpr base::Duration kTakeoverRoundTripMax = std::chrono::milliseconds(100);
+/// How long a new group's voters may take to hear of a distant replica, and to report back.
+constexpr base::Duration kFirstReportDelayMax = std::chrono::milliseconds(500);
 constexpr int kBackoffDoublingsMax = 3;
 /// A replica that lags more would make an election slow.
 constexpr paxos::Slot kCandidateLagMax = 64;
@@ -129,7 +131,10 @@ bool Election::has_leader(const ReplicaStatus& own, const Survey& seen) const {
 /// The best candidate goes first. The others follow later, because it may not get through.
 bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const {
   const auto priority = ElectionPriority::from_wire(own.priority);
+  const bool is_new = !own.settled && box_.now() < started_at_ + kFirstReportDelayMax;
   const bool is_best = std::ranges::all_of(seen.peers, [&](const auto& peer) {
+    // A peer without a rank may not have heard of this replica, and be electing a nearer leader.
+    if (is_new && seen.sees_all && peer.second.rank == 0) return false;
     // A peer that has just started may be about to report a higher priority.
     if (!peer.second.is_eligible()) return box_.now() > eligible_since_ + kTick / 2;
     return priority == peer.second ? box_.self < peer.first : priority > peer.second;

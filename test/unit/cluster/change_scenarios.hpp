@@ -80,6 +80,20 @@ OVID_SCENARIO(a_distant_box_deposes_no_working_leader) {
   grid.until(leads);
 }
 
+OVID_SCENARIO(a_distant_box_deposes_no_first_leader) {
+  for (const int delay_ms : {40, 60, 80, 100}) {
+    ProbeGrid grid(kStore);
+    grid['c'].delay = std::chrono::milliseconds(delay_ms);
+    grid.place("abc", 3, 4);
+    grid.apply();
+    grid.until([&] {
+      for (const auto& [id, plan] : grid.layout().groups)
+        require(leader_of(grid['a'].supervisor->reports(), id) != 2, "the distant box leads");
+      return grid.layout().groups.size() == 5 && !grid.layout().change;
+    });
+  }
+}
+
 OVID_SCENARIO(agents_lost_during_a_change_can_be_restored) {
   ProbeGrid grid("probe", true);
   grid.place("abd", 3);
