@@ -104,21 +104,21 @@ class DirectorySorter {
     for (const int stream : {first + 3, first + 4})
       add_journals(values_after(from_, stream, erased), owners);
     const bool is_intact = ends_intact(first, erased, owners);
-    if (!owners.empty())
-      has_intact_end[owners.rbegin()->second] = is_intact;
-    else if (!is_intact)  // Only the snapshots still say whose log it was.
+    if (!owners.empty()) has_intact_end[owners.rbegin()->second] = is_intact;
+    if (!is_intact)  // The snapshots may be all that is left of the last owner.
       for (const Snapshot& each : std::span(snapshots).subspan(earlier_snapshots))
         has_intact_end.try_emplace(each.header.state.life, false);
   }
 
-  /// An entry whose group is unknown is left out, so it counts as damage.
+  /// An entry whose group is unknown is left out, so it counts as damage. A decision does not
+  /// show where the log ended, because a follower may learn it after it has accepted later slots.
   bool ends_intact(int first, std::uint64_t erased, const Owners& owners) const {
     std::uint64_t damage = from_.holes.empty() ? 0 : from_.holes.back().first;
     std::uint64_t last_entry = erased;
     for (const int stream : {first + 3, first + 4}) {
       const Values values = values_after(from_, stream, erased);
       const auto last = std::find_if(values.rbegin(), values.rend(), [](const auto& each) {
-        return !each.bytes || has_commands(*each.bytes);
+        return !each.bytes || has_accept(*each.bytes);
       });
       if (last == values.rend()) continue;
       const bool is_used = last->bytes && owner_in(owners, stretch_of(*last)) != 0;
@@ -181,6 +181,7 @@ Directory read_directory(std::string name, std::span<const store::File> files) {
 
 std::vector<GridRecords> sort_records(std::span<const Directory> directories, Report& report) {
   std::vector<GridRecords> grids;
+  bool has_unknown_grid = false;  // A damaged directory that names no grid may belong to any.
   for (const Directory& directory : directories) {
     DirectorySorter sorted(directory);
     if (sorted.grid == 0)
@@ -189,6 +190,7 @@ std::vector<GridRecords> sort_records(std::span<const Directory> directories, Re
       report.warnings.push_back(fmt::format("{}: left out {} whose group or grid is unknown",
                                             directory.name,
                                             base::counted(sorted.unowned, "log record")));
+    has_unknown_grid |= sorted.grid == 0 && directory.refusal;
     if (sorted.grid == 0) continue;
     const auto known = std::ranges::find(grids, sorted.grid, &GridRecords::id);
     GridRecords& grid =
@@ -208,10 +210,13 @@ std::vector<GridRecords> sort_records(std::span<const Directory> directories, Re
     for (const auto& [group, records] : sorted.doubtful)
       grid.groups[group].log.add_doubtful(records);
   }
-  for (GridRecords& grid : grids)
+  for (GridRecords& grid : grids) {
+    grid.is_damaged |= has_unknown_grid;
+    grid.is_cut |= has_unknown_grid;
     for (auto& [id, group] : grid.groups)
       std::ranges::stable_sort(group.snapshots, std::greater(),
                                [](const Snapshot& each) { return each.header.position.next; });
+  }
   return grids;
 }
 

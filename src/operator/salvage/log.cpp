@@ -240,6 +240,12 @@ bool has_commands(std::string_view records) {
                              [](const auto& each) { return !each.command.empty(); });
 }
 
+bool has_accept(std::string_view records) {
+  return std::ranges::any_of(journal_records(records), [](const auto& each) {
+    return each.kind == "accept" && !each.command.empty();
+  });
+}
+
 LogOwner owner_of(std::string_view records, OpenBatches& open) {
   LogOwner owner;
   for (const JournalRecord& record : journal_records(records)) {

@@ -64,6 +64,7 @@ using OpenBatches = std::map<std::uint64_t, std::string>;
 /// Without a label, only a whole entry shows the group. `open` joins those that span values.
 LogOwner owner_of(std::string_view records, OpenBatches& open);
 bool has_commands(std::string_view records);
+bool has_accept(std::string_view records);
 
 /// A batch whose beginning is there.
 struct Batch {

@@ -533,57 +533,102 @@ TEST_P(SalvagedImport, ALogThatEndsWithinItKeepsTheWholeKeysThatHaveArrived) {
 
 INSTANTIATE_TEST_SUITE_P(Levels, SalvagedImport, testing::Values(2, cluster::kLevels.max));
 
-/// Only the first part of a batch says whose it is.
-TEST(SalvagedEnd, IsDamagedIfOnlyLaterPartsOfTheLastBatchSurvive) {
-  SingleReplica grid(kStore);
-  grid.send({"SET", "early", "value"});
-  grid.send({"SET", "last", std::string(20'000, 'l')});
-  TestBox::Disk disk = grid['a'].disk;
-  const auto has_part = [](std::string_view value) {
-    return value.find("llll") != std::string_view::npos;
-  };
-  std::vector<std::string> parts;
-  for (auto& [id, stream] : disk) {
-    const auto first = std::ranges::find_if(stream.appended, has_part);
-    if (first == stream.appended.end()) continue;
-    // Each part gets a value of its own, and the record of their decision is not written yet.
-    salvage::SalvagedLog log;
-    for (const std::string& value : stream.appended)
-      log.add(std::vector{store::Salvaged{.bytes = value}});
-    for (const salvage::Link& link : log.links_from({})) {
-      base::FieldWriter record;
-      record.word("accept 1.0").number(link.slot).string(link.command);
-      if (has_part(link.command)) parts.push_back(record.take());
+/// The last write of a store spans several log slots, whose decision is not recorded yet.
+class SalvagedEnd : public testing::Test {
+ protected:
+  void SetUp() override {
+    grid_.send({"SET", "early", "value"});
+    grid_.send({"SET", "last", std::string(20'000, 'l')});
+    disk_ = grid_['a'].disk;
+    const auto has_part = [](std::string_view value) {
+      return value.find("llll") != std::string_view::npos;
+    };
+    for (auto& [id, stream] : disk_) {
+      const auto first = std::ranges::find_if(stream.appended, has_part);
+      if (first == stream.appended.end()) continue;
+      salvage::SalvagedLog log;
+      for (const std::string& value : stream.appended)
+        log.add(std::vector{store::Salvaged{.bytes = value}});
+      for (const salvage::Link& link : log.links_from({})) {
+        base::FieldWriter record;
+        record.word(has_part(link.command) ? "accept 1.0" : "decide");
+        record.number(link.slot).string(link.command);
+        if (has_part(link.command))
+          parts_.push_back(record.take());
+        else if (parts_.empty())
+          earlier_decision_ = record.take();
+      }
+      stream.appended.erase(first, stream.appended.end());
+      stream.appended.insert(stream.appended.end(), parts_.begin(), parts_.end());
+      journal_ = &stream.appended;
+      const int offset = (id - cluster::kFirstReplicaStream) % cluster::ReplicaStore::kStreams;
+      manifests_ = static_cast<agent::StreamId>(id - offset);
     }
-    stream.appended.erase(first, stream.appended.end());
-    stream.appended.insert(stream.appended.end(), parts.begin(), parts.end());
+    ASSERT_GE(parts_.size(), 3U);
+    const BoxFiles files(disk_);
+    ASSERT_FALSE(salvage_x(grid_, {&files}).report.has_losses());
   }
-  ASSERT_GE(parts.size(), 3U);
-  const BoxFiles files(disk);
-  EXPECT_FALSE(salvage_x(grid, {&files}).report.has_losses());
-  for (const auto& [stream, values] : files.read().salvaged.agents)
-    for (const store::Salvaged& each : values)
-      if (each.bytes == parts[0]) BoxFiles::flip(*each.bytes, true);
-  const salvage::SalvagedAgent found = salvage_x(grid, {&files});
-  EXPECT_EQ(contents_of(keyspace_of(found.images.at(0))).size(), 1U);
-  EXPECT_TRUE(found.report.has_losses()) << fmt::to_string(fmt::join(found.report.warnings, "\n"));
 
-  // Without the manifest and the earlier batches, only the snapshot names the group.
-  for (auto& [id, stream] : disk) {
-    if (std::ranges::any_of(stream.appended, has_part))
-      stream.appended.assign(parts.begin(), parts.end());
+  salvage::SalvagedAgent salvage_without(const std::set<std::string>& lost, bool in_header) const {
+    const BoxFiles files(disk_);
+    for (const auto& [stream, values] : files.read().salvaged.agents)
+      for (const store::Salvaged& each : values)
+        if (each.bytes && lost.contains(std::string(*each.bytes)))
+          BoxFiles::flip(*each.bytes, in_header);
+    return salvage_x(grid_, {&files});
   }
-  const BoxFiles unnamed(disk);
-  for (const auto& [stream, values] : unnamed.read().salvaged.agents) {
-    const int offset = stream.value - cluster::kFirstReplicaStream;
-    const bool has_manifest = offset >= 0 && offset % cluster::ReplicaStore::kStreams == 0;
+
+  SingleReplica grid_{kStore};
+  TestBox::Disk disk_;
+  agent::StreamId manifests_ = 0;
+  std::deque<std::string>* journal_ = nullptr;
+  std::vector<std::string> parts_;  // one value of the journal for each slot
+  std::string earlier_decision_;
+};
+
+/// Only the first part of a batch says whose it is.
+TEST_F(SalvagedEnd, IsDamagedIfOnlyLaterPartsOfTheLastBatchSurvive) {
+  const salvage::SalvagedAgent found = salvage_without({parts_[0]}, true);
+  EXPECT_EQ(contents_of(keyspace_of(found.images.at(0))).size(), 1U);
+  EXPECT_FALSE(found.report.is_lost_exact);
+}
+
+TEST_F(SalvagedEnd, IsDamagedIfOnlyTheSnapshotNamesTheGroup) {
+  journal_->assign(parts_.begin(), parts_.end());
+  const auto found = salvage_without({disk_.at(manifests_).checkpoint.value(), parts_[0]}, false);
+  EXPECT_EQ(found.images.size(), 1U);
+  EXPECT_FALSE(found.report.is_lost_exact);
+}
+
+TEST_F(SalvagedEnd, IsDamagedIfOnlyTheManifestOfAFormerOwnerSurvives) {
+  journal_->assign(parts_.begin(), parts_.end());
+  auto& stream = disk_.at(manifests_);
+  const std::string lost = stream.checkpoint.value();
+  stream.checkpoint = cluster::encode(cluster::Manifest{.group = 99});
+  stream.appended = {lost};
+  const salvage::SalvagedAgent found = salvage_without({lost, parts_[0]}, true);
+  EXPECT_EQ(found.images.size(), 1U);
+  EXPECT_FALSE(found.report.is_lost_exact);
+}
+
+/// A follower may learn a decision after it has accepted later slots.
+TEST_F(SalvagedEnd, IsDamagedIfOnlyADecisionFollowsTheDamage) {
+  journal_->push_back(earlier_decision_);
+  const salvage::SalvagedAgent found = salvage_without({parts_.begin(), parts_.end()}, false);
+  EXPECT_EQ(contents_of(keyspace_of(found.images.at(0))).size(), 1U);
+  EXPECT_FALSE(found.report.is_lost_exact);
+}
+
+TEST(SalvagedMinority, HasAnUnknownEndIfAnotherDirectoryIsDamagedBeyondRecognition) {
+  ProbeGrid grid(kStore);
+  grid.call('a', "put k v");
+  const BoxFiles intact(grid['a'].disk);
+  const BoxFiles ruined(grid['b'].disk);
+  for (const auto& [stream, values] : ruined.read().salvaged.agents)
     for (const store::Salvaged& each : values)
-      if (each.bytes && (has_manifest || each.bytes == parts[0]))
-        BoxFiles::flip(*each.bytes, false);
-  }
-  const salvage::SalvagedAgent from_snapshot = salvage_x(grid, {&unnamed});
-  EXPECT_EQ(from_snapshot.images.size(), 1U);
-  EXPECT_TRUE(from_snapshot.report.has_losses());
+      if (each.bytes && !each.bytes->empty()) BoxFiles::flip(*each.bytes, false);
+  EXPECT_TRUE(salvage_x(grid, {&intact}).report.is_lost_exact);
+  EXPECT_FALSE(salvage_x(grid, {&ruined, &intact}).report.is_lost_exact);
 }
 
 TEST(SalvagedStream, ALostChangeOfAConsumerGroupIsReported) {
