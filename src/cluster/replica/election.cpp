@@ -134,6 +134,7 @@ bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const
   const bool is_new = !own.settled && box_.now() < started_at_ + kFirstReportDelayMax;
   const bool is_best = std::ranges::all_of(seen.peers, [&](const auto& peer) {
     // A peer without a rank may not have heard of this replica, and be electing a nearer leader.
+    // It may also be unfit to lead, and then delays the first election until the limit.
     if (is_new && seen.sees_all && peer.second.rank == 0) return false;
     // A peer that has just started may be about to report a higher priority.
     if (!peer.second.is_eligible()) return box_.now() > eligible_since_ + kTick / 2;
