@@ -211,7 +211,6 @@ std::vector<GridRecords> sort_records(std::span<const Directory> directories, Re
       grid.groups[group].log.add_doubtful(records);
   }
   for (GridRecords& grid : grids) {
-    grid.is_damaged |= has_unknown_grid;
     grid.is_cut |= has_unknown_grid;
     for (auto& [id, group] : grid.groups)
       std::ranges::stable_sort(group.snapshots, std::greater(),

@@ -43,7 +43,7 @@ struct GridRecords {
   std::set<cluster::Version> stored{};  ///< the last layout of each directory
   std::map<cluster::GroupId, GroupRecords> groups{};
   bool is_damaged = false;
-  bool is_cut = false;  ///< a directory has lost its end, and any group that was created there
+  bool is_cut = false;  ///< a directory has lost its end or its grid's id, and so any group
 };
 
 /// In the order of their first directories. Leaves out and reports what cannot be told whose it is.

@@ -319,9 +319,9 @@ class ShardBuilder {
   }
 
   void report_end(const cluster::Applier& applier, Report& report) const {
-    if (!task_.grid.is_damaged || !(task_.grid.is_cut || records_.has_damaged_end) ||
-        2 * records_.intact_ends > applier.position().voters.size())
-      return;
+    const bool may_be_cut =
+        task_.grid.is_cut || (task_.grid.is_damaged && records_.has_damaged_end);
+    if (!may_be_cut || 2 * records_.intact_ends > applier.position().voters.size()) return;
     report.is_lost_exact = false;
     report.warnings.push_back(task_.name +
                               ": the end of the log is damaged, so later writes, reshardings and "
