@@ -69,10 +69,12 @@ void Client::work(agent::Effects& effects) {
   if (number_) ++*number_;
   asked_ = true;
   tries_ = 0;
+  conflicts_ = 0;
   ask(effects);
 }
 
 void Client::ask(agent::Effects& effects) {
+  if (!number_) ++queries_;
   const std::string text = number_ ? fmt::format("{} {} {}", self_, *number_, texts_.front())
                                    : fmt::format("{} 0", self_);
   effects.send(agent::Route{{replicas_[replica_ % replicas_.size()]}}, text);
@@ -87,8 +89,11 @@ void Client::hear(std::string_view answer, agent::Effects& effects) {
   const auto number = base::numbers::whole<std::uint64_t>(answer.substr(blank + 1));
   const bool is_last = answer.starts_with("last ");
   if (number && is_last && number_ && *number == *number_) {
+    // A late reply to a repeated query reads the same, and may count this very request.
+    if (++conflicts_ < queries_) return ask(effects);
     // That was another text, asked for before this client was started again.
     ++*number_;
+    conflicts_ = 0;
     return ask(effects);
   }
   if (!number || is_last == number_.has_value()) return;

@@ -273,6 +273,20 @@ TEST(Client, GoesOnWhereItWasAndAsksSomebodyElseInTheEnd) {
   EXPECT_EQ(step(client, from(1, "last 100 8")), (Texts{"send route 1: 100 9 c"}));
 }
 
+TEST(Client, DoesNotTakeALateReplyToItsQueryForAConflict) {
+  Client client(100, {1, 2}, Client::Mode::Manual);
+  step(client, agent::Start{});
+  EXPECT_EQ(step(client, agent::Timer{{1}}), (Texts{"send route 2: 100 0"}));
+  step(client, from(kController, "issue a"));
+  EXPECT_EQ(step(client, from(1, "last 100 0")), (Texts{"send route 2: 100 1 a"}));
+  EXPECT_EQ(step(client, from(1, "last 100 1")), (Texts{"send route 2: 100 1 a"}));
+  EXPECT_EQ(step(client, from(1, "committed 100 1")), (Texts{"note info: committed 1: a"}));
+  // Two queries explain one late reply, but not two.
+  EXPECT_EQ(step(client, from(kController, "issue b")), (Texts{"send route 2: 100 2 b"}));
+  EXPECT_EQ(step(client, from(1, "last 100 2")), (Texts{"send route 2: 100 2 b"}));
+  EXPECT_EQ(step(client, from(1, "last 100 2")), (Texts{"send route 2: 100 3 b"}));
+}
+
 TEST(Controller, PassesCommandsOn) {
   Controller controller({1, 2}, {100});
   const auto types = [&](std::string_view line) {
