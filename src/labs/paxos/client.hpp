@@ -42,7 +42,7 @@ class Client final : public agent::Agent {
   std::uint32_t tries_ = 0;
   std::uint32_t queries_ = 0;    // sent for the number; each may still get a reply
   std::uint32_t conflicts_ = 0;  // replies saying that the present number is the last one
-  std::uint64_t written_ = 0;  // texts of its own
+  std::uint64_t written_ = 0;    // texts of its own
 };
 
 }  // namespace ovid::paxos
