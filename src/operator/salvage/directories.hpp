@@ -43,7 +43,8 @@ struct GridRecords {
   std::set<cluster::Version> stored{};  ///< the last layout of each directory
   std::map<cluster::GroupId, GroupRecords> groups{};
   bool is_damaged = false;
-  bool is_cut = false;  ///< a directory has lost its end or its grid's id, and so any group
+  /// A directory has lost its end, or is too damaged to name its grid. Any log may be incomplete.
+  bool is_cut = false;
 };
 
 /// In the order of their first directories. Leaves out and reports what cannot be told whose it is.
