@@ -34,6 +34,10 @@ endif
 add_project_arguments('-ffunction-sections', '-fdata-sections', language: 'cpp')
 add_project_link_arguments('-Wl,--gc-sections', language: 'cpp')
 
+# Unity files include their sources by absolute paths. Without them in __FILE__, every checkout
+# compiles to the same objects, which ccache can then share.
+add_project_arguments('-fmacro-prefix-map=' + meson.project_source_root() + '/=', language: 'cpp')
+
 if cpp.get_id() == 'gcc'
   # Starts collecting garbage at 512 MiB instead of 128, which saves a tenth of the compile time.
   add_project_arguments('--param=ggc-min-heapsize=524288', language: 'cpp')
