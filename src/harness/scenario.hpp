@@ -23,6 +23,8 @@ struct Scenario {
   void replace(std::size_t index, config::Configuration file);
   /// The first file, and the agents and routes that the others add.
   config::Configuration united() const;
+  /// Whether the seed may cause overload, as sim/overload.hpp defines it.
+  bool may_overload() const { return !checks_progress; }
 
   std::vector<config::Configuration> files;
   std::shared_ptr<const app::AgentKinds> kinds;

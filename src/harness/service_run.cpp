@@ -117,7 +117,7 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
   shrink(settings.tuning.retained_bytes, 64, 8);
   shrink(settings.tuning.pipeline_slots, 1, 4);
   // So that queues reach their bound. That delays calls.
-  if (scenario.randomize && !scenario.checks_progress && seed % 4 == 0)
+  if (scenario.randomize && scenario.may_overload() && seed % 4 == 0)
     settings.tuning.queue_bytes = 2048;
   // These seeds have slow steps; see SimulatedBox::cost_of.
   if (scenario.randomize && seed % 8 == 0) settings.tuning.snapshot_cost = cluster::kStepsCostMax;
@@ -259,7 +259,7 @@ void SimulatedBox::tick() {
 std::chrono::microseconds SimulatedBox::cost_of(const cluster::Machine& machine,
                                                 const cluster::Step& step) {
   // The calls behind a slow step are sent again, which takes a distant box several round trips.
-  const bool is_slow = run_.scenario.randomize && !run_.scenario.checks_progress &&
+  const bool is_slow = run_.scenario.randomize && run_.scenario.may_overload() &&
                        run_.seed % 4 == 0 &&
                        base::text_hash("slow step", run_.seed + machine.state().steps) % 16 == 0;
   return is_slow ? cluster::kStepsCostMax : step.cost;

@@ -14,6 +14,7 @@
 #include "core/base/check.hpp"
 #include "sim/checkers/limits.hpp"
 #include "sim/network/seeded_random.hpp"
+#include "sim/overload.hpp"
 #include "sim/zoo.hpp"
 
 namespace ovid::sim {
@@ -131,9 +132,8 @@ Drawn drawn_by(const CampaignOptions& options, std::uint64_t seed) {
     drawn.links.unacked_bytes_max = std::max(drawn.links.unacked_bytes_max, unacked_kib << 10);
   drawn.network.in_flight_max =
       one_of<std::size_t>(random, std::array<std::size_t, 4>{8, 64, 64, 256});
-  // Eight messages in flight overload a long path, and no latency is promised under overload.
   if (const auto* service = std::get_if<ServiceMode>(&options.mode); service && service->progress)
-    drawn.network.in_flight_max = std::max(drawn.network.in_flight_max, Traits().in_flight_max);
+    drawn.network.in_flight_max = std::max(drawn.network.in_flight_max, kMessagesInFlightMin);
   const std::array<std::pair<base::Duration, base::Duration>, 4> latencies{
       {{10us, 30us}, {50us, 150us}, {300us, 2ms}, {2ms, 8ms}}};
   std::tie(drawn.network.latency_min, drawn.network.latency_max) = one_of(random, latencies);

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "harness/clients/caller.hpp"
+#include "sim/overload.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -26,6 +27,14 @@ constexpr base::Duration kRecoveryGrace = std::chrono::seconds(4);
 
 }  // namespace
 
+void shrink_batches(cluster::Tuning& tuning, bool may_move_slots) {
+  // An import of slots can fill as much of the pipeline as the clients need.
+  const std::size_t in_flight = (may_move_slots ? 2 : 1) * sim::kLogBytesInFlightMin;
+  tuning.batch_bytes = tuning.pipeline_slots == 1 ? in_flight : in_flight / 2;
+  // The pipeline counts log slots, so a batch that took several would leave less in flight.
+  tuning.chunk_bytes = std::max(tuning.chunk_bytes, 2 * tuning.batch_bytes);
+}
+
 ProgressChecker::ProgressChecker(ServiceRun& run)
     : run_(run), enabled_(run.scenario.checks_progress) {
   if (!enabled_) return;
@@ -35,15 +44,8 @@ ProgressChecker::ProgressChecker(ServiceRun& run)
 }
 
 void ProgressChecker::configure(cluster::Settings& settings) {
-  if (!enabled_ || !run_.scenario.randomize) return;
-  // So that batches reach their bound. With less than 1 KiB in flight, the clients would overload a
-  // distant leader, and no latency is promised under overload.
-  settings.tuning.batch_bytes = settings.tuning.pipeline_slots == 1 ? 1024 : 512;
-  // An import of slots can fill a batch by itself, and the clients still need their 1 KiB.
-  if (run_.scenario.files.size() > 1) settings.tuning.batch_bytes *= 2;
-  // The pipeline counts log slots, so a batch that took several would leave less in flight.
-  settings.tuning.chunk_bytes =
-      std::max(settings.tuning.chunk_bytes, 2 * settings.tuning.batch_bytes);
+  if (enabled_ && run_.scenario.randomize)
+    shrink_batches(settings.tuning, run_.scenario.files.size() > 1);
 }
 
 /// Its disk becomes slow or blocks, its links become narrow and long, or one of them fails.

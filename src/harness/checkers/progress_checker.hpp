@@ -15,6 +15,9 @@
 
 namespace ovid::harness {
 
+/// Makes batches small enough to fill up, but not so small that the leader is overloaded.
+void shrink_batches(cluster::Tuning& tuning, bool may_move_slots);
+
 class ProgressChecker final : public Plugin {
  public:
   explicit ProgressChecker(ServiceRun& run);

@@ -47,7 +47,7 @@ class LateHandlers final : public Plugin {
       : run_(run),
         random_(generator_of(run.seed ^ 0x6c617465)),
         is_enabled_(std::ranges::count(run.scenario.faults, sim::Verb::Pause) > 0 &&
-                    !run.scenario.checks_progress && random_(2) == 0),
+                    run.scenario.may_overload() && random_(2) == 0),
         fault_odds_(std::uint64_t{4} << random_(4)) {}
 
   void started(SimulatedBox& box) override { workers_[box.number] = {}; }

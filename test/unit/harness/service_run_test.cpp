@@ -13,6 +13,7 @@
 
 #include "app/commands/sim/sim_command.hpp"
 #include "app/commands/sim/sim_setting.hpp"
+#include "harness/checkers/progress_checker.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "sim/shrinker.hpp"
 
@@ -156,6 +157,16 @@ TEST_F(ServiceRunTest, AScenarioRequiresRepliesOnlyIfItsFaultsEnd) {
   EXPECT_EQ(run_scenario("t=1 pause a"), std::nullopt);
   EXPECT_EQ(run_scenario("t=3.9 crash a for_ms=500"),
             "m does not answer \"last\" at box a, long after the faults had stopped");
+}
+
+TEST(ProgressTest, SmallBatchesLeaveTheClientsAKibibyteOfLogInFlight) {
+  for (const std::size_t slots : {1U, 2U, 8U})
+    for (const bool may_move_slots : {false, true}) {
+      cluster::Tuning tuning{.chunk_bytes = 256, .pipeline_slots = slots};
+      harness::shrink_batches(tuning, may_move_slots);
+      EXPECT_LT(tuning.batch_bytes, tuning.chunk_bytes);
+      EXPECT_GE(slots * tuning.batch_bytes, may_move_slots ? 2048U : 1024U);
+    }
 }
 
 }  // namespace
