@@ -4,6 +4,9 @@
 
 exec 3>&2
 
+# Meson compiles through ccache where that is installed. With this, all checkouts share its objects.
+export CCACHE_BASEDIR="$repo"
+
 # tell <text>: a line for people, also if the output of Meson and ninja is redirected.
 tell() {
     printf '%s\n' "${0##*/}: $1" >&3

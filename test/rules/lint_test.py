@@ -1,5 +1,6 @@
 """.ci/lint reports a defect in each kind of new file, and none in exempt files. It needs no Git."""
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -25,8 +26,10 @@ DEFECTS = {
 
 class LintTest(unittest.TestCase):
     def setUp(self):
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="ovid-test-")).resolve()
-        self.addCleanup(shutil.rmtree, self.root)
+        self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="ovid-test-")).resolve()
+        self.addCleanup(shutil.rmtree, self.scratch)
+        self.root = self.scratch / "checkout"
+        self.environment = {**os.environ, "XDG_CACHE_HOME": str(self.scratch / "cache")}
         self.write(".ci/lint-exempt.txt", "")
         for name in (".ci/lint", ".clang-tidy", ".eslintrc.yml", ".flake8"):
             shutil.copy(REPOSITORY / name, self.root / name)
@@ -38,12 +41,13 @@ class LintTest(unittest.TestCase):
                    json.dumps([{"file": "a-unity0.cpp", "command": "c++ -DANSWER=42"}]))
 
     def write(self, name, text):
-        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text)
 
     def lint(self, *paths, status):
         done = subprocess.run([self.root / ".ci/lint", *paths], cwd=self.root, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                              env=self.environment)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
 
@@ -56,6 +60,27 @@ class LintTest(unittest.TestCase):
         self.write(".ci/lint-exempt.txt", "\n".join([*DEFECTS, ".ci/lint", "deleted.py"]))
         self.write("src/new.cpp", '#include "unused.hpp"\nint answer = ANSWER;\n')
         self.assertEqual(self.lint(status=0), "clang-tidy: passed (files: 1)\n")
+
+    def test_a_unit_that_has_passed_is_checked_again_only_if_an_input_changes(self):
+        runs = self.scratch / "runs"
+        self.write("../clang-tidy",
+                   f'#!/bin/sh\necho >>{runs}\nexec {shutil.which("clang-tidy")} "$@"\n')
+        (self.scratch / "clang-tidy").chmod(0o755)
+        self.environment["PATH"] = f"{self.scratch}:{os.environ['PATH']}"
+        self.write("src/new.cpp", '#include "other.hpp"\nbool c(int x) { return x == OTHER; }\n')
+        self.write("src/other.hpp", "#define OTHER 1\n")
+
+        def runs_after_lint(status=0):
+            self.lint("src/new.cpp", status=status)
+            return len(runs.read_text())
+
+        self.assertEqual(runs_after_lint(), 1)
+        self.root = self.root.rename(self.scratch / "another checkout")
+        self.assertEqual(runs_after_lint(), 1)
+        self.write("src/other.hpp", "#define OTHER 2\n")
+        self.assertEqual(runs_after_lint(), 2)
+        self.write(".clang-tidy", "Checks: modernize-*\nWarningsAsErrors: '*'\n")
+        self.assertEqual([runs_after_lint(status=1), runs_after_lint(status=1)], [3, 4])
 
     def test_a_missing_file_is_a_usage_error(self):
         self.assertIn("no such file", self.lint("typo.py", status=2))
