@@ -21,7 +21,10 @@ add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], is_
 add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint')
 quick_system = ['system', 'quick']
 long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
-long_planted_test = long_test + {'suite': ['long', 'planted']}
+nightly = ['long', 'nightly']
+nightly_test = long_test + {'suite': nightly}
+planted_suites = ['long', 'planted']
+long_planted_test = long_test + {'suite': planted_suites}
 
 test_options = ['optimization=0']  # compiles fastest
 test_linker = cpp.get_supported_link_arguments('-fuse-ld=lld')

@@ -130,8 +130,8 @@ class CheckTest(CommandsTest):
         calls = self.calls()
         self.assertIn("-Dlong_tests=true", calls[0])
         self.assertIn(self.stage(
-            "long", "--setup all --suite long --no-suite planted --no-suite timed "
-                    "--no-suite upgrade"), calls)
+            "long", "--setup all --suite long --no-suite nightly --no-suite planted "
+                    "--no-suite timed --no-suite upgrade"), calls)
         self.assertEqual(calls[-2:], ["ninja -C build-asan",
                                       self.stage("sanitizers", "--no-rebuild", "build-asan")])
 
@@ -146,10 +146,31 @@ class CheckTest(CommandsTest):
         self.run_command("check", "--all", CHECK_MINUTES="1")
         self.assertIn("--seconds 60 --first-seed", self.calls()[-1])
 
-    def test_all_upgrades_from_the_previous_release(self) -> None:
+    def test_all_runs_the_nightly_tests_and_upgrades_from_the_previous_release(self) -> None:
         self.run_command("check", "--all")
-        self.assertIn(self.stage("upgrade", "--no-rebuild --setup all --suite upgrade"),
-                      self.calls())
+        calls = self.calls()
+        for suite in ("nightly", "upgrade"):
+            self.assertIn(self.stage(suite, f"--no-rebuild --setup all --suite {suite}"), calls)
+
+    def test_the_time_of_each_stage_and_the_ten_slowest_tests_are_printed(self) -> None:
+        log = self.tools / "testlog.txt"
+        log.write_text("".join(f"=== {n}/9 ===\ntest:  case {n}\nduration:  {7 * n}.20s\n"
+                               "command:  x\nduration:  999s\n" for n in range(9)) + log.read_text())
+        slowest, summary = self.run_command("check", "--ci").split("\n== ")[-2:]
+        self.assertEqual(re.findall(r"(\d+) s  \w+: case (\d)", slowest),
+                         [(str(7 * n), str(n)) for n in (8, 8, 8, 7, 7, 7, 6, 6, 6, 5)])
+        self.assertEqual(re.findall(r"(?m)^([\w-]+).* \d+ s$", summary),
+                         ["summary", "packages", "build", "tests", "linters", "build-asan",
+                          "sanitizers"])
+
+    def test_both_builds_use_ccache_with_paths_relative_to_the_checkout(self) -> None:
+        self.tool("ccache", "#!/bin/sh\n")
+        self.tool("clang++-14", "#!/bin/sh\n")
+        self.tool("ninja", '#!/bin/sh\necho "ninja $2 $CCACHE_BASEDIR $CXX" >>"$TOOLS/calls"\n')
+        self.run_command("check", "--ci")
+        self.assertEqual([call for call in self.calls() if call.startswith("ninja")],
+                         [f"ninja build {self.checkout} ",  # Meson finds ccache by itself.
+                          f"ninja build-asan {self.checkout} ccache clang++-14"])
 
     def test_each_run_of_all_has_other_seeds(self) -> None:
         first, second = (re.findall(r"first seed +(\d+)", self.run_command("check", "--all"))

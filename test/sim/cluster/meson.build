@@ -8,12 +8,15 @@ simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next'
   'versions': stream, 'bank': stream}
 campaigns = []
 foreach line : import('fs').read('campaigns.ini').split('\n')
-  if line.startswith('[')
-    name = line.strip('[]')
-    word = name.split()[0]
-    simulator = simulators.get(word, ovid)
-    test('campaign ' + name, python, args: ['-B', files('campaign_test.py'), simulator, name],
-      suite: word in ['next', 'two'] or name == 'bank progress' ? 'sim' : ['sim', 'quick'], timeout: 600)
+  name = line.strip('[]')
+  if line.startswith('[') and (name != 'next release' or get_option('long_tests'))
+    simulator = simulators.get(name.split()[0], ovid)
+    campaign = ['-B', files('campaign_test.py'), simulator, name]
+    if name != 'next release'
+      test('campaign ' + name, python, args: campaign, timeout: 600,
+        suite: name in ['two levels', 'bank progress'] ? 'sim' : ['sim', 'quick'])
+    endif
+    test('campaign ' + name + ' long', python, args: campaign, kwargs: nightly_test)
     campaigns += [simulator, name]
   endif
 endforeach
@@ -31,13 +34,12 @@ foreach sources : plantable
   planted_units += 'planted_@0@.cpp'.format(planted_units.length())
 endforeach
 planted_cluster = custom_target('planted_cluster', input: 'planted.txt', output: planted_units,
-  depend_files: plant, command: [python, '-B', plant, plant_arguments])
-cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
-  link_with: planted_search, build_by_default: false,
-  kwargs: planted_settings + {'cpp_args': ['-w', http_args]})
-if get_option('b_sanitize') == 'none'
+  depend_files: plant, command: [python, '-B', plant, plant_arguments], build_by_default: true)
+if get_option('long_tests')
+  cluster_planted = executable('cluster_planted', 'planted_test.cpp', planted_cluster,
+    link_with: planted_search, kwargs: planted_settings + {'cpp_args': ['-w', http_args]})
   test('cluster planted scripted', cluster_planted, args: '--scripted',
-    workdir: meson.project_source_root(), suite: 'sim', timeout: 600)
+    workdir: meson.project_source_root(), kwargs: long_planted_test)
   test('cluster planted', cluster_planted, workdir: meson.project_source_root(),
     kwargs: long_planted_test)
 endif

@@ -39,5 +39,5 @@ if get_option('long_tests')
   ovid_planted = executable('ovid_planted', 'planted_main.cpp', planted_node,
     kwargs: planted_settings + {'override_options': []})
   test('faults planted', python, args: ['-B', files('planted_test.py'), ovid_planted],
-    env: faults_env, depends: unsynced, suite: ['long', 'planted'], timeout: 600)
+    env: faults_env, depends: unsynced, suite: planted_suites, timeout: 600)
 endif

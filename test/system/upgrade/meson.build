@@ -7,18 +7,21 @@ next_headers = files(
 )
 next_sources = custom_target('next_sources', input: 'next_release.txt',
   output: ['next_cluster.cpp', 'next_kvs.cpp', 'next_operator.cpp'], depend_files: plant,
+  build_by_default: true,
   command: [python, '-B', plant, '@INPUT@', '@OUTPUT0@', next_headers, cluster_sources,
     '--', '@OUTPUT1@', kvs_files, '--', '@OUTPUT2@', operator_sources])
-ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
-  cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
-  override_options: cold + ['unity=off'], link_args: test_linker,
-  dependencies: [app_dep, scripting, xxhash])
-
-upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
-test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
-  depends: [ovid, ovid_next], suite: 'system', timeout: 600)
-test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
-  suite: 'sim', timeout: 900)
+ovid_next = []
+if get_option('long_tests')
+  ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
+    cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
+    override_options: cold + ['unity=off'], link_args: test_linker,
+    dependencies: [app_dep, scripting, xxhash])
+  test('upgrade guide', python, args: ['-B', files('guide_test.py')],
+    env: {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()},
+    depends: [ovid, ovid_next], suite: nightly, timeout: 600)
+  test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
+    suite: planted_suites, timeout: 900)
+endif
 
 # Its first run builds the previous release.
 test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
