@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""The targets of links in Markdown files exist, if they are in the repository."""
+"""The targets of links in Markdown files exist, if they are in the repository.
+
+A link to a line, such as [`Loop::wait`](loop.cpp#L130), has a name as its text. That line holds it.
+"""
 import pathlib
 import re
 from typing import List
@@ -19,16 +22,33 @@ def check(root: pathlib.Path) -> List[findings.Finding]:
         source = path.read_text(encoding="utf-8")
         text = _CODE.sub(lambda code: re.sub(r"[^\n]", " ", code.group()), source)
         for link in _LINK.finditer(text):
-            target = unquote((link.group(1) or link.group(2)).partition("#")[0])
+            target, _, anchor = map(unquote, (link.group(1) or link.group(2)).partition("#"))
             if not target or _ELSEWHERE.match(target):
                 continue
             start = root if target.startswith("/") else path.parent
             end = (start / target.lstrip("/")).resolve()
             if not end.exists() or root not in (end, *end.parents):
+                problem = "which is not there"
+            elif link.group(1) and end.is_file() and (line := re.match(r"L(\d+)", anchor)):
+                name = source[text.rfind("[", 0, link.start()) + 1:link.start()].strip("`")
+                problem = _wrong_line(end, int(line.group(1)), name)
+            else:
+                continue
+            if problem:
                 found.append(findings.Finding(findings.name(root, path),
                                               text.count("\n", 0, link.start()) + 1,
-                                              f"links to {target}, which is not there"))
+                                              f"links to {target}, {problem}"))
     return found
+
+
+def _wrong_line(path: pathlib.Path, number: int, name: str) -> str:
+    """Empty if the line with this number holds the name, and not just as a part of a longer one."""
+    lines = path.read_text(encoding="utf-8").split("\n")
+    holding = [f"#L{at}" for at, line in enumerate(lines, 1)
+               if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", line)]
+    if f"#L{number}" in holding:
+        return ""
+    return f"but `{name}` is not at #L{number}; it is at {', '.join(holding) or 'no line'}"
 
 
 if __name__ == "__main__":

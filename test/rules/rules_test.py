@@ -38,7 +38,7 @@ TIDY = {
         '#include "drivers/net/loop.hpp"\nauto now() { return std::chrono::steady_clock::now(); }\n',
     "src/app/main.cpp":
         '#include <fstream>\n#include "drivers/net/loop.hpp"\n#include "kinds/agents/chat.hpp"\n',
-    "README.md": "# Tidy\n\n[source](src/app/main.cpp#L1), [web](https://a.b/c), "
+    "README.md": "# Tidy\n\n[fstream](src/app/main.cpp#L1), [web](https://a.b/c), "
                  "`[no](link)`\n\n```\n[no](link/either)\n```\n",
     "python/tool.py": "print(1)\n",
     "check": "#!/bin/sh\ntrue\n",
@@ -303,6 +303,16 @@ class LinksTest(RuleTest):
             self.assertEqual(self.found_with(links.check, {name: "[a](../README.md)"}), [])
         self.assertEqual(self.found_with(links.check, {"docs/guide.md": "[a](README.md)"}),
                          ["docs/guide.md:1"])
+
+    def test_a_link_to_a_line_must_name_what_is_there(self) -> None:
+        self.write("src/a.cpp", "void A::sender() {}\nvoid A::send() {}\nauto f = &A::send;\n")
+        for name, line, actual in (("A::send", 2, None), ("A::send", 1, "#L2, #L3"),
+                                   ("A::sender", 9, "#L1"), ("end", 2, "no line")):
+            with self.subTest(name=name, line=line):
+                self.write("README.md", f"[x] `y[0]` [`{name}`](src/a.cpp#L{line})\n")
+                error = f"links to src/a.cpp, but `{name}` is not at #L{line}; it is at {actual}"
+                self.assertEqual(links.check(self.root),
+                                 [findings.Finding("README.md", 1, error)] if actual else [])
 
 
 class CommandTest(RuleTest):
