@@ -3,6 +3,7 @@ import itertools
 import json
 import os
 import re
+import shlex
 import signal
 import socket
 import subprocess
@@ -12,8 +13,10 @@ import unittest
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from terminals import SIZES, Terminal
-from support import OVID, PATIENCE, eventually, grid, zmtp
+from support import OVID, PATIENCE, ROOT, eventually, grid, manual, zmtp
+from support.cluster import Lines
 from support.ports import HOST, is_free
+from support.processes import Process
 
 
 os.environ["OVID_NO_FEED"] = ""  # nodes of other tests have no feed (grid.Node)
@@ -353,6 +356,49 @@ class FeedTest(grid.SystemTest):
         lines: List[str] = top.stdout.splitlines()
         self.assertEqual([line.split()[0] for line in lines], ["NODE", "0", "1"])
         self.assertEqual([line.split()[2] for line in lines], ["links", ".+", "+."])
+
+
+class TourTest(grid.SystemTest):
+    """Follows the code blocks of docs/labs/chatroom-tour.md, on the ports that the page names."""
+
+    def start_master(self, command: str) -> Lines:
+        process = self.directory / "process"
+        node = shlex.join([OVID, "node", *grid.with_long_timeout([])])
+        process.write_text(f'#!/bin/sh\nexec {node} "$@"\n')
+        process.chmod(0o755)
+        master = self.own(Process(
+            [*command.split(), "--process", self.directory, "--answer-seconds", PATIENCE],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=ROOT))
+        self.addCleanup(master.communicate, timeout=PATIENCE)  # it kills its nodes and exits
+        return Lines(master.stdin, master.stdout)
+
+    def await_event(self, watch: Process, quoted: str, after: int) -> int:
+        """The number of the first line after this one that matches, whatever its time."""
+        def find() -> int:
+            lines = enumerate(watch.output().splitlines(True)[after:], after + 1)
+            return next((number for number, line in lines
+                         if manual.matches(f"... {quoted}\n", line)), 0)
+
+        number = eventually(find)
+        self.assertTrue(number, f"no `{quoted}` after line {after} of:\n{watch.output()}")
+        return number
+
+    def test_the_commands_print_what_the_page_quotes(self) -> None:
+        page = (ROOT / "docs/labs/chatroom-tour.md").read_text(encoding="utf-8")
+        _diagram, *blocks = re.findall(r"(?ms)^```\n(.*?)^```$", page)
+        seen = {"0": 0, "1": 0}  # only the events of one node have a fixed order
+        for line in "".join(blocks).splitlines():
+            if line.startswith("python3 "):
+                master = self.start_master(line)
+            elif line.startswith("build/ovid "):
+                watch = self.own(Process([OVID, *line.split()[1:]]))
+            elif event := re.fullmatch(r"[\d:.]+ (node (\d) .*)", line):
+                seen[event[2]] = self.await_event(watch, event[1], seen[event[2]])
+            elif line[0].isdigit():
+                master.send(request := line)
+            elif master.receive() != line:  # on a busy machine, the master stops waiting for nodes
+                self.assertTrue(eventually(lambda: master.ask(request) == line), line)
+        self.assertTrue(all(seen.values()), "the page quotes no events")
 
 
 if __name__ == "__main__":
