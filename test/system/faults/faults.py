@@ -1,7 +1,6 @@
 """Grids in which all nodes broadcast all the time while faults happen. At the end, everything that
 was sent is accounted for. Tests are short unless $OVID_LONG is 1. $OVID_SEED repeats the random
 choices of an earlier run."""
-import os
 import random
 import time
 from typing import Dict, Iterable, List, Set, Tuple, Type, TypeVar
@@ -10,6 +9,7 @@ import account
 from node_log import Follower, Session
 from talk import Talker
 from support import LONG, PATIENCE, eventually, grid
+from support.seeds import seed
 
 COMPLAINTS_MAX = 20  # maximum number of complaints that are shown
 T = TypeVar("T")
@@ -36,10 +36,9 @@ class Life:
 
 class FaultsTest(grid.SystemTest):
     def setUp(self) -> None:
-        self.seed = int(os.environ.get("OVID_SEED") or random.getrandbits(32))
+        self.seed = seed()
         self.random = random.Random(self.seed)
         self.lives: Dict[int, List[Life]] = {}
-        self.tell(f"seed {self.seed}")
 
     def tell(self, text: str) -> None:
         """Prints a measured value for readers of the test's output."""

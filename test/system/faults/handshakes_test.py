@@ -11,6 +11,7 @@ from typing import Iterable, List
 from faults import either
 from support import PATIENCE, eventually, grid, zmtp
 from support.ports import HOST
+from support.seeds import seed
 from support.undisturbed import UndisturbedTest
 
 CLOSED_MAX = 5.0 + grid.MARGIN  # seconds until the node closes a connection without a handshake
@@ -33,9 +34,7 @@ def endless(flags: int, length: int) -> bytes:
 class Handshakes(UndisturbedTest):
     def setUp(self) -> None:
         super().setUp()
-        seed = int(os.environ.get("OVID_SEED") or random.getrandbits(32))
-        print(f"{self._testMethodName}: seed {seed}", flush=True)
-        self.random = random.Random(seed)
+        self.random = random.Random(seed())
         # Now all connections of the test exist.
         self.assertTrue(eventually(lambda: self.watch.answers > 100))
         self.descriptors_before = [self.descriptors(node) for node in self.nodes]
@@ -119,7 +118,7 @@ class Handshakes(UndisturbedTest):
 
     def test_other_mechanisms(self) -> None:
         plain = command(b"HELLO", b"\x05admin\x06secret")
-        curve = command(b"HELLO", b"\x01\x00" + bytes(72) + os.urandom(32 + 8 + 80))
+        curve = command(b"HELLO", b"\x01\x00" + bytes(72) + self.random.randbytes(32 + 8 + 80))
         self.say((greeting(mechanism, server=server) + first
                   for mechanism in (b"PLAIN", b"CURVE", b"GSSAPI", b"null", b"NULLNULL",
                                     b"\xff" * 20, b"")
@@ -153,7 +152,8 @@ class Handshakes(UndisturbedTest):
             zmtp.ready(b"DEALER"), zmtp.GREETING, command(b"PING", b"\0\x10" + bytes(17)),
             command(b"PING"), command(b"PING", b"\xff\xff"), command(b"PONG", bytes(300)),
             command(b"SUBSCRIBE", b"x"), command(b"CANCEL"), command(b"ERROR", b"\x01x"),
-            command(b"WHATEVER", os.urandom(100)), command(b""), b"\x04\x00", b"\x04\x01\xff",
+            command(b"WHATEVER", self.random.randbytes(100)),
+            command(b""), b"\x04\x00", b"\x04\x01\xff",
             b"\x07" + bytes(8), *(bytes([flags]) + b"\x03abc" for flags in (8, 16, 64, 128, 255)),
             zmtp.frame(envelope, 1), zmtp.frame(envelope, 1) * 50, zmtp.frame(b"", 1) * 500,
             zmtp.frame(envelope, 1) + b"\x00\x40only a part",

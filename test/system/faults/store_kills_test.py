@@ -9,6 +9,7 @@ from typing import List
 
 from support import LONG, SANITIZED, grid
 from support.echoes import Asker, EchoTest, kept_in, number_of
+from support.seeds import seed
 
 # Lines that the clients send at a time. With a fast disk, a life has 30,000 answers to the longest.
 BURSTS = (1, 10, 300 if LONG else 30)
@@ -19,7 +20,7 @@ UNSYNCED = os.environ.get("UNSYNCED", "")
 
 class StoreKills(EchoTest):
     def setUp(self) -> None:
-        self.seed = int(os.environ.get("OVID_SEED") or random.getrandbits(32))
+        self.seed = seed()
         self.random = random.Random(self.seed)
         self.data = self.folder()
 

@@ -17,7 +17,7 @@ def in_own_directory(tmp_path, monkeypatch):
 
 @pytest.fixture(scope="session")
 def virtual_time(tmp_path_factory):
-    trial = subprocess.run([OVID, "maelstrom", "test", "-w", "echo", "--bin", "/bin/true"],
+    trial = subprocess.run([OVID, *"maelstrom test -w echo --bin /bin/true --seed 1".split()],
                            cwd=tmp_path_factory.mktemp("trial"), capture_output=True, text=True)
     if "virtual time needs" in trial.stderr:  # ptrace, or another processor
         pytest.skip("this machine has no virtual time")

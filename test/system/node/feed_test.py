@@ -2,6 +2,7 @@
 import itertools
 import json
 import os
+import random
 import re
 import shlex
 import signal
@@ -17,6 +18,7 @@ from support import OVID, PATIENCE, ROOT, eventually, grid, manual, zmtp
 from support.cluster import Lines
 from support.ports import HOST, is_free
 from support.processes import Process
+from support.seeds import seed
 
 
 os.environ["OVID_NO_FEED"] = ""  # nodes of other tests have no feed (grid.Node)
@@ -150,7 +152,7 @@ class FeedTest(grid.SystemTest):
         nodes = self.whole_grid(2)
         port = nodes.ports.base + 1000
         with socket.create_connection((HOST, port)) as stranger:
-            stranger.sendall(os.urandom(4096))
+            stranger.sendall(random.Random(seed()).randbytes(4096))
         greedy = self.listen(nodes, 0)
         with self.assertRaises(OSError):  # it is disconnected
             for i in range(10**6):

@@ -1,6 +1,5 @@
 """Programs that are no nodes connect to the mesh ports of real nodes. Whatever they do, every
 answer to `alive` is right, broadcasts arrive, no node ends, and the logs stay short."""
-import os
 import random
 import socket
 import struct
@@ -8,6 +7,7 @@ import unittest
 
 from support import eventually, zmtp
 from support.ports import HOST, Ports
+from support.seeds import seed
 from support.undisturbed import UndisturbedTest
 
 
@@ -27,6 +27,7 @@ class HostileMesh(UndisturbedTest):
         return int(self.g.nodes[seen_by].events("session_began", peer=of)[-1]["incarnation"], 16)
 
     def test_foreign_frames_are_dropped(self) -> None:
+        noise = random.Random(seed()).randbytes
         good = zmtp.envelope(1, 0, (7, 8), (9, 10))
         record = zmtp.body(b"msg 1 forged")
         for node in self.nodes:
@@ -42,14 +43,14 @@ class HostileMesh(UndisturbedTest):
                            [zmtp.envelope(1, node, version=0xffff), record],
                            [zmtp.envelope(1, node, (7, 8), (9, 10), count=0xffff), record],
                            [zmtp.envelope(1, node, (7, 8), (9, 10), count=0), record],
-                           [os.urandom(72), os.urandom(72)], [os.urandom(72), os.urandom(66000)]):
+                           [noise(72), noise(72)], [noise(72), noise(66000)]):
                 for _ in range(3):
                     dealer.say(*frames)
             self.logs(node, "dropped", reason="frames")
             self.logs(node, "dropped", reason="malformed", count=10)
 
     def test_a_forged_sender_is_not_believed(self) -> None:
-        guess = random.Random(5)
+        guess = random.Random(seed())
         for victim in self.nodes:
             claimed = (victim + 1) % self.NODES
             real = self.incarnation(claimed, victim)
@@ -101,7 +102,8 @@ class HostileMesh(UndisturbedTest):
             self.assertEqual(twin.output(), "")
 
     def test_raw_connections_of_every_kind_do_no_harm(self) -> None:
-        openings = [b"", b"GET / HTTP/1.1\r\n\r\n", bytes(70000), b"\xff" * 70000, os.urandom(70000),
+        noise = random.Random(seed()).randbytes
+        openings = [b"", b"GET / HTTP/1.1\r\n\r\n", bytes(70000), b"\xff" * 70000, noise(70000),
                     zmtp.GREETING[:1], zmtp.GREETING[:11], zmtp.GREETING[:63], zmtp.GREETING,
                     zmtp.GREETING + zmtp.ready(b"PUB"), zmtp.GREETING + zmtp.ready(b"DEALER")[:9],
                     zmtp.GREETING + zmtp.ready(b"DEALER") + b"\x02" + b"\x7f" + b"\xff" * 7,

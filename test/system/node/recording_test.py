@@ -13,6 +13,7 @@ from typing import Callable, List, Set
 from support import OVID, PATIENCE, eventually, grid
 from support.ports import HOST
 from support.processes import Process
+from support.seeds import seed
 
 
 def shown(*paths: object) -> List[str]:
@@ -53,15 +54,15 @@ class Recording(grid.SystemTest):
     def test_what_others_have_got_from_a_killed_node_is_in_its_recording(self) -> None:
         self.record_in_folder()
         g = self.whole_grid(2)
-        got = 0
+        got, draw = 0, random.Random(seed()).randrange
 
         def arrives() -> bool:
-            g.client(0).send(b"broadcast last words\n" * random.randrange(1, 99))
+            g.client(0).send(b"broadcast last words\n" * draw(1, 99))
             return g.client(1).count() > got
 
         for life in range(1, 9):
             self.assertTrue(eventually(arrives))
-            for _ in range(random.randrange(9)):
+            for _ in range(draw(9)):
                 arrives()
             g.kill(0)
             self.assertTrue(eventually(lambda: g.alive(1) == [1]))

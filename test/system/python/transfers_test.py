@@ -15,6 +15,7 @@ import pytest
 from accounts import OPENING_BALANCE, Account, is_suspect
 from support import LONG, TIMEOUT, eventually, namespaces, wait_until
 from support.cluster import OPERATOR
+from support.seeds import seed
 from support.service import Service
 
 ACCOUNTS, TRANSFERS = (1000, 10_000) if LONG else (100, 1000)
@@ -37,17 +38,18 @@ class Bank(Service):
         self.pool = self.enter_context(concurrent.futures.ThreadPoolExecutor(CLIENTS))
         self.acknowledged = set()
         self.before_backup = self.after_backup = set()
-        draw = random.Random(1).randrange
+        self.random = random.Random(seed())
+        draw = self.random.randrange
         self.transfers = [(str(draw(ACCOUNTS)), str(draw(ACCOUNTS)), 1 + draw(100))
                           for _ in range(TRANSFERS)]
 
-    def pay(self, numbers, seconds):
+    def pay(self, numbers, seconds, order):
         """Spreads the transfers over this time, and repeats each at any box until it succeeds."""
         began = time.monotonic()
         with contextlib.ExitStack() as stack:
             boxes = itertools.cycle([
                 stack.enter_context(ovid.Client(self.directory / self.file, box=box))
-                for box in random.sample(BOXES, len(BOXES))])
+                for box in order])
             client = next(boxes)
             for index, number in enumerate(numbers):
                 time.sleep(max(0, began + seconds * index / len(numbers) - time.monotonic()))
@@ -66,7 +68,8 @@ class Bank(Service):
 
     def under_load(self, numbers, disrupt=None):
         seconds = PHASE_SECONDS if disrupt else 0
-        clients = [self.pool.submit(self.pay, numbers[each::CLIENTS], seconds)
+        clients = [self.pool.submit(self.pay, numbers[each::CLIENTS], seconds,
+                                    self.random.sample(BOXES, len(BOXES)))
                    for each in range(CLIENTS)]
         if disrupt:
             self.await_progress(numbers)

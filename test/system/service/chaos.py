@@ -33,6 +33,7 @@ from workload import Workload, check_counter
 from support import configurations, isolate, namespaces
 from support.cluster import OPERATOR, Cluster
 from support.hosts import Hosts, require_hosts
+from support.seeds import seed
 from support.service import Service
 
 RATES = {"json": 100, "calls": 10, "redis": 50, "hosts": 50, "rolling": 50, "changes": 50,
@@ -44,12 +45,14 @@ def parse_options():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("mode", nargs="?", choices=RATES, default="json")
     parser.add_argument("--seconds", type=float, default=30, help="duration of the faults")
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, help="default: $OVID_SEED or 1; fresh if OVID_LONG=1")
     parser.add_argument("--rate", type=float, help="maximum requests per second")
     parser.add_argument("--clients", type=int, help="default: 3, or 10 Redis clients")
     parser.add_argument("--replicas", type=int, default=3, choices=range(1, 10), metavar="N")
     parser.add_argument("--keep", metavar="DIR", help="copy history, logs and stores to DIR")
     options = parser.parse_args()
+    if options.seed is None:
+        options.seed = seed()
     if options.rate is None:
         options.rate = RATES[options.mode]
     if options.clients is None:
