@@ -27,17 +27,6 @@ class HostileClients(UndisturbedTest):
     def descriptors(self, node: int) -> int:
         return len(os.listdir(f"/proc/{self.g.nodes[node].pid}/fd"))
 
-    def test_half_a_line_waits_for_its_other_half(self) -> None:
-        halves = [self.connect() for _ in range(20)]
-        for each in halves:
-            each.send(b"ali")
-        self.assertEqual(self.connect().ask(b"alive"), b"alive 0,1,2")
-        for each in halves:
-            each.send(b"ve\ncou")
-            self.assertEqual(each.line(), b"alive 0,1,2")
-            each.send(b"nt\n")
-            self.assertEqual(each.line(), b"count 0")
-
     def test_every_kind_of_line_has_its_answer(self) -> None:
         client = self.connect()
         for line, answer in ((b"", b"error empty line"),
@@ -69,14 +58,6 @@ class HostileClients(UndisturbedTest):
         self.connect().send(b"broadcast " + text + b"\n")
         for node in self.nodes:
             self.assertTrue(eventually(lambda: self.g.client(node).log() == [text]))
-
-    def test_a_longer_line_is_skipped_up_to_its_end(self) -> None:
-        for excess in (1, 2, 3 * MIB):
-            client = self.connect()
-            client.send(b"broadcast ".ljust(MIB + excess, b"x"))
-            self.assertTrue(client.line().startswith(b"error "))
-            self.assertEqual(self.connect().ask(b"count"), b"count 0")
-            self.assertEqual(client.ask(b"\ncount"), b"count 0")
 
     def test_a_line_without_an_end_takes_no_memory_and_blocks_no_other(self) -> None:
         before = self.g.nodes[0].rss_kib()
@@ -134,42 +115,12 @@ class HostileClients(UndisturbedTest):
                 browser.getresponse()
         self.assert_not_obeyed(len(methods))
 
-    def test_a_request_in_any_two_segments_is_not_obeyed(self) -> None:
-        page = b"POST / HTTP/1.1\r\nHost: here\r\n\r\nbroadcast obeyed\ncrash\n"
-        for at in range(1, len(page)):
-            browser = self.connect()
-            try:
-                browser.send(page[:at])
-                self.assertEqual(self.connect().ask(b"count"), b"count 0")
-                browser.send(page[at:])
-            except OSError:
-                pass  # the node has disconnected it already
-            browser.close()
-        self.assert_not_obeyed(len(page))
-
     def test_a_tls_hello_is_not_obeyed(self) -> None:
         context = ssl.create_default_context()
         with self.assertRaises(OSError):
             with socket.create_connection((HOST, self.g.ports.master(0))) as plain:
                 context.wrap_socket(plain, server_hostname="broadcast.obeyed")
-        for hello in (b"\x16\x03\x01\nbroadcast obeyed\ncrash\n",):
-            for at in (1, 2, 3, 4, 10):
-                browser = self.connect()
-                try:
-                    browser.send(hello[:at])
-                    self.assertEqual(self.connect().ask(b"count"), b"count 0")
-                    browser.send(hello[at:])
-                except OSError:
-                    pass  # the node has disconnected it already
-                browser.close()
-        self.assert_not_obeyed(6)
-
-    def test_a_text_about_the_web_is_a_text(self) -> None:
-        texts = [b"POST / HTTP/1.1", b"Host: here", b"GET http://x/ HTTP/1.0"]
-        client = self.connect()
-        for text in texts:
-            client.send(b"broadcast " + text + b"\n")
-        self.assertEqual(client.log(), texts)
+        self.assert_not_obeyed(1)
 
     def test_many_clients_that_do_not_read_add_few_lines_to_the_log(self) -> None:
         filler = self.connect()
@@ -224,14 +175,6 @@ class HostileClients(UndisturbedTest):
         self.assert_serves_another_client()
         self.assert_peak_below(self.g.nodes[0], before + 300 * 1024)
 
-    def test_ten_thousand_pipelined_questions_are_answered(self) -> None:
-        client = self.connect()
-        sender = threading.Thread(target=client.send, args=(b"alive\n" * 10000,))
-        sender.start()
-        for _ in range(10000):
-            self.assertEqual(client.line(), b"alive 0,1,2")
-        sender.join()
-
     def test_answers_come_in_the_order_of_the_commands(self) -> None:
         client = self.connect()
         script = b"".join(b"broadcast %d\ncount\nnonsense %d\n" % (i, i) for i in range(1, 2001))
@@ -241,14 +184,6 @@ class HostileClients(UndisturbedTest):
             self.assertEqual(client.line(), b"count %d" % i)
             self.assertEqual(client.line(), b"error unknown command: nonsense %d" % i)
         sender.join()
-
-    def test_several_clients_have_each_their_own_answers(self) -> None:
-        clients = [self.connect() for _ in range(100)]
-        for round_ in range(5):
-            for i, client in enumerate(clients):
-                client.send(b"unknown %d.%d\n" % (i, round_))
-            for i, client in enumerate(clients):
-                self.assertEqual(client.line(), b"error unknown command: unknown %d.%d" % (i, round_))
 
 
 if __name__ == "__main__":

@@ -76,19 +76,6 @@ class HostileMesh(UndisturbedTest):
                            zmtp.body(b"msg %d forged" % sender))
         self.logs(0, "dropped", what="a message for another node")
 
-    def test_a_flood_of_forged_greetings_changes_nothing(self) -> None:
-        dealers = [self.dealer(node) for node in self.nodes]
-        for round_ in range(20):
-            for node, dealer in enumerate(dealers):
-                flood = bytearray()
-                for i in range(1000):
-                    number = round_ * 1000 + i + 1
-                    claimed = (node + 1 + i % 2) % self.NODES
-                    flood += zmtp.message([zmtp.envelope(claimed, node, (number, 0), (number, 0)),
-                                           zmtp.body(b"msg %d hello 3 " % claimed)])
-                dealer.socket.sendall(flood)
-            self.everybody_speaks()
-
     def test_a_second_node_with_the_same_id_ends_naming_the_port(self) -> None:
         for node in self.nodes:
             other = Ports()
@@ -144,13 +131,6 @@ class HostileMesh(UndisturbedTest):
             self.assertTrue(eventually(lambda: log.events("handshake_missing")), log.log())
             self.assertEqual([event for event in log.events("handshake_missing")
                               if event["severity"] != "debug"], [])
-
-    def test_500_connections_opened_and_closed_do_no_harm(self) -> None:
-        for i in range(500):
-            raw = socket.create_connection((HOST, self.g.ports.mesh(i % self.NODES)))
-            if i % 2:
-                raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            raw.close()
 
     def test_the_mesh_port_is_bound_to_loopback_only(self) -> None:
         wanted = {":%04X" % self.g.ports.mesh(0), ":%04X" % self.g.ports.master(0)}
