@@ -145,8 +145,8 @@ class Resources(grid.SystemTest):
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (lowest_free, limits[1]))
         self.assertEqual(g.alive(0), [0, 1])
         late = g.connect(0)  # the kernel accepts it at once, the node as soon as it can
-        g.nodes[1].signal(signal.SIGSTOP)
         stopped = time.monotonic()
+        g.nodes[1].signal(signal.SIGSTOP)
         self.assertTrue(g.all_see([0], who=[0]))
         self.assertTrue(eventually(lambda: g.nodes[0].events("session_ended")))
         seconds = time.monotonic() - stopped
@@ -164,6 +164,7 @@ class Resources(grid.SystemTest):
         self.assertTrue(eventually(lambda: g.nodes[0].events("session_ended")))
         self.assertEqual(g.nodes[0].events("silence_excused", because=NO_DESCRIPTOR), [])
 
+    @unittest.skipUnless(LONG, "depends on the scheduler, and runs in the suite long")
     @unittest.skipUnless(os.path.exists("/proc/self/schedstat"), "the kernel counts no waits")
     def test_a_node_whose_io_thread_waits_for_a_processor_logs_that(self) -> None:
         """The thread has to share its processor with endless loops in the same session."""

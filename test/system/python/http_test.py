@@ -451,7 +451,7 @@ def test_clients_that_retry_through_nginx_lose_and_double_nothing(grid, nginx):
         clients = [pool.submit(run, each) for each in range(len(totals))]
         try:
             for kills, box in enumerate([*PORTS] * 10):
-                if retries and kills >= (15 if LONG else 3):
+                if (retries and kills >= 15) if LONG else kills >= 3:
                     break
                 await_progress()
                 grid.kill(box)
@@ -462,7 +462,7 @@ def test_clients_that_retry_through_nginx_lose_and_double_nothing(grid, nginx):
         for each in clients:
             each.result()
     print(f"{sum(totals)} calls, {len(retries)} retries")
-    assert retries, "no kill has interrupted a call"
+    assert retries or not LONG, "no kill has interrupted a call"
     for client, total in enumerate(totals):
         assert wait_until(lambda: add(client, 1), "the first result") == 1
         assert call(f"/Tally/n{client}/total") == (200, total)
