@@ -69,7 +69,7 @@ class RelayTest(unittest.TestCase):
         near, far = self.pair()
         self.relay.do(0, "delay", 60_000)
         near.sendall(b"lost")
-        time.sleep(0.05)  # the bytes have arrived at the relay by then
+        self.assertTrue(eventually(lambda: self.relay.do(0, "held") == "4"))
         self.relay.do(0, "cut")
         self.assert_reset(near)
         self.assert_reset(far)
@@ -81,7 +81,9 @@ class RelayTest(unittest.TestCase):
         self.relay.do(0, "delay", 150)
         began = time.monotonic()
         near.sendall(b"slow")
-        time.sleep(0.02)  # makes them two pieces
+        # The relay reads the bytes that it has reported as held before its next command but one.
+        self.assertTrue(eventually(
+            lambda: "4" in (self.relay.do(0, "held"), self.relay.do(0, "moved"))))
         self.relay.do(0, "delay", 0)
         near.sendall(b"fast")
         self.assertEqual(self.heard(far, 8), b"slowfast")

@@ -72,7 +72,7 @@ for line in script:
         settle()
         continue
     for attempt in range(5000):
-        if len(heard) > before:
+        if any(not text.startswith("coordinator") for _, text in heard[before:]):
             break
         time.sleep(0.01)
 time.sleep(0.1)

@@ -30,7 +30,7 @@ from locks_and_jobs import LocksAndJobs
 from nemesis import (BackupNemesis, ChangeNemesis, HostNemesis, Nemesis, RollingRestart,
                      ServiceNemesis)
 from workload import Workload, check_counter
-from support import configurations, isolate, namespaces
+from support import TIMEOUT, configurations, eventually, isolate, namespaces
 from support.cluster import OPERATOR, Cluster
 from support.hosts import Hosts, require_hosts
 from support.seeds import seed
@@ -177,6 +177,8 @@ def run_service(options, stack):
         try:
             inject_faults(nemesis, options.seconds, watch_clients)
             nemesis.settle()
+            if locks:
+                eventually(lambda: locks.holdings and locks.taken, TIMEOUT)
         finally:
             stopping.set()
         for load in loads:
