@@ -189,9 +189,10 @@ def test_the_default_workload_is_searched_completely(service):
 
 
 def test_the_defaults_find_the_race_and_its_schedule_replays(service, tmp_path):
+    """Only the long form keeps the default time limit, which a busy machine can exceed."""
     saved = tmp_path / "race.schedule"
     racy = service(SHOP.replace(REPAIR, ""), CONSERVED_AT_END)
-    failure = failure_of(racy, seconds=60, options=["--save", saved])
+    failure = failure_of(racy, options=["--save", saved], exhaustive=not support.LONG)
     assert "counterexample, 6 steps (breadth-first)" in str(failure)
     assert "Stock/a -> Order/a reserved(true)" in str(failure) and "Traceback" in str(failure)
     assert "  7. " not in str(failure), "the calls of settling would obscure the race"
@@ -434,9 +435,9 @@ def test_faults_that_entities_cannot_observe_are_refused(service):
 def test_an_application_is_explored_beside_agents(service, tmp_path):
     service(SHOP, TWO_ORDERS, CONSERVED, "class Idle(ovid.Agent): pass\n")
     file = written(tmp_path, SERVICE + 'agents.idle = { type = "python:shop.Idle" }\n')
-    result = json.loads(subprocess.check_output(
-        [support.OVID, "explore", file, "--json", "--restarts", "1", "--walks", "5", "--jobs=1"]))
-    assert result["search"]["complete"] and result["walks"] == 5
+    command = [support.OVID, "explore", file, "--json", "--restarts", "1", "--jobs=1"]
+    assert json.loads(subprocess.check_output([*command, "--exhaustive"]))["search"]["complete"]
+    assert json.loads(subprocess.check_output([*command, "--walks=5", "--depth=1"]))["walks"] == 5
 
 
 def test_the_stepper_has_a_card_for_each_entity(service, tmp_path):

@@ -17,7 +17,7 @@ from subjects import Adder, Gossip, Racer, Register, Relay, Sleeper
 
 HERE = pathlib.Path(__file__).parent
 long = pytest.mark.skipif(not os.environ.get("OVID_LONG"), reason="in the suite long")
-QUICK = {"seconds": 3, "walks": 30, "depth": 4}
+QUICK = {"walks": 5, "depth": 4}
 
 
 def written(tmp_path, text, name="service.toml"):
@@ -33,6 +33,8 @@ def start(*arguments):
 
 
 def failure_of(*arguments, **options):
+    """The search is exhaustive by default, so that no time limit can hide the failure."""
+    options.setdefault("exhaustive", not options.keys() & {"walks", "replay"})
     with pytest.raises(ovid.SimulationFailure) as caught:
         ovid.explore(*arguments, **options)
     return caught.value

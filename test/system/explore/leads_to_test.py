@@ -11,6 +11,8 @@ from live_protocols import (Counter, Courier, Heart, RingNode, Walker, asks, det
 HERE = pathlib.Path(__file__).parent
 MODELS = {"doorway": (Walker, 2, asks, passes), "termination": (RingNode, 3, terminated, detected)}
 LIVE, CYCLE, STUCK = VERDICTS = "complete within", "a fair cycle makes no", "the system is stuck"
+# An endless search is repeated with longer time limits until it has got far enough.
+SECONDS = 1, 4, 16, 64
 
 
 def report_of(service, p, q, **options):
@@ -79,8 +81,9 @@ def test_an_endless_search_finds_a_cycle_without_a_limit(stall):
 
 
 def test_an_unfinished_search_says_how_many_states_have_no_cycle():
-    found = report_of(ovid.cluster(Counter, n=3, stall=-1), bool, lambda world: False, seconds=2)
-    assert "did not finish; no violation among its first " in found
+    endless = ovid.cluster(Counter, n=3, stall=-1)
+    assert any("did not finish; no violation among its first " in
+               report_of(endless, bool, lambda world: False, seconds=each) for each in SECONDS)
 
 
 def test_a_counterexample_passes_p_and_then_avoids_q(tmp_path):
@@ -96,8 +99,8 @@ def test_a_counterexample_passes_p_and_then_avoids_q(tmp_path):
 
 def test_a_bound_on_messages_in_flight_ends_the_search_of_a_heartbeat():
     hearts = ovid.cluster(Heart, n=2)
-    assert "bound them with --in-flight" in str(ovid.explore(hearts, exhaustive=True, calls=0,
-                                                             seconds=1))
+    assert any("bound them with --in-flight" in str(
+        ovid.explore(hearts, exhaustive=True, calls=0, seconds=each)) for each in SECONDS)
     found = ovid.explore(hearts, exhaustive=True, calls=0, in_flight=3)
     assert (found.states, found.complete) == (2 * 4, True)  # heard or not, with 0 to 3 messages
     assert "--in-flight 3" in str(found) and "growing" not in str(found)

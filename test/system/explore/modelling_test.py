@@ -81,8 +81,10 @@ def test_the_survivors_learn_of_a_crash(network):
 
     checks = [ovid.sometimes(one_is_gone), lambda world: len(world.agents) >= 2, ovid.leads_to(
         one_is_gone, lambda world: all(each.lost for each in world.agents.values()))]
-    assert ovid.explore(ovid.cluster(Broadcaster, n=3), network=network, crashes=1, walks=50,
+    trio = ovid.cluster(Broadcaster, n=3)
+    assert ovid.explore(trio, network=network, crashes=1, exhaustive=True,
                         invariants=checks).complete
+    ovid.explore(trio, network=network, crashes=1, walks=50, invariants=checks)
 
 
 @pytest.mark.parametrize("earliest, latest, ticks", [
@@ -96,7 +98,8 @@ def test_ordered_timers_allow_exactly_the_orders_of_their_durations(earliest, la
 
     ticker = ovid.cluster(Ticker, n=1, earliest=earliest, latest=latest)
     checks = [expected, *(ovid.sometimes(ends_with(each)) for each in ticks)]
-    assert ovid.explore(ticker, ordered_timers=True, invariants=checks, walks=10).complete
+    assert ovid.explore(ticker, ordered_timers=True, invariants=checks, exhaustive=True).complete
+    ovid.explore(ticker, ordered_timers=True, invariants=[expected], walks=10)
     assert "--ordered-timers" in str(failure_of(ticker, invariants=checks, exhaustive=True))
 
 
