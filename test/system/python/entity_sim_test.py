@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from support import TIMEOUT, wait_until
+from support.seeds import reach
 
 APPLICATION = """import ovid
 
@@ -64,13 +65,18 @@ def run(directory, arguments):
                           capture_output=True, timeout=10 * TIMEOUT)
 
 
+def coverage_of(directory, tables="", **parts):
+    def simulate(seeds):
+        done = sim(directory, f"--seeds {seeds} --seconds 14 --coverage", tables, **parts)
+        output = done.stdout + done.stderr
+        assert done.returncode == 0 and "warning" not in output, output
+        assert "checked: handlers are deterministic" in output
+        return output
+    return simulate
+
+
 def test_an_application_without_a_workload_passes_under_all_faults(tmp_path):
-    done = sim(tmp_path, "--seeds 1..4 --seconds 14 --coverage")
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert "warning" not in done.stdout + done.stderr
-    assert "checked: handlers are deterministic" in done.stdout
-    for state in ("task run twice", "recorded reply repeated"):
-        assert re.search(rf"(?m)^ +[1-9]\d*  {state}$", done.stdout)
+    reach({"task run twice", "recorded reply repeated"}, coverage_of(tmp_path), seeds=4)
 
 
 @pytest.mark.parametrize("parts, finding, cause", [
@@ -122,9 +128,7 @@ def workload(caller):
 def test_an_http_gateway_carries_the_workload_unchanged_and_its_queries_wait(tmp_path):
     if not re.search(r"(?m)^http +yes", run(tmp_path, "features").stdout):
         pytest.skip("this build has no HTTP gateway")
-    done = sim(tmp_path, "--seeds 1..2 --seconds 14 --coverage", WEB, ON_IMPORT=OVER_HTTP)
-    assert done.returncode == 0 and "warning" not in done.stdout, done.stdout + done.stderr
-    assert re.search(r"(?m)^ +[1-9]\d*  waiting HTTP query answered$", done.stdout)
+    reach({"waiting HTTP query answered"}, coverage_of(tmp_path, WEB, ON_IMPORT=OVER_HTTP), seeds=2)
 
 
 @pytest.mark.parametrize("tables", ["", WEB], ids=["directly", "over_http"])

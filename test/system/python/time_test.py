@@ -4,6 +4,7 @@ import time
 
 import ovid
 import pytest
+from support.seeds import reach
 
 
 @pytest.fixture
@@ -20,10 +21,10 @@ def test_leases_end_in_a_simulation_with_wrong_clocks(define, replicas):
                  and call.request.text.startswith("take") and call.reply.text.startswith("free")]
         assert len(taken) > len(set(taken))
 
-    summary = ovid.simulate(define("leases.Leases", replicas=replicas), seeds=4,
-                            faults=["drift", "pause"], invariants=[a_lease_is_taken_again],
-                            options=["--coverage"])
-    assert "time used while a box has a wrong clock" in summary
+    file = define("leases.Leases", replicas=replicas)
+    reach({"time used while a box has a wrong clock"}, lambda seeds: ovid.simulate(
+        file, seeds=seeds, faults=["drift", "pause"], invariants=[a_lease_is_taken_again],
+        options=["--coverage"]), seeds=4)
 
 
 def test_an_agent_keeps_its_own_attributes_of_these_names(define):

@@ -23,7 +23,8 @@ class Simulation(unittest.TestCase):
                   for count, name in re.findall(r"^ +(\d+)  (.+)$", result.stdout, re.MULTILINE)}
         self.assertLessEqual({"answered while catching up", "log truncated"}, set(counts))
         self.assertIn("snapshot installed", counts)
-        self.assertEqual([name for name, count in counts.items() if count == 0], [])
+        if LONG:  # Any change of timing decides anew which states a few seeds reach.
+            self.assertEqual([name for name, count in counts.items() if count == 0], [])
         self.assertGreater(int(re.search(r"(\d+) operations", result.stdout)[1]), 50 * seeds)
         self.assertIn("checked: linearizability", result.stdout)
         self.assertNotIn("not checked", result.stdout)

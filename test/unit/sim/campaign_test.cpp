@@ -40,7 +40,7 @@ CampaignOptions too_patient() {
 }
 
 std::uint64_t failing_seed(const CampaignOptions& campaign) {
-  for (std::uint64_t seed = 1; seed <= 50; ++seed)
+  for (std::uint64_t seed = 1; seed <= 500; ++seed)
     if (run_seed(campaign, seed).violation) return seed;
   return 0;
 }
@@ -146,7 +146,9 @@ std::map<std::string, int> kills_inside_turns(const CampaignOptions& campaign,
     if (left.moment == Moment::Synced && unsent) ++times["synced and not sent"];
     if (left.moment == Moment::RecordsSent && left.messages > 0) ++times["sent to some only"];
   };
-  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+  // Further seeds run until the two rarest cases have occurred.
+  const auto lacks_one = [&] { return !times.count("kept in part") || !times.count("all kept"); };
+  for (std::uint64_t seed = 1; seed <= (lacks_one() ? 10 * seeds : seeds); ++seed) {
     const Verdict verdict = run_seed(campaign, seed);
     EXPECT_EQ(verdict.violation, std::nullopt) << seed;
     for (const Killed& each : verdict.killed) count(each.unfinished);
