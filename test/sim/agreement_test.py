@@ -62,12 +62,18 @@ class Replicas(unittest.TestCase):
 
 class ThreePhaseCommit(unittest.TestCase):
     def test_processes_that_are_separated_decide_differently(self) -> None:
-        """The command of docs/labs/three-phase-commit.md."""
-        done = subprocess.run([OVID, "sim", "--lab", "threephase", "--nodes", "3", "--faults",
-                               "partition", "--seeds", "60"], capture_output=True, text=True,
-                              cwd=tempfile.gettempdir(), check=False)
+        """The command of docs/labs/three-phase-commit.md runs from its seed on, until one shows
+        this violation. Partitions also cause others."""
+        with tempfile.TemporaryDirectory() as folder:
+            for seed in range(60, 1000):
+                done = subprocess.run(
+                    [OVID, "sim", "--lab", "threephase", "--nodes", "3", "--faults", "partition",
+                     "--seed", str(seed), "--no-shrink"], capture_output=True, text=True,
+                    env={**os.environ, "TMPDIR": folder}, check=False)
+                if "was committed and aborted" in done.stdout:
+                    break
         self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
-        self.assertIn("was committed and aborted", done.stdout + done.stderr)
+        self.assertIn("was committed and aborted", done.stdout)
 
 
 if __name__ == "__main__":

@@ -221,7 +221,7 @@ def test_a_simulation_shows_checks_the_same_world(service):
     assert "checked: conserved" in summary
     with pytest.raises(ovid.SimulationFailure, match="conserved"):
         ovid.simulate(service(SHOP.replace("900", "0").replace(REPAIR, ""), CONSERVED, TWO_ORDERS),
-                      seeds=20, seconds=10, options=["--jobs", "1"])
+                      seeds=200, seconds=10, options=["--jobs", "1"])
 
 
 def test_a_test_passes_checks_and_a_workload(service, tmp_path):

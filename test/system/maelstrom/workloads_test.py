@@ -12,6 +12,7 @@ pytestmark = pytest.mark.usefixtures("virtual_time")
 PYTHON = [sys.executable, "-S", pathlib.Path(__file__).resolve().with_name("node.py")]
 EXAMPLE = [sys.executable, "-S", ROOT / "examples/maelstrom/broadcast.py"]
 PARTITIONS = "--nemesis partition --nemesis-interval 1"
+UNTIL_INVALID = " --seeds 1..20 --jobs 1"
 
 
 def command_of(program, workload, options=""):
@@ -35,7 +36,7 @@ def stored(name):
 def judge(program, workload, options, problem):
     run(0, [*program, workload], workload, options + " --strict")
     assert stored("results.edn").endswith(":valid? true}\n")
-    report = run(1, [*program, workload, "wrong"], workload, options)
+    report = run(1, [*program, workload, "wrong"], workload, options + UNTIL_INVALID)
     assert f"\n{problem}: " in report and "To repeat it" in report
     assert stored("results.edn").endswith(":valid? false}\n")
 
@@ -60,7 +61,7 @@ def test_consistent_workloads(node, workload, problem):
 
 def test_the_other_services():
     run(0, [*PYTHON, "unique-ids", "lin-tso"], "unique-ids")
-    run(1, [*PYTHON, "lin-kv", "lww-kv"], "lin-kv", "--concurrency 2n")
+    run(1, [*PYTHON, "lin-kv", "lww-kv"], "lin-kv", "--concurrency 2n" + UNTIL_INVALID)
 
 
 @pytest.mark.parametrize("workload, warning", [
@@ -108,8 +109,8 @@ def test_counts_and_latencies_follow_from_the_topology():
 
 def test_each_nemesis_has_its_effect():
     faults = "--nemesis-interval 1 --concurrency 3n --time-limit 10 --nemesis "
-    run(1, [*PYTHON, "g-set"], "g-set", faults + "kill")
-    run(1, [*PYTHON, "g-set", "wrong"], "g-set", faults + "one-way --strict")
+    run(1, [*PYTHON, "g-set"], "g-set", faults + "kill" + UNTIL_INVALID)
+    run(1, [*PYTHON, "g-set", "wrong"], "g-set", faults + "one-way --strict" + UNTIL_INVALID)
     run(0, [*PYTHON, "g-set", "durable"], "g-set", faults + "kill,pause,one-way,partition")
     assert "unavailable" in run(1, [*PYTHON, "unique-ids"], "unique-ids",
                                 "--nemesis pause --time-limit 60 --rate 2 --availability total")

@@ -45,7 +45,7 @@ class Simulation(unittest.TestCase):
                 self.assertEqual("broadcast" in shown or "chatroom" in shown, expected)
 
     def test_a_wipe_by_name_also_hits_data_that_is_not_replicated(self):
-        result = simulate("kvs.json", "--seeds", "1..20", "--faults", "disk_wipe")
+        result = simulate("kvs.json", "--seeds", "1..1000", "--faults", "disk_wipe")
         self.assertEqual(result.returncode, 1)
         self.assertIn("not linearizable", result.stdout)
 
