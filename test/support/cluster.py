@@ -125,6 +125,10 @@ class Cluster(contextlib.ExitStack):
     def log(self, name):
         return (self.directory / f"{name}.stderr").read_text(errors="replace")
 
+    def await_log(self, text, times=1, box="a"):
+        """A thread of the box writes its log, so a line can appear after a later reply."""
+        wait_until(lambda: self.log(box).count(text) >= times, f"{text!r} in the log of {box}")
+
     def _shut_down(self, error_type, *_):
         self.kill(*self.processes)
         for log in sorted(self.directory.glob("*.stderr")) if error_type else ():

@@ -33,7 +33,8 @@ def test_misuse_raises_and_restarts_only_the_agent(service):
             client.call("it", expression)
     assert client.call("it", "self.saved.checkpoint").data == b"\xff\0"
     assert client.call("it", "len(self.saved.appended) # read").decode(int) == 1
-    assert "message.reply(eval(" in service.log("a") and "it: noted" in service.log("a")
+    service.await_log("message.reply(eval(")
+    service.await_log("it: noted")
     with pytest.raises(ovid.NotExecuted):
         client.call("nobody", "")
 

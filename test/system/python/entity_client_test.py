@@ -86,7 +86,7 @@ def test_a_client_calls_public_methods(service, tally):
         with contextlib.suppress(ovid.CallError):  # The blocked box may give the call up.
             it.call(Tally.sleep, "b", 2.5)
     wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
-    assert "count * count // count" in service.log("tally1")  # the traceback
+    service.await_log("count * count // count", box="tally1")  # the traceback
 
 
 def test_a_module_is_simulated_without_a_service_file(service, tally, monkeypatch):

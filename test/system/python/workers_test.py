@@ -54,9 +54,6 @@ class Chores(Service):
         assert old in module.read_text()
         module.write_text(module.read_text().replace(old, new))
 
-    def await_log(self, text, name="a"):
-        wait_until(lambda: text in self.log(name), f"{text!r} in the log")
-
 
 @pytest.fixture
 def box():
@@ -77,7 +74,7 @@ def test_tasks_may_print_fail_refuse_and_be_large(box):
     assert box.evaluate("[lambda: 1 / 0, sys.exit, input, os.getpid][task.attempt - 1]()") == \
         str(worker)
     box.await_log("task worker: ZeroDivisionError: division by zero")
-    assert "task worker:     return str(eval(expression))" in box.log("a")
+    box.await_log("task worker:     return str(eval(expression))")
 
 
 @pytest.mark.parametrize("expression, logged", [
@@ -90,7 +87,7 @@ def test_a_worker_that_ends_is_restarted_and_its_tasks_run_again(box, expression
     second = int(box.evaluate(f"os.getpid() if task.attempt > 1 else ({expression})"))
     (box.directory / "go").touch()
     assert first != second and box.result(bystander) == "(None, 2)"
-    assert logged in box.log("a")
+    box.await_log(logged)
     wait_until(lambda: box.workers() == [second], "the end of the first worker's processes")
 
 

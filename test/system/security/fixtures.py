@@ -36,7 +36,7 @@ class Case(unittest.TestCase):
             wait_until(lambda: master.ask("alive") == "alive 0,1", "the nodes to meet")
 
     def logs(self, name, text):
-        wait_until(lambda: text in self.grid.log(name), f"{name} to log '{text}'")
+        self.grid.await_log(text, box=name)
 
     def findings(self, *arguments):
         result = self.grid.run("doctor", "--json", *arguments)

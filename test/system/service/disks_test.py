@@ -38,7 +38,7 @@ class BlockedDisks(ServiceCase):
             self.assert_fails(service, "disk is blocked", "status", "--box", "a",
                               "--probe", "ready")
             self.assert_fails(service, "On box b, the disk is blocked", "doctor")
-            self.assertIn("the disk is blocked", service.log("b"))
+            service.await_log("the disk is blocked", box="b")
             release.touch()
             service.wait_healthy()
             self.assertEqual(service.call("kv", "put x 2"), "ok")

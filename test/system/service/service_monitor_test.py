@@ -43,7 +43,7 @@ class MonitorTest(unittest.TestCase):
         with Service(store()) as service:
             service.spawn("east", "run", service.file, "east", "--record", "own.ovr", "--debug")
             service.start_all()
-            self.assertIn(" box east peer west info: up", service.log("east"))
+            service.await_log(" box east peer west info: up", box="east")
             service.spawn("record", "record", service.file, "-o", "all.ovr")
             wait_until(lambda: service.log("record").count("listening") == 3, "the recorder")
             service.call("kv", "put colour blue")

@@ -67,9 +67,6 @@ class Program(Service):
         return wait_until(lambda: next(each["leader"] for each in self.status()["groups"]
                                        if each["name"].startswith("it")), "a leader")
 
-    def await_log(self, text, times=1, box="a"):
-        wait_until(lambda: self.log(box).count(text) >= times, f"{text!r} in the log")
-
 
 @unittest.skipUnless(support.has_feature("http"), "this build has no HTTP gateway")
 class Boxes(unittest.TestCase):
@@ -123,6 +120,7 @@ class Boxes(unittest.TestCase):
         self.assert_fails(run("1 / 0"), "Probe/k/run failed: ZeroDivisionError")
         self.assert_fails(run("os.write(2, b'no line feed'), os._exit(7)"),
                           "ended its process 3 times; the last one has ended (exit status 7)")
+        self.service.await_log("handler worker: no line feed\n", 3)
         self.assertEqual(self.service.log("a").count("handler worker: no line feed\n"), 3)
         self.assert_fails(run("os.write(3, b'nonsense\\n')"), "last one has sent a malformed reply")
         self.assert_fails(run("os.close(3), time.sleep(.05), os._exit(8)"),
