@@ -56,8 +56,14 @@ python_package += package_python.extension_module('_native', python_files,
 if get_option('wheel')
   package_python.install_sources(package_files, subdir: 'ovid', pure: false)
 else
+  copies = []
   foreach name : package_files
-    python_package += custom_target(input: name, output: name, build_by_default: true,
+    copies += custom_target(input: name, output: name, build_by_default: true,
       command: ['cp', '@INPUT@', '@OUTPUT@'], install: true, install_dir: private_dir)
   endforeach
+  # The tests start thousands of interpreters with -B, and each would compile the package again.
+  python_package += copies
+  python_package += custom_target(output: 'bytecode.stamp', depends: copies,
+    capture: true, build_by_default: true, command: [package_python, '-m', 'compileall', '-qf',
+      '--invalidation-mode', 'checked-hash', '@OUTDIR@'])
 endif
