@@ -18,7 +18,9 @@ from support import TIMEOUT, configurations, isolate, wait_until
 from support.cluster import Cluster
 from support.service import Service
 
-CONSTRUCTED_BY_OVID = {"Caller", "Cluster", "Keys", "Message", "World"}
+CONSTRUCTED_BY_OVID = {"ApplicationClient", "Caller", "Cluster", "Entity", "Invocation", "Keys",
+                       "Message", "Started", "World"}
+OPAQUE = {"TaskFunction"}  # Only Ovid uses their members.
 MAELSTROM_NODE = pathlib.Path(__file__).resolve().with_name("25aac058") / "examples/node.py"
 
 
@@ -72,7 +74,7 @@ def python_package():
         value = getattr(package, name)
         members = {name: value}
         for base in reversed(getattr(value, "__mro__", ())):
-            if base.__module__.startswith("ovid"):
+            if base.__module__.startswith("ovid") and name not in OPAQUE:
                 declared = dict.fromkeys(inspect.get_annotations(base)) | dict(vars(base))
                 members |= {f"{name}.{each}": getattr(base, each, None) for each in declared
                             if not each.startswith("_")
@@ -81,6 +83,32 @@ def python_package():
             yield f"python {path}"
             if inspect.isfunction(member):
                 yield from parameters(path, member)
+
+
+def go_library(checkout):
+    """The exported functions, types and methods, and the fields of the structs."""
+    text = "".join(path.read_text() for path in checkout.glob("src/go/ovid/*.go")
+                   if not path.name.endswith("_test.go"))
+    for owner, name in re.findall(r"^(?:func|type|var) (?:\(\w+ \*?([A-Z]\w*)\S*\) )?([A-Z]\w*)",
+                                  text, re.MULTILINE):
+        yield f"go {owner}.{name}" if owner else f"go {name}"
+    for owner, body in re.findall(r"^type ([A-Z]\w*).* struct \{\n((?s:.*?))^\}", text,
+                                  re.MULTILINE):
+        for names in re.findall(r"^\t([A-Z]\w*(?:, \w+)*)", body, re.MULTILINE):
+            yield from (f"go {owner}.{name}" for name in names.split(", "))
+
+
+def javascript_library(checkout):
+    """The exported names, and the public members of the classes."""
+    script = """
+        for (const [name, value] of Object.entries(await import(process.argv[1]))) {
+          console.log(`javascript ${name}`);
+          for (const member of Object.getOwnPropertyNames(value.prototype ?? {}))
+            if (!/^(_|constructor$)/.test(member)) console.log(`javascript ${name}.${member}`);
+        }"""
+    library = (checkout / "src/js/ovid.mjs").resolve().as_uri()
+    return subprocess.check_output(["node", "--input-type=module", "-e", script, library],
+                                   text=True).splitlines()
 
 
 def redis_commands():
@@ -95,10 +123,12 @@ def features():
 
 
 def maelstrom_keys():
-    """The files of a run of `ovid maelstrom test`, and the keywords in those that are EDN."""
+    """The result and the files of `ovid maelstrom test`, and the keywords in those that are EDN."""
     with Cluster() as cluster:
-        cluster.run("maelstrom", "test", "-w", "unique-ids", "--bin", MAELSTROM_NODE, "--seed", "1",
-                    "--node-count", "1", "--time-limit", "1", "--rate", "20")
+        result = cluster.run("maelstrom", "test", "-w", "unique-ids", "--bin", MAELSTROM_NODE,
+                             "--seed", "1", "--node-count", "1", "--time-limit", "1", "--rate",
+                             "20", "--json")
+        yield from (f"maelstrom --json {name}" for name in json.loads(result.stdout))
         latest = (cluster.directory / "store/latest").resolve()
         for path in latest.rglob("*.*"):
             yield f"maelstrom {path.relative_to(latest)}"
@@ -161,6 +191,10 @@ def metrics():
         wait_until(lambda: service.call("kv", "put a b")
                    and "ovid_commit_seconds_count" in scrape(), "a commit")
         page += scrape()
+    yield from metric_facts(page)
+
+
+def metric_facts(page):
     yield from ("metric " + each for each in re.findall(r"# TYPE (ovid_.*)", page))
     for name, labels in re.findall(r"^(ovid_\w+)\{(.*)\}", page, re.MULTILINE):
         yield f"metric {name} {{{','.join(sorted(re.findall('([a-z_]+)=', labels)))}}}"
@@ -170,6 +204,6 @@ if __name__ == "__main__":
     isolate()
     root = pathlib.Path(sys.argv[1])
     facts = {*options(), *events(root), *headers(root), *python_package(), *redis_commands(),
-             *json_fields(), *metrics(), *maelstrom_keys(),
-             *("feature " + name for name in features())}
+             *json_fields(), *metrics(), *maelstrom_keys(), *go_library(root),
+             *javascript_library(root), *("feature " + name for name in features())}
     print("\n".join(sorted(facts)))

@@ -2,7 +2,9 @@
 
     OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 make_service_data.py DIR ITS_PROGRAM_CPP
 
-For the unreleased level, `make_service_data.py services-4` adds the archives that are missing.
+For 0.5.0, the last argument is a directory with the projects `python`, `go` and `js`, whose sources
+are in the archives that this writes. For the unreleased level,
+`make_service_data.py services-4` adds the archives that are missing.
 
 The replies asserted here are that release's. Committed fixtures are never regenerated."""
 import json
@@ -15,10 +17,11 @@ import tarfile
 import tempfile
 import time
 
-from make_fixtures import anonymous
-from services import (CENTURY, FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, choice_settings,
-                      contents, entity_contents, members, peer_settings, program_settings,
-                      result_fields, secure_redis, status_fields, use_python_package)
+from make_service_fixture import anonymous
+from services import (CENTURY, FAIR_SEARCH, LEVEL_4, MAIL_SEARCH, SEARCH, V0_2, V0_3, V0_4, V0_5,
+                      application_fields, choice_settings, contents, entities, entity_contents,
+                      members, peer_settings, post, program_settings, request, result_fields,
+                      secure_redis, status_fields, use_python_package)
 import support
 from support import configurations, isolate, wait_until
 from support.resp import ReplyError
@@ -364,8 +367,8 @@ def choice_program(service):
     for _ in range(12):
         service.call("counters", "add e")
     service.check("backup", service.file, "counters", "-o", "counters.backup")
-    for request in ("rolls a", "rolls e"):
-        expected["counters"][request] = service.call("counters", request)
+    for text in ("rolls a", "rolls e"):
+        expected["counters"][text] = service.call("counters", text)
     service.kill(*service.processes)
     return expected
 
@@ -398,13 +401,16 @@ def lasso_recording(service):
 
 
 def make(name, write, settings):
+    if (RELEASE / f"{name}.tar.xz").exists():
+        return
     with Service(settings) as service:
         expected = write(service)
         service.stop(*service.processes)
         (service.directory / "expected.json").write_text(json.dumps(expected, indent=1))
         with tarfile.open(RELEASE / f"{name}.tar.xz", "w:xz", preset=9) as archive:
             for pattern in ("expected.json", service.file, "ovid-data", "*.backup", "*.keys",
-                            "run", "*.ovr", "redis.*", "node.py", "mailboxes.py"):
+                            "run", "*.ovr", "redis.*", "node.py", "mailboxes.py", "*.schedule",
+                            "token", "*mail.py", "*.go", "go.mod", "ovid", "*.mjs", "*.mts"):
                 for path in service.directory.glob(pattern):
                     archive.add(path, path.name, filter=anonymous)
 
@@ -485,14 +491,137 @@ def extend_level_4():
             "agents": {"it": {"type": "python:mailboxes", "replicas": 3, "shards": 2}}}),
     }
     for name, (write, settings) in archives.items():
-        if not (LEVEL_4 / f"{name}.tar.xz").exists():
-            make(name, write, settings)
+        make(name, write, settings)
+
+
+def mail_settings(language, boxes="abc"):
+    def listen(first_port):
+        return {box: f"127.0.0.1:{first_port + index}" for index, box in enumerate(boxes)}
+
+    kind = {"python": "python:mail", "go": "worker:./mail", "js": "worker:mail.mjs"}[language]
+    attributes = {"idempotency_seconds": 365 * 86400, "capacity": 2 ** 26,
+                  "backlog_capacity": 2 ** 24, "parked_capacity": 2 ** 22,
+                  "idempotency_capacity": 2 ** 22}
+    return {"name": "mail", "boxes": listen(5101),
+            "agents": {"it": {"type": kind, "replicas": len(boxes), "shards": 2,
+                              "attrs": attributes}},
+            "gateways": {"web": {"protocol": "http", "to": "it", "listen": listen(8081)},
+                         "private": {"protocol": "http", "to": "it", "listen": listen(8091),
+                                     "password_file": "token"}}}
+
+
+def install(service, project):
+    shutil.copytree(project, service.directory, dirs_exist_ok=True)
+    (service.directory / "token").write_text("this-token-protects-nothing\n")
+    (service.directory / "token").chmod(0o600)
+    if project.name == "go":
+        subprocess.run(["go", "build"], cwd=service.directory, check=True)
+
+
+def leave_work(service, place):
+    """Leaves parked events, timers, open and orphaned tasks, and idempotency keys."""
+    def succeed(target, key=None, **arguments):
+        assert post(f"{place}-{target}", key, **arguments)[0] == 200, target
+
+    for target in "receiver/jam", "sender/jam", "sender/plan", "closed/plan", "closed/close":
+        succeed(target)
+    succeed("sender/post", to=place + "-receiver")
+    letter = request("GET", f"/Mailbox/{place}-sender/kept")[1]
+    succeed("keys/add", "added", count=1, letter=letter)
+    succeed("keys/jam")
+    assert post(place + "-keys/add", "refused", count=1) == (409, "refused")
+    succeed("keys/close")
+    wait_until(lambda: sum(each["entity"]["key"].startswith(place)
+                           for each in entities(service, "parked")) == 4
+               and all(each["failures"] for each in entities(service, "tasks"))
+               and not entity_contents(service)[place + "-sender"]["sends"], "the work to stall")
+    return letter
+
+
+def restore_paused(service, source):
+    """Returns the entities of the source, which must still have a send and a reminder."""
+    service.check("restore", service.file, "it", *source, "--delete-data")
+    shown = entity_contents(service)
+    assert shown["reminded"]["timers"] and shown["ping"]["sends"] + shown["pong"]["sends"], shown
+    return shown
+
+
+def mail(service, project):
+    """The same work is in the snapshots of a restore, and in the logs that follow them."""
+    install(service, project)
+    service.environment["MAIL_BUG"] = "1"
+    found = service.run("explore", service.file, *MAIL_SEARCH, "--save", "bug.schedule")
+    assert found.returncode == 1 and "planted bug" in found.stdout, found
+    del service.environment["MAIL_BUG"]
+    service.start_all()
+    leave_work(service, "snapshot")
+    service.check("backup", service.file, "it", "-o", "it.backup")
+    service.check("restore", service.file, "it", "it.backup", "--delete-data")
+    service.check("resume", service.file, "it")
+    letter = leave_work(service, "log")
+    assert post("ping/bounce", to="pong", count=0)[0] == 200
+    wait_until(lambda: entities(service, "show", "Mailbox/pong")["state"], "the first bounce")
+    assert post("reminded/remind", seconds=4)[0] == 200
+    service.check("backup", service.file, "it", "-o", "it.backup")
+    service.kill(*service.processes)
+
+    def paused(copy):
+        install(copy, project)
+        if project.name == "python":  # Only the package restores its agents from directories.
+            copy.command = lambda _, words: [
+                *([sys.executable, "-m", "ovid"] if words[0] == "restore" else [support.OVID]),
+                *words]
+        copy.start_all()
+        restore_paused(copy, map(service.data, "abc"))
+        expected["entities"] = restore_paused(copy, [service.directory / "it.backup"])
+        if project.name == "js":
+            facts = sorted(application_fields(copy))
+            (RELEASE / "application.txt").write_text("\n".join(facts) + "\n")
+        return expected
+
+    expected = {"letter": letter, "unix_time": round(time.time())}
+    if project.name == "python":
+        make("paused-python", paused, mail_settings("python", "a"))
+    else:
+        with Service(mail_settings(project.name, "a")) as copy:
+            paused(copy)
+    return expected
+
+
+def mail_recording(service, project):
+    """A real run, a simulated one and a counterexample."""
+    install(service, project)
+    service.environment.update(OVID_RECORD_DIR="run", XDG_RUNTIME_DIR=".")
+    service.start_all()
+    assert post("a/post", to="b")[0] == 200
+    assert request("GET", "/Mailbox/a/read?at_least=2&wait=60")[0] == 200
+    service.stop(*service.processes)
+    shutil.rmtree(service.directory / "ovid-data")
+    service.check("sim", service.file, "--seeds", "1", "--seconds", "2", "--faults", "none",
+                  "--record", "sim.ovr")
+    service.environment["MAIL_BUG"] = "1"
+    assert service.run("explore", service.file, *MAIL_SEARCH, "--record", "bug.ovr").returncode == 1
+    return {name: service.check("show", name).splitlines()
+            for name in ("run", "sim.ovr", "bug.ovr")}
+
+
+def make_0_5(projects, _directory):
+    make("data-types", lambda service: data_types(service, write_level_4, {"powers": POWERS}),
+         configurations.store_service(shards=2))
+    for language in "go", "js", "python":
+        make("application-" + language,
+             lambda service: mail(service, pathlib.Path(projects, language)),
+             mail_settings(language))
+    make("service-recording",
+         lambda service: mail_recording(service, pathlib.Path(projects, "python")),
+         mail_settings("python", "a"))
+    (RELEASE / "results.txt").write_text("\n".join(sorted(result_fields("python"))) + "\n")
 
 
 def freeze_release():
     (RELEASE / "status.txt").write_text("\n".join(sorted(status_fields())) + "\n")
     with tempfile.TemporaryDirectory() as scratch:
-        makers = {V0_2: make_0_2, V0_3: make_0_3, V0_4: make_0_4}
+        makers = {V0_2: make_0_2, V0_3: make_0_3, V0_4: make_0_4, V0_5: make_0_5}
         makers[RELEASE](os.path.abspath(sys.argv[2]), scratch)
 
 

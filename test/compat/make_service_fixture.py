@@ -6,7 +6,6 @@ import pathlib
 import sys
 import tarfile
 
-from make_fixtures import anonymous
 from support import configurations, isolate
 from support.service import Service
 from support.service_case import apply
@@ -43,6 +42,11 @@ def populate(service):
         service.check("backup", service.file, agent, "-o", agent + ".backup")
     service.kill("a", "b")
     return entries
+
+
+def anonymous(member):
+    member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
+    return member
 
 
 def make(directory):

@@ -1,19 +1,21 @@
 """What make_service_data.py and the tests of its fixtures share."""
 import contextlib
+import http.client
 import json
 import pathlib
+import re
 import shutil
 import ssl
 import sys
 import tarfile
 
 from fixtures import HERE
-from interface import fields
+from interface import features, fields, metric_facts, scrape
 import support
-from support import configurations
+from support import TIMEOUT, configurations, wait_until
 from support.service import Service
 
-V0_2, V0_3, V0_4 = HERE / "4413bac", HERE / "04cb7be6", HERE / "25aac058"
+V0_2, V0_3, V0_4, V0_5 = (HERE / name for name in ("4413bac", "04cb7be6", "25aac058", "82039310"))
 LEVEL_4 = HERE / "services-4"
 CENTURY = 100 * 365 * 86400  # seconds
 # The options with which `ovid explore` finds the bug in the programs of 0.3.0.
@@ -21,6 +23,10 @@ SEARCH = ["--exhaustive", "--network", "unreliable", "--calls", "2", "--timers",
           "--depth", "5"]
 # The same for 0.4.0.
 FAIR_SEARCH = ["--exhaustive", "--calls", "0", "--crashes", "1", "--ordered-timers"]
+# The same for the applications of 0.5.0.
+MAIL_SEARCH = ["--exhaustive", "--calls", "1"]
+APPLICATION_METRIC = re.compile(
+    r"metric ovid_(entit|open_tasks|oldest_task|parked|backlog|limits_reached|is_paused)")
 
 
 @contextlib.contextmanager
@@ -65,8 +71,13 @@ def status_fields():
         service.kill("c")
         status = service.status()
     facts |= {*fields("status", status), *(f"json status.{name}" for name in status)}
-    facts |= {" ".join(fact.split()[:2]) for fact in facts}  # a null may become a value
-    return {fact for fact in facts if not fact.endswith("NoneType")}
+    return without_nulls(facts)
+
+
+def without_nulls(facts):
+    """A null may become a value, so only the name of such a field is promised."""
+    names = {" ".join(fact.split()[:2]) for fact in facts}
+    return names | {fact for fact in facts if not fact.endswith("NoneType")}
 
 
 def secure_redis(service):
@@ -79,16 +90,72 @@ def secure_redis(service):
     return redis
 
 
+def entities(service, *arguments):
+    return json.loads(service.check("entities", service.file, "it", *arguments, "--json"))
+
+
 def entity_contents(service):
     """All that `ovid entities` shows of the agent "it"."""
-    def listed(*arguments):
-        return json.loads(service.check("entities", service.file, "it", *arguments, "--json"))
+    return {each["key"]: entities(service, "show", "Mailbox/" + each["key"])
+            for each in entities(service, "keys")}
 
-    shown = {each["key"]: listed("show", "Mailbox/" + each["key"]) for each in listed("keys")}
-    for entity in shown.values():
-        for task in entity["tasks"]:  # It is attempted again and again.
-            del task["failures"], task["error"]
-    return shown
+
+def stored_work(shown):
+    """The parts of entity_contents that are neither dates nor text for people."""
+    names = {"timers": ["method"], "sends": ["id", "method", "to"],
+             "tasks": ["id", "task", "task_id"], "parked": ["id", "method", "cause", "from"]}
+    return {key: {"state": entity["state"],
+                  **{kind: sorted(json.dumps([item[name] for name in names[kind]], sort_keys=True)
+                                  for item in entity[kind]) for kind in names}}
+            for key, entity in shown.items()}
+
+
+def request(verb, path, body=None, headers=None, port=8081):
+    """Returns the HTTP status, and the result or the name of the problem."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=2 * TIMEOUT)
+    with contextlib.closing(connection):
+        connection.request(verb, path, body,
+                           {"Content-Type": "application/json", **(headers or {})})
+        reply = connection.getresponse()
+        value = json.loads(reply.read() or "null")
+    if reply.status != 200:
+        value = value["type"].removeprefix("urn:ovid:problem:")
+    return reply.status, value
+
+
+def post(target, key=None, **arguments):
+    """Calls KEY/METHOD of a Mailbox. It repeats a call that was not executed."""
+    def executed():
+        reply = request("POST", "/Mailbox/" + target, json.dumps(arguments),
+                        key and {"Idempotency-Key": key})
+        return reply[0] != 503 and reply
+
+    return wait_until(executed, target)
+
+
+def pending_work(service):
+    """The number of timers, sends, tasks and parked events, or None unless both shards report."""
+    reports = [group["application"] for group in service.status()["groups"] if group["application"]]
+    if len(reports) < 2:
+        return None
+    return sum(each[kind] for each in reports for kind in ("timers", "sends", "tasks", "parked"))
+
+
+def application_fields(service):
+    """Resumes an application that has each kind of pending work. Returns its fields and metrics."""
+    facts = {fact for fact in fields("entities.show", list(entity_contents(service).values()))
+             if ".state." not in fact}
+    for action in "keys", "parked", "tasks":
+        facts.update(fields("entities." + action, entities(service, action)))
+    service.check("resume", service.file, "it")
+    wait_until(lambda: pending_work(service), "the reports of the shards")
+    facts = without_nulls({*facts, *fields("status", service.status())})
+    if features()["metrics"] == "yes":
+        service.spawn("metrics", "metrics", service.file)
+        wait_until(lambda: service.log("metrics"), "the exporter")
+        wait_until(lambda: "ovid_parked_events{" in scrape(), "the report of a leader")
+        facts.update(fact for fact in metric_facts(scrape()) if APPLICATION_METRIC.match(fact))
+    return facts
 
 
 def program_settings(language, **attributes):
