@@ -48,6 +48,13 @@ class InterfaceTest(unittest.TestCase):
     def test_events_keep_their_fields(self):
         self.assert_kept("event", interface.events(ROOT))
 
+    def test_the_go_library_keeps_its_names(self):
+        self.assert_kept("go", interface.go_library(ROOT))
+
+    @unittest.skipUnless(shutil.which("node"), "node is not installed")
+    def test_the_javascript_library_keeps_its_names(self):
+        self.assert_kept("javascript", interface.javascript_library(ROOT))
+
     def test_redis_commands_are_kept(self):
         self.assert_kept("redis", interface.redis_commands())
 

@@ -6,6 +6,13 @@ foreach name, programs : {
     env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
 endforeach
 
+application_env = {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()}
+foreach case : ['Go', 'JavaScript']
+  test('compat application ' + case.to_lower(), python,
+    args: ['-B', files('application_test.py'), case], env: application_env,
+    depends: [ovid, wrong_date], suite: 'system', timeout: 300)
+endforeach
+
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
   frozen_program = executable('frozen_program', '5588f09/program.cpp',
     include_directories: '../../include', link_with: libovid, override_options: ['optimization=0'])
@@ -13,8 +20,12 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
     depends: frozen_program, suite: 'system', timeout: 300)
 
-  foreach release, case : {'4413bac': 'Cpp', '04cb7be6': 'CppPeers', '25aac058': 'CppChoices'}
-    frozen_service = executable('frozen_' + release, release / 'program.cpp',
+  foreach source, case : {
+    '4413bac/program.cpp': 'Cpp', '04cb7be6/program.cpp': 'CppPeers',
+    '25aac058/program.cpp': 'CppChoices', '82039310/program.cc': 'CppNames',
+  }
+    release = source.split('/')[0]
+    frozen_service = executable('frozen_' + release, source,
       include_directories: '../../include', link_with: libovid,
       override_options: ['optimization=0'])
     test('compat service_program ' + release, python,
@@ -30,4 +41,8 @@ if python_package.length() > 0
       'PythonApplication'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: 'system', timeout: 300)
+  test('compat application python', package_python,
+    args: ['-B', files('application_test.py'), 'Python'],
+    env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
+    depends: [ovid, wrong_date, python_package], suite: 'system', timeout: 300)
 endif

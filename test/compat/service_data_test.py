@@ -9,7 +9,8 @@ import unittest
 
 from fixtures import frozen
 from interface import features
-from services import LEVEL_4, V0_2, V0_3, V0_4, contents, secure_redis, status_fields, unpacked
+from services import (LEVEL_4, V0_2, V0_3, V0_4, V0_5, contents, secure_redis, status_fields,
+                      unpacked)
 from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
@@ -152,10 +153,10 @@ class Level4(StoreCase):
     """The same, with the arithmetic of level 4, and with workers at a backlog and a full store."""
 
     def test_its_directories_open_and_are_salvaged_whole(self):
-        for name in ("data-types", "full-store"):
-            with self.subTest(name):
-                self.check_directories(name, LEVEL_4)
-                with unpacked(name, LEVEL_4) as (old, entries):
+        for name, release in ("data-types", LEVEL_4), ("full-store", LEVEL_4), ("data-types", V0_5):
+            with self.subTest(name, release=release.name):
+                self.check_directories(name, release)
+                with unpacked(name, release) as (old, entries):
                     self.check_restores([old.directory / "kv.backup"], entries)
                     self.check_restores([old.data("a")], entries, "--salvage")
 
@@ -224,6 +225,9 @@ class Monitoring(unittest.TestCase):
 
     def test_recordings_of_cycles_and_crashes_keep_every_event(self):
         self.check_recordings(V0_4)
+
+    def test_recordings_of_an_application_keep_every_event(self):
+        self.check_recordings(V0_5)
 
     def check_recordings(self, release):
         with unpacked("service-recording", release) as (service, expected):

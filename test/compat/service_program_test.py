@@ -12,7 +12,8 @@ import unittest
 import interface
 from fixtures import frozen
 from services import (FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, entity_contents, members,
-                      peer_settings, program_settings, result_fields, unpacked, use_python_package)
+                      peer_settings, program_settings, result_fields, stored_work, unpacked,
+                      use_python_package)
 from support import isolate, wait_until
 from support.service import Service
 
@@ -194,6 +195,20 @@ class PythonChoices(Choices, PythonCase):
         self.assertIn("proceeds", self.program.simulate())
 
 
+class CppNames(unittest.TestCase):
+    """The program of 0.5.0 uses the standard names."""
+
+    def test_the_simulator_calls_each_handler_of_its_checker(self):
+        for bug in (False, True):
+            settings = {"name": "program", "boxes": {"a": "127.0.0.1:5101"},
+                        "agents": {"it": {"type": "mirror", "attrs": {"bug": bug}}}}
+            with Service(settings) as service:
+                result = service.run("sim", service.file, "--seeds", "1", "--seconds", "2",
+                                     "--faults", "none", "--record", "run.ovr")
+            self.assertEqual(result.returncode, bug, result)
+            self.assertEqual("every handler has run" in result.stdout, bug, result)
+
+
 class PythonApplication(unittest.TestCase):
     def test_its_directories_open_and_its_backup_restores(self):
         def call(target, arguments, *options):
@@ -203,9 +218,9 @@ class PythonApplication(unittest.TestCase):
         use_python_package(self.enterContext(tempfile.TemporaryDirectory()))
         with unpacked("application", LEVEL_4) as (service, expected):
             service.start_all()
-            self.assertEqual(entity_contents(service), expected)
+            self.assertEqual(stored_work(entity_contents(service)), stored_work(expected))
             service.check("restore", service.file, "it", "it.backup", "--delete-data")
-            self.assertEqual(entity_contents(service), expected)
+            self.assertEqual(stored_work(entity_contents(service)), stored_work(expected))
             (service.directory / "repaired").touch()
             (service.directory / "absent").write_text("four")
             service.check("resume", service.file, "it")

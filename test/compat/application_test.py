@@ -1,0 +1,230 @@
+"""The applications of 0.5.0 run with today's `ovid`, and finish the work that they left pending.
+
+Each archive has a project, its data directories and a backup. The projects behave alike, and
+mail.py explains them. The entities whose keys begin with "snapshot" are in snapshots, and the
+others in logs. A handler fails if a stored value differs from what the program would send today.
+
+http.txt has requests, as `> PORT VERB PATH [BODY [HEADER...]]` in shell quoting. After each,
+`< STATUS [JSON]` is the reply, with the result or the name of the problem.
+
+$OVID_WRONG_DATE names the library of test/system/service/wrong_date.cpp."""
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+from fixtures import frozen
+from services import (MAIL_SEARCH, V0_5, application_fields, entities, entity_contents,
+                      pending_work, post, request, stored_work, unpacked)
+from support import ROOT, has_feature, isolate, wait_until
+
+PLACES = "snapshot", "log"
+
+
+def read(key, at_least=0):
+    return request("GET", f"/Mailbox/{key}/read?at_least={at_least}&wait=60")[1]
+
+
+class Application:
+    def setUp(self):
+        if not has_feature("http"):
+            self.skipTest("this build has no HTTP gateway")
+        self.unpack("application-" + self.language)
+        self.build()
+
+    def unpack(self, name):
+        """Ovid runs on the day after the data was written, because no idempotency key lasts longer
+        than a year. A failed search leaves its files in $TMPDIR."""
+        self.service, self.expected = self.enterContext(unpacked(name, V0_5))
+        self.service.environment.update(
+            LD_PRELOAD=os.environ["OVID_WRONG_DATE"], ASAN_OPTIONS="verify_asan_link_order=0",
+            OVID_DATE_SHIFT=str(round(self.expected["unix_time"] + 86400 - time.time())),
+            TMPDIR=str(self.service.directory))
+
+    def build(self):
+        pass
+
+    def run_program(self, *command):
+        result = subprocess.run(command, cwd=self.service.directory, capture_output=True, text=True)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+    def start_empty(self):
+        """Starts one box, and returns the directory to which the old data has moved."""
+        service, settings = self.service, self.service.settings()
+        for table in settings["boxes"], *(each["listen"] for each in settings["gateways"].values()):
+            del table["b"], table["c"]
+        settings["agents"]["it"]["replicas"] = 1
+        service.configure(settings)
+        old = (service.directory / "ovid-data").rename(service.directory / "old")
+        service.start_all()
+        return old / "mail"
+
+    def check_work_is_done_once(self):
+        service = self.service
+        (service.directory / "open").touch()
+        self.assertEqual(post("ping/add", count=1), (200, 1))
+        for place in PLACES:
+            self.assertEqual(read(place + "-receiver"), [])
+            self.assertEqual(request("GET", f"/Mailbox/{place}-sender/kept"),
+                             (200, self.expected["letter"]))
+            for entity in "sender", "receiver":
+                self.assertEqual(post(f"{place}-{entity}/repair"), (200, None))
+        entities(service, "retry", "--all")
+        wait_until(lambda: pending_work(service) == 0, "the pending work to end")
+        self.assertEqual([read("ping", 1), read("pong"), read("reminded")],
+                         [["landed"], [], ["reminder"]])
+        for place in PLACES:
+            self.assertCountEqual(read(place + "-sender"),
+                                  ["timer", "hastened", "quick", "slow", "declined"])
+            received = read(place + "-receiver")
+            received.remove("hastened")
+            self.assertEqual(received, ["first", "second"])
+            self.check_tasks(place)
+            self.check_idempotency_keys(place + "-keys/add")
+
+    def check_tasks(self, place):
+        """Open tasks keep their ids. Those of a deleted entity run, but have no effect on it."""
+        ids = {key: [(self.service.directory / f"{place}-{key}.{what}.done").read_text()
+                     for what in ("slow", "refused")] for key in ("sender", "closed")}
+        self.assertCountEqual(ids["sender"], [
+            task["task_id"] for task in self.expected["entities"][place + "-sender"]["tasks"]])
+        self.assertEqual(read(place + "-closed"), [])
+
+    def check_idempotency_keys(self, target):
+        self.assertEqual(post(target, count=5), (200, 5))
+        self.assertEqual(post(target, "added", count=1, letter=self.expected["letter"]), (200, 1))
+        self.assertEqual(post(target, "refused", count=1), (409, "refused"))
+        self.assertEqual(post(target, "added", count=2), (422, "idempotency-key-reused"))
+        self.assertEqual(post(target, count=0), (200, 5))
+
+    def check_stored_work(self):
+        self.assertEqual(stored_work(entity_contents(self.service)),
+                         stored_work(self.expected["entities"]))
+
+    def resume(self):
+        (self.service.directory / "open").touch()
+        self.service.check("resume", self.service.file, "it")
+        self.check_work_is_done_once()
+
+    def check_directories(self, is_upgraded=False):
+        (self.service.directory / "open").touch()
+        self.service.start_all()
+        if is_upgraded:
+            self.service.check("upgrade", self.service.file, "--yes")
+        self.check_work_is_done_once()
+
+    def result(self, command, *options):
+        done = self.service.run(command, self.service.file, *options, "--json")
+        self.assertEqual(done.returncode, "MAIL_BUG" in self.service.environment, done)
+        return json.loads(done.stdout)
+
+    def test_its_directories_open(self):
+        self.check_directories()
+
+    def test_its_backup_restores(self):
+        self.start_empty()
+        for options in ["--dry-run"], []:
+            self.service.check("restore", self.service.file, "it", "it.backup", *options)
+        self.check_stored_work()
+        self.resume()
+
+    def test_it_keeps_its_replies(self):
+        self.start_empty()
+        lines = frozen("http.txt")
+        self.assertTrue(lines)
+        for asked, answer in zip(lines[::2], lines[1::2], strict=True):
+            _, port, verb, path, *rest = shlex.split(asked)
+            _, status, *value = answer.split(" ", 2)
+            headers = dict(header.split(": ") for header in rest[1:])
+            reply = request(verb, path, rest[0] if rest else None, headers, int(port))
+            self.assertEqual(reply[:1 + len(value)], (int(status), *map(json.loads, value)), asked)
+        paths = request("GET", "/openapi.json")[1]["paths"]
+        self.assertIn("post", paths["/Mailbox/{key}/add"])
+        self.assertIn("get", paths["/Mailbox/{key}/read"])
+        for status, method, arguments in (
+                (0, "add", {"count": 1}), (1, "add", {"count": -1}), (2, "note", {}),
+                (0, "jam", {}), (4, "add", {"count": 1}), (5, "read", {"at_least": 1})):
+            done = self.service.run("call", self.service.file, "it", "Mailbox/new/" + method,
+                                    json.dumps(arguments))
+            self.assertEqual(done.returncode, status, done)
+
+    def test_it_passes_a_simulation_and_a_search(self):
+        simulated = self.result("sim", "--seeds", "1", "--seconds", "8", "--faults", "crash")
+        self.assertEqual(simulated["result"], "passed", simulated)
+        searched = self.result("explore", *MAIL_SEARCH)
+        self.assertEqual(searched["result"], "passed", searched)
+        self.assertTrue(searched["search"]["complete"], searched)
+
+    def test_its_bug_is_found_and_its_counterexample_replays_exactly(self):
+        self.service.environment["MAIL_BUG"] = "1"
+        for options in MAIL_SEARCH, ["--replay", "bug.schedule"]:
+            result = self.result("explore", *options)
+            self.assertIn("planted bug", result["violation"])
+            self.assertIn(("violation", "error"),
+                          [(each["kind"], each["severity"]) for each in result["findings"]])
+        self.assertEqual((result["skipped"], result["substituted"]), (0, 0))
+
+
+class Python(Application, unittest.TestCase):
+    language = "python"
+
+    def test_its_work_survives_an_upgrade_to_the_highest_level(self):
+        self.check_directories(is_upgraded=True)
+
+    def test_a_paused_directory_stays_paused_and_its_reports_keep_their_fields(self):
+        self.unpack("paused-python")
+        self.service.start("a")
+        wait_until(lambda: sum(group["paused"] and group["leader"] == "a"
+                               for group in self.service.status()["groups"]) == 2, "paused shards")
+        self.check_stored_work()
+        promised = frozen("application.txt", "" if has_feature("metrics") else "json")
+        self.assertTrue(promised)
+        self.assertEqual(set(promised) - application_fields(self.service), set())
+        self.check_work_is_done_once()
+
+    def test_its_unit_tests_and_its_client_pass(self):
+        self.run_program(sys.executable, "-B", "test_mail.py")
+        self.start_empty()
+        self.run_program(sys.executable, "-B", "test_mail.py", "client")
+
+
+class Worker(Application):
+    def test_with_todays_library_it_passes_its_unit_tests_and_opens_its_directories(self):
+        self.renew_library()
+        self.build()
+        self.run_program(*self.unit_tests)
+        self.check_directories(is_upgraded=True)
+
+
+@unittest.skipUnless(shutil.which("go"), "go is not installed")
+class Go(Worker, unittest.TestCase):
+    language, unit_tests = "go", ["go", "test", "-vet=off"]
+
+    def build(self):
+        self.run_program("go", "build", "-buildvcs=false")
+
+    def renew_library(self):
+        shutil.rmtree(self.service.directory / "ovid")
+        shutil.copytree(ROOT / "src/go/ovid", self.service.directory / "ovid")
+
+
+@unittest.skipUnless(shutil.which("node"), "node is not installed")
+class JavaScript(Worker, unittest.TestCase):
+    language, unit_tests = "js", ["node", "mail.test.mjs"]
+
+    def test_its_unopened_directories_restore(self):
+        old = self.start_empty()
+        self.service.check("restore", self.service.file, "it", *(old / box for box in "abc"))
+        self.resume()
+
+    def renew_library(self):
+        shutil.copytree(ROOT / "src/js", self.service.directory, dirs_exist_ok=True)
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
