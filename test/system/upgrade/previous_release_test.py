@@ -1,7 +1,10 @@
-"""Upgrades real boxes from the previous release (releases.py) to $OVID, under Redis clients."""
+"""Upgrades real boxes from the previous release (releases.py) to $OVID, under Redis clients.
+
+$OVID_NEXT is the pretended next release. Unlike $OVID, it always has a higher level."""
 import concurrent.futures
 import contextlib
 import itertools
+import os
 import random
 import sys
 import threading
@@ -26,7 +29,7 @@ from redis_differential_test import comparable_replies, random_requests  # noqa:
 from workload import Workload  # noqa: E402
 
 PROGRAMS = {"new": OVID}
-LEVELS = {"old": 3, "new": 4}
+LEVELS = {"old": 4, "new": 4}
 BOXES = "abc"
 READS = {"string": ["GET"], "hash": ["HGETALL"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"],
          "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "stream": ["XRANGE", "-", "+"]}
@@ -216,7 +219,8 @@ class Refusals(ServiceCase):
     TOO_OLD = r"its program, Ovid [\d.]+, is too old for level \d+; start the box with the new"
 
     def setUp(self):
-        self.service = self.enterContext(MixedService(store_service(BOXES), PROGRAMS))
+        self.programs = {**PROGRAMS, "new": os.path.abspath(os.environ["OVID_NEXT"])}
+        self.service = self.enterContext(MixedService(store_service(BOXES), self.programs))
         self.service.installed = dict.fromkeys(self.service.installed, "new")
         self.service.start_all()
 
@@ -267,14 +271,14 @@ class Refusals(ServiceCase):
         self.service.check("backup", self.service.file, "kv", "-o", "kv.backup")
         self.service.stop(*BOXES)
         backup, directory = self.service.directory / "kv.backup", self.service.data("a")
-        with MixedService(store_service("z"), PROGRAMS) as older:
+        with MixedService(store_service("z"), self.programs) as older:
             older.installed[OPERATOR] = "new"
             for older.installed["z"] in ("old", "new"):
                 older.stop(*older.processes)
                 older.start_all()
                 for source in ([backup], [backup, "--salvage"], [directory],
                                [directory, "--salvage"]):
-                    self.assert_fails(older, "the grid is at level .* then `.*ovid upgrade ",
+                    self.assert_fails(older, "the grid is at level .* then `.*ovid_next upgrade ",
                                       "restore", "kv", *source)
             older.check("upgrade", older.file, "--yes")
             older.check("restore", older.file, "kv", backup)

@@ -9,7 +9,7 @@ from support import OVID, ROOT, require_programs, skip
 from support.cluster import OPERATOR
 from support.service import Service
 
-PREVIOUS = "25aac0581550e1d4291cb0a17c9749cc6ee5de06"  # 0.4.0
+PREVIOUS = "82039310561a0d6e91f3424160ae63daebddee7e"  # 0.5.0
 
 
 class MixedService(Service):
