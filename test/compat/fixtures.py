@@ -1,4 +1,4 @@
-"""What make_fixtures.py and fixtures_test.py share.
+"""Finds the frozen files, and starts the nodes that open the fixtures of JSON configurations.
 
 A fixture is an archive of a working directory. Its expected.json maps read requests to the replies
 that follow from the writes that the release acknowledged."""
@@ -8,7 +8,7 @@ from support import configurations, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 
-CLIENT, *REPLICAS, SECOND_CLIENT = configurations.loopback(5)
+CLIENT, *REPLICAS = configurations.loopback(4)
 
 
 def frozen(name, prefix=""):

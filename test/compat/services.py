@@ -1,4 +1,4 @@
-"""What make_service_data.py and the tests of its fixtures share."""
+"""Unpacks and reads the fixtures of services. Tests and the generator of a release share it."""
 import contextlib
 import http.client
 import json
