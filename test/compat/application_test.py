@@ -132,6 +132,11 @@ class Application:
         self.check_stored_work()
         self.resume()
 
+    def test_its_unopened_directories_restore(self):
+        old = self.start_empty()
+        self.service.check("restore", self.service.file, "it", *(old / box for box in "abc"))
+        self.resume()
+
     def test_it_keeps_its_replies(self):
         self.start_empty()
         lines = frozen("http.txt")
@@ -215,11 +220,6 @@ class Go(Worker, unittest.TestCase):
 @unittest.skipUnless(shutil.which("node"), "node is not installed")
 class JavaScript(Worker, unittest.TestCase):
     language, unit_tests = "js", ["node", "mail.test.mjs"]
-
-    def test_its_unopened_directories_restore(self):
-        old = self.start_empty()
-        self.service.check("restore", self.service.file, "it", *(old / box for box in "abc"))
-        self.resume()
 
     def renew_library(self):
         shutil.copytree(ROOT / "src/js", self.service.directory, dirs_exist_ok=True)

@@ -181,6 +181,16 @@ Backup load_backup_source(const std::string& path, const OperatorOptions& option
   return backup;
 }
 
+/// Loads the code that replays the target's log, if it is not built in. That may start the command
+/// again in Python. The other agents of the file need not be known to this program otherwise.
+void load_target_code(const OperatorOptions& options) {
+  const auto file = read_addresses(options.file, options.kinds);
+  const auto* service = std::get_if<config::Configuration>(&file);
+  if (!service) throw base::CannotStart("cannot use " + options.file);
+  for (const auto& [id, plan] : service->agents)
+    if (plan.name == options.agent) target_application(plan.type, options);
+}
+
 Backup salvage_service(const std::vector<salvage::Directory>& directories,
                        const OperatorOptions& options) try {
   const std::string& agent = source_agent(options);
@@ -285,6 +295,7 @@ Backup read_restore_source(const OperatorOptions& options) {
   if (directories.empty() && !options.from_agent.empty())
     throw base::CannotStart(last + " is not a directory, as --from-agent requires");
   if (directories.empty() && !options.skipped_calls.empty()) throw base::CannotStart(kSkipNeedsLog);
+  if (!directories.empty()) load_target_code(options);
   Backup all = directories.empty() ? load_backup_source(last, options)
                                    : salvage_directories(directories, options);
   std::vector<cluster::Image> found = std::exchange(all.images, {});
