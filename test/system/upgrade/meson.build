@@ -16,17 +16,16 @@ if get_option('long_tests')
     cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
     override_options: cold + ['unity=off'], link_args: test_linker,
     dependencies: [app_dep, scripting, xxhash])
-  test('upgrade guide', python, args: ['-B', files('guide_test.py')],
-    env: {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()},
+  upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
+  test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
     depends: [ovid, ovid_next], suite: nightly, timeout: 600)
   test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
     suite: planted_suites, timeout: 900)
+  # Its first run builds the previous release.
+  test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
+    env: upgrade_env, depends: [ovid, ovid_next], suite: ['long', 'upgrade'], is_parallel: false,
+    timeout: 1800)
 endif
-
-# Its first run builds the previous release.
-test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
-  env: {'OVID': ovid.full_path()}, depends: ovid, suite: ['long', 'upgrade'], is_parallel: false,
-  timeout: 1800)
 
 # The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,
