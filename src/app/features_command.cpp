@@ -1,6 +1,5 @@
 #include "app/features_command.hpp"
 
-#include "web/page_server.hpp"
 #include <fmt/format.h>
 
 #include "config/kind_loader.hpp"
@@ -8,6 +7,7 @@
 #include "gateways/http/parser.hpp"
 #include "gateways/tls.hpp"
 #include "kvs/script.hpp"
+#include "web/page_server.hpp"
 
 namespace ovid::app {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <exception>
 
-#include "entities/signature.hpp"
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
+#include "entities/signature.hpp"
 
 namespace ovid::entities {
 namespace {

@@ -5,15 +5,15 @@
 #include <set>
 #include <utility>
 
-#include "entities/inspection.hpp"
-#include "entities/requests.hpp"
-#include "entities/shard_step.hpp"
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/inspection.hpp"
+#include "entities/requests.hpp"
+#include "entities/shard_step.hpp"
 
 namespace ovid::entities {
 namespace {

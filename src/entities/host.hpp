@@ -10,9 +10,8 @@
 #include <optional>
 #include <string>
 
-#include "entities/limits.hpp"
-
 #include "core/table/keyed.hpp"
+#include "entities/limits.hpp"
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::entities {

@@ -5,11 +5,11 @@
 #include <iterator>
 #include <set>
 
-#include "entities/transaction.hpp"
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "entities/transaction.hpp"
 
 namespace ovid::entities {
 namespace {

@@ -11,9 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "entities/records.hpp"
-
 #include "cluster/layout/settings.hpp"
+#include "entities/records.hpp"
 
 namespace ovid::entities {
 

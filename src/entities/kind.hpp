@@ -8,7 +8,6 @@
 #include <string_view>
 
 #include "entities/application.hpp"
-
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::entities {

@@ -9,10 +9,9 @@
 #include <deque>
 #include <vector>
 
-#include "entities/partition_calls.hpp"
-
 #include "cluster/layout/relay.hpp"
 #include "core/base/timers.hpp"
+#include "entities/partition_calls.hpp"
 
 namespace ovid::entities {
 

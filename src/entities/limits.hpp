@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "entities/records.hpp"
-
 #include "ovid/config/agent_type.hpp"
 
 namespace ovid::entities {

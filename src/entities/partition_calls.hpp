@@ -12,9 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "entities/requests.hpp"
-
 #include "cluster/layout/calls.hpp"
+#include "entities/requests.hpp"
 
 namespace ovid::entities {
 

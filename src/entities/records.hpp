@@ -13,9 +13,8 @@
 #include <tuple>
 #include <variant>
 
-#include "entities/call.hpp"
-
 #include "core/table/table.hpp"
+#include "entities/call.hpp"
 
 namespace ovid::entities {
 

@@ -5,9 +5,8 @@
 
 #include <memory>
 
-#include "entities/task_queue.hpp"
-
 #include "cluster/layout/relay.hpp"
+#include "entities/task_queue.hpp"
 
 namespace ovid::entities {
 

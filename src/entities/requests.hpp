@@ -11,9 +11,8 @@
 #include <variant>
 #include <vector>
 
-#include "entities/records.hpp"
-
 #include "cluster/layout/codec.hpp"
+#include "entities/records.hpp"
 
 namespace ovid::entities {
 

@@ -5,12 +5,12 @@
 #include <string_view>
 #include <utility>
 
-#include "entities/call.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
+#include "entities/call.hpp"
 
 namespace ovid::entities {
 

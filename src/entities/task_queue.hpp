@@ -20,9 +20,8 @@
 #include <string>
 #include <utility>
 
-#include "entities/partition_calls.hpp"
-
 #include "cluster/layout/relay.hpp"
+#include "entities/partition_calls.hpp"
 
 namespace ovid::entities {
 

@@ -5,11 +5,11 @@
 #include <map>
 #include <utility>
 
-#include "entities/requests.hpp"
-#include "entities/transaction.hpp"
 #include <fmt/format.h>
 
 #include "core/base/text_hash.hpp"
+#include "entities/requests.hpp"
+#include "entities/transaction.hpp"
 
 namespace ovid::entities {
 namespace {

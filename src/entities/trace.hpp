@@ -8,10 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "entities/observation.hpp"
-
 #include "cluster/layout/settings.hpp"
 #include "core/observe/agent_event.hpp"
+#include "entities/observation.hpp"
 
 namespace ovid::entities {
 

@@ -9,10 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include "entities/records.hpp"
-
 #include "cluster/layout/codec.hpp"
 #include "core/table/keyed.hpp"
+#include "entities/records.hpp"
 
 namespace ovid::entities {
 

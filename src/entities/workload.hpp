@@ -9,9 +9,8 @@
 #include <optional>
 #include <string_view>
 
-#include "entities/call.hpp"
-
 #include "core/base/finding.hpp"
+#include "entities/call.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::entities {

@@ -4,12 +4,12 @@
 #include <iterator>
 #include <utility>
 
-#include "entities/trace.hpp"
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/trace.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::explore {

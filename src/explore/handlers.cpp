@@ -4,14 +4,14 @@
 #include <set>
 #include <utility>
 
-#include "entities/trace.hpp"
-#include "entities/workload.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "cluster/layout/codec.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/trace.hpp"
+#include "entities/workload.hpp"
 #include "explore/choices.hpp"
 
 namespace ovid::explore {

@@ -6,9 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "entities/trace.hpp"
-
 #include "core/base/text_hash.hpp"
+#include "entities/trace.hpp"
 
 namespace ovid::explore {
 namespace {

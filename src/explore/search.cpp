@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "entities/workload.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "entities/workload.hpp"
 #include "explore/state_set.hpp"
 #include "explore/transitions.hpp"
 #include "explore/walk.hpp"

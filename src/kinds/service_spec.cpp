@@ -7,14 +7,13 @@
 #include <memory>
 #include <string>
 
-#include "entities/kind.hpp"
-#include "entities/requests.hpp"
-#include "entities/trace.hpp"
-
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
+#include "entities/kind.hpp"
+#include "entities/requests.hpp"
+#include "entities/trace.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/script.hpp"
 

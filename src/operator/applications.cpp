@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <chrono>
 
-#include "entities/limits.hpp"
-#include "entities/requests.hpp"
 #include <fmt/format.h>
 
 #include "core/base/counted.hpp"
+#include "entities/limits.hpp"
+#include "entities/requests.hpp"
 #include "operator/sizes.hpp"
 
 namespace ovid::app {

@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "entities/images.hpp"
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
+#include "entities/images.hpp"
 #include "operator/applications.hpp"
 #include "operator/changes.hpp"
 #include "operator/image_chunks.hpp"

@@ -9,12 +9,11 @@
 #include <span>
 #include <utility>
 
-#include "entities/images.hpp"
-
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/restore_refusal.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
+#include "entities/images.hpp"
 #include "kvs/salvage.hpp"
 #include "operator/applications.hpp"
 #include "operator/changes.hpp"

@@ -4,9 +4,10 @@
 
 #include <memory>
 
-#include "entities/application.hpp"
 #include "python/reference.hpp"
 #include "python/watchdog.hpp"
+
+#include "entities/application.hpp"
 
 namespace ovid::python {
 

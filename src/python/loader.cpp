@@ -6,7 +6,6 @@
 #include <tuple>
 #include <vector>
 
-#include "entities/kind.hpp"
 #include "python/application.hpp"
 #include "python/exploration.hpp"
 #include "python/hosted_agent.hpp"
@@ -16,6 +15,7 @@
 #include "app/commands/sim/worker_checks.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "entities/kind.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
 

@@ -8,11 +8,11 @@
 #include <stdexcept>
 #include <utility>
 
-#include "web/page_server.hpp"
 #include <nlohmann/json.hpp>
 
 #include "analysis/view/sequence.hpp"
 #include "core/base/shown.hpp"
+#include "web/page_server.hpp"
 
 namespace ovid::stepper {
 namespace {

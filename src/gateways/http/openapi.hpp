@@ -6,8 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "entities/application.hpp"
 #include <nlohmann/json_fwd.hpp>
+
+#include "entities/application.hpp"
 
 namespace ovid::gateways::http {
 

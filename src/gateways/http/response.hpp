@@ -6,9 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "entities/call.hpp"
-
 #include "cluster/layout/calls.hpp"
+#include "entities/call.hpp"
 
 namespace ovid::gateways::http {
 

@@ -5,15 +5,15 @@
 #include <memory>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
 #include "entities/decorator.hpp"
 #include "entities/kind.hpp"
 #include "entities/limits.hpp"
 #include "entities/requests.hpp"
 #include "entities/trace.hpp"
 #include "entities/workload.hpp"
-#include <fmt/format.h>
-
-#include "core/base/shown.hpp"
 #include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/late_handlers.hpp"
 #include "harness/faults/wrong_clocks.hpp"

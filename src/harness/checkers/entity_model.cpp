@@ -4,11 +4,11 @@
 #include <chrono>
 #include <set>
 
-#include "entities/transaction.hpp"
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/transaction.hpp"
 
 namespace ovid::harness {
 namespace {

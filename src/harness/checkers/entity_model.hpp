@@ -14,9 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "entities/observation.hpp"
-
 #include "cluster/layout/settings.hpp"
+#include "entities/observation.hpp"
 #include "harness/checkers/entity_partition.hpp"
 
 namespace ovid::harness {

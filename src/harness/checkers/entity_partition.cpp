@@ -2,9 +2,10 @@
 
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "entities/trace.hpp"
 #include "entities/transaction.hpp"
-#include <fmt/format.h>
 
 namespace ovid::harness {
 namespace {

@@ -5,11 +5,11 @@
 #include <utility>
 #include <variant>
 
-#include "entities/records.hpp"
-#include "entities/requests.hpp"
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "entities/records.hpp"
+#include "entities/requests.hpp"
 #include "gateways/http/parser.hpp"
 
 namespace ovid::harness {

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "entities/call.hpp"
-
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {

@@ -6,12 +6,12 @@
 #include <deque>
 #include <utility>
 
-#include "entities/call.hpp"
 #include <fmt/format.h>
 
 #include "config/topology.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/call.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/clients/checked_calls.hpp"
 #include "harness/clients/http_client.hpp"

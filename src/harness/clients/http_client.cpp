@@ -7,11 +7,11 @@
 #include <utility>
 #include <variant>
 
-#include "entities/signature.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
+#include "entities/signature.hpp"
 #include "gateways/http/openapi.hpp"
 #include "harness/checkers/entity_checker.hpp"
 

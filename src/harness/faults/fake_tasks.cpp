@@ -7,10 +7,10 @@
 #include <memory>
 #include <utility>
 
-#include "entities/relay.hpp"
-#include "entities/trace.hpp"
 #include <fmt/format.h>
 
+#include "entities/relay.hpp"
+#include "entities/trace.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "sim/faults/schedule.hpp"
 

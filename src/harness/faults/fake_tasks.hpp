@@ -11,7 +11,6 @@
 #include <string>
 
 #include "entities/task_queue.hpp"
-
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {

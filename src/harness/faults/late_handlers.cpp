@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "entities/decorator.hpp"
-#include "entities/trace.hpp"
 #include <fmt/format.h>
 
+#include "entities/decorator.hpp"
+#include "entities/trace.hpp"
 #include "sim/faults/schedule.hpp"
 
 namespace ovid::harness {

@@ -7,7 +7,6 @@
 #include <memory>
 
 #include "entities/application.hpp"
-
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {

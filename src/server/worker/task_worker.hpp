@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "entities/task_queue.hpp"
-
 #include "server/worker/worker_keeper.hpp"
 
 namespace ovid::app {

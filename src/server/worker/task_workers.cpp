@@ -4,10 +4,10 @@
 #include <functional>
 #include <set>
 
-#include "entities/relay.hpp"
 #include <fmt/format.h>
 
 #include "config/registry.hpp"
+#include "entities/relay.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/worker/handler_worker.hpp"
 #include "server/worker/task_worker.hpp"

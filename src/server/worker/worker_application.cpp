@@ -9,7 +9,6 @@
 #include <system_error>
 #include <tuple>
 
-#include "entities/kind.hpp"
 #include <fmt/format.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -17,6 +16,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
+#include "entities/kind.hpp"
 #include "exec/child.hpp"
 #include "os/files.hpp"
 #include "server/worker/handler_worker.hpp"

@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "entities/application.hpp"
-#include "entities/signature.hpp"
 #include <nlohmann/json.hpp>
 
 #include "config/kind_loader.hpp"
+#include "entities/application.hpp"
+#include "entities/signature.hpp"
 
 namespace ovid::app {
 

@@ -3,8 +3,9 @@
 #include <chrono>
 #include <stdexcept>
 
-#include "entities/partition_calls.hpp"
 #include <fmt/format.h>
+
+#include "entities/partition_calls.hpp"
 
 namespace ovid::app {
 namespace {

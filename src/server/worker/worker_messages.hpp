@@ -3,8 +3,9 @@
 // Converts between the values of entities and the messages of the worker protocol
 // (docs/internals/worker-protocol.md).
 
-#include "entities/application.hpp"
 #include <nlohmann/json.hpp>
+
+#include "entities/application.hpp"
 
 namespace ovid::app {
 

@@ -15,11 +15,11 @@
 #include <string_view>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "entities/kind.hpp"
 #include "entities/limits.hpp"
 #include "entities/observation.hpp"
-#include <fmt/format.h>
-
 #include "harness/checkers/group_checker.hpp"
 #include "ovid/agent/liveness.hpp"
 

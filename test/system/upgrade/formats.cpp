@@ -14,8 +14,6 @@
 #include <utility>
 #include <vector>
 
-#include "entities/observation.hpp"
-#include "entities/requests.hpp"
 #include <cxxabi.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -27,6 +25,8 @@
 #include "core/base/text_hash.hpp"
 #include "core/store/codec.hpp"
 #include "core/wire/envelope.hpp"
+#include "entities/observation.hpp"
+#include "entities/requests.hpp"
 #include "kvs/command.hpp"
 #include "kvs/key_value_store.hpp"
 #include "kvs/redis_commands.hpp"

@@ -8,9 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "entities/kind.hpp"
 #include "probe.hpp"
 #include "scenario.hpp"
+
+#include "entities/kind.hpp"
 
 namespace ovid::test::scenarios {
 

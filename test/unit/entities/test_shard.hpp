@@ -11,10 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/layout/layout.hpp"
 #include "entities/host.hpp"
 #include "entities/requests.hpp"
-
-#include "cluster/layout/layout.hpp"
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::entities {

@@ -3,9 +3,9 @@
 #include <set>
 #include <string>
 
-#include "entities/trace.hpp"
 #include <gtest/gtest.h>
 
+#include "entities/trace.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::entities {

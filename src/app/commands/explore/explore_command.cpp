@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "entities/workload.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -22,6 +21,7 @@
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/format.hpp"
+#include "entities/workload.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "maelstrom/exec_kind.hpp"

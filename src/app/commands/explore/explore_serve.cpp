@@ -13,7 +13,6 @@
 #include <variant>
 #include <vector>
 
-#include "entities/trace.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -21,6 +20,7 @@
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "entities/trace.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "explore/stepper/server.hpp"

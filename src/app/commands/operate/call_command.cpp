@@ -4,7 +4,6 @@
 #include <thread>
 #include <variant>
 
-#include "entities/call.hpp"
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include "cli/results.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
+#include "entities/call.hpp"
 #include "server/service/call_client.hpp"
 
 namespace ovid::app {

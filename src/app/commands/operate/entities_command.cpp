@@ -13,7 +13,6 @@
 #include <variant>
 #include <vector>
 
-#include "entities/requests.hpp"
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -26,6 +25,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "drivers/net/now.hpp"
+#include "entities/requests.hpp"
 #include "server/service/call_client.hpp"
 
 namespace ovid::app {

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <utility>
 
-#include "entities/images.hpp"
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
@@ -14,6 +13,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "entities/images.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/changes.hpp"
 #include "operator/restore.hpp"

@@ -8,7 +8,6 @@
 #include <system_error>
 #include <utility>
 
-#include "entities/images.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -23,6 +22,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/disk/durable_log.hpp"
 #include "drivers/disk/loaded_store.hpp"
+#include "entities/images.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/health.hpp"
 #include "operator/salvage/sources.hpp"

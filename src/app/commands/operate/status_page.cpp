@@ -12,7 +12,6 @@
 #include <thread>
 #include <utility>
 
-#include "web/page_server.hpp"
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -26,6 +25,7 @@
 #include "drivers/net/now.hpp"
 #include "operator/applications.hpp"
 #include "os/interruption.hpp"
+#include "web/page_server.hpp"
 
 namespace ovid::app {
 namespace {

@@ -11,9 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "entities/call.hpp"
-#include "entities/decorator.hpp"
-#include "entities/signature.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -22,6 +19,9 @@
 #include "cluster/layout/codec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "entities/call.hpp"
+#include "entities/decorator.hpp"
+#include "entities/signature.hpp"
 #include "explore/application_checks.hpp"
 #include "server/worker/worker_application.hpp"
 
