@@ -71,11 +71,11 @@ subdir('server/options')
 subdir('server/security')
 subdir('server/service')
 subdir('server/terminal')
-subdir('server/worker')
 subdir('sim')
 subdir('sim/checkers')
 subdir('sim/faults')
 subdir('sim/network')
+subdir('workers')
 
 threads = dependency('threads')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
@@ -213,7 +213,7 @@ app_settings = {
 }
 server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files, os_files,
   server_log_files, server_node_files, server_options_files, server_terminal_files,
-  server_worker_files,
+  workers_files,
   kwargs: app_settings)
 # What runs agents in a real box or in a simulated one.
 hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_examples_files,

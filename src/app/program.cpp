@@ -41,8 +41,8 @@
 #include "server/service/agent_recording.hpp"
 #include "server/service/service_box.hpp"
 #include "server/terminal/terminal_thread.hpp"
-#include "server/worker/worker_application.hpp"
 #include "sim/network/seeded_random.hpp"
+#include "workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -82,6 +82,12 @@ void assume_id(NodeOptions& options, NodeProcess& process) {
   process.log.set_names(names);
 }
 
+workers::TaskWorkers::Log supervisor_log(Log& log) {
+  return [&log](base::Severity severity, const std::string& text) {
+    log.write(observe::AgentNote{kSupervisorName, severity, text});
+  };
+}
+
 /// False if the node has failed.
 bool run_node(NodeOptions& options, NodeProcess& process) {
   const BoxOptions& box = options.box;
@@ -97,12 +103,13 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   };
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
-  std::optional<TaskWorkers> workers;
+  std::optional<workers::TaskWorkers> workers;
   std::vector<node::Hosted> agents;
   cluster::Supervisor* supervisor = nullptr;
   if (box.grid.is_service()) {
     agents = node::alone(options.agent, kind_of(node_kinds(memory), options.agent).make({}));
-    supervisor = &add_supervisor(agents, options, workers.emplace(box.kinds, process.log),
+    workers.emplace(box.kinds, supervisor_log(process.log));
+    supervisor = &add_supervisor(agents, options, *workers,
                                  options.recording.wanted() ? &agent_recording : nullptr);
   } else {
     start_recording();
@@ -253,7 +260,7 @@ int program(int argc, char** argv, AgentKinds kinds) {
   try {
     Surroundings around = surroundings();
     if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
-    if (!loader_of(kinds, kWorkerPrefix)) kinds.push_back(checked_worker_kinds());
+    if (!loader_of(kinds, workers::kWorkerPrefix)) kinds.push_back(checked_worker_kinds());
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     around.invocation = own_program();

@@ -60,7 +60,7 @@ _DRIVERS = {"drivers/disk", "drivers/net"}
 _SIM = {"sim", "sim/network"}
 _COMPAT = {layer for layer in _PURE if layer.startswith("compat/")}
 _LIBRARIES = {*_PURE, "kinds"} - _COMPAT
-_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "cli", "gateways", "os"}
+_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "cli", "gateways", "os", "workers"}
 _SERVER = {"server/log": _BELOW_SERVER, "server/terminal": _BELOW_SERVER}
 _SERVER["server"] = {*_BELOW_SERVER, *_SERVER}  # a node and its options
 _SERVER["server/security"] = {*_BELOW_SERVER, *_SERVER}
@@ -89,6 +89,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
                     "config", "kvs", "labs/paxos"},
     "kinds": _LIBRARIES - {"kinds"},
+    "workers": {*_KIND, *_DRIVERS, "cluster/layout", "config", "entities", "exec", "os"},
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
     "exec": {"os", "sim/network"},
@@ -114,7 +115,6 @@ _PUBLIC = {"ovid/agent/peers": "core/config/peers",
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
-    ("server", "exec/child.hpp"),  # explains why a file cannot be executed
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     *((layer, SEAM) for layer in MAY_INCLUDE
       if layer not in _PURE and layer.startswith(_ABOVE_COMPAT)),

@@ -79,7 +79,7 @@ cluster::ClockValues read_system_clocks() {
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    TaskWorkers& workers, cluster::TraceSink* trace) {
+                                    workers::TaskWorkers& workers, cluster::TraceSink* trace) {
   const BoxOptions& box = options.box;
   auto owned = cluster::make_supervisor(
       {.box = box.name(),
@@ -91,7 +91,7 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .trace = trace,
        .program = program_hash(),
        .release = OVID_VERSION,
-       .make_relay = std::bind_front(&TaskWorkers::make_relay, &workers)});
+       .make_relay = std::bind_front(&workers::TaskWorkers::make_relay, &workers)});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

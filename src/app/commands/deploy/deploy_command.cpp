@@ -26,7 +26,7 @@
 #include "server/security/credentials.hpp"
 #include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
-#include "server/worker/worker_application.hpp"
+#include "workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -74,9 +74,9 @@ void add_code(Deployment& deployment, const DeployOptions& options, Warnings& wa
     if (const KindLoader* loader = loader_of(options.kinds, agent.type);
         loader && kind_of(options.kinds, agent).application) {
       DeployedFiles files = loader->application_files(agent.type);
-      const bool is_worker = agent.type.starts_with(kWorkerPrefix);
-      deployment.runs_node |= is_worker && is_node_script(agent.type);
-      if (is_worker && !is_node_script(agent.type) && !files.empty()) {
+      const bool is_worker = agent.type.starts_with(workers::kWorkerPrefix);
+      deployment.runs_node |= is_worker && workers::is_node_script(agent.type);
+      if (is_worker && !workers::is_node_script(agent.type) && !files.empty()) {
         if (kubernetes)
           throw base::CannotStart(fmt::format(
               "a ConfigMap cannot hold the executable of {}; install it in the image and here, and "
@@ -212,11 +212,11 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
           kubernetes ? ""
                      : "; install a wheel outside /home and /root, which the unit cannot see "
                        "(ProtectHome)"));
-    else if (agent.type.starts_with(kWorkerPrefix))
+    else if (agent.type.starts_with(workers::kWorkerPrefix))
       warnings.insert(fmt::format(
           "agent {} needs {}, and any data files that its code uses", agent.name,
-          is_node_script(agent.type) ? "`node` in PATH, its npm packages"
-                                     : "a program that is built for each box's system"));
+          workers::is_node_script(agent.type) ? "`node` in PATH, its npm packages"
+                                              : "a program that is built for each box's system"));
     else if (agent.type.starts_with("exec:"))
       warnings.insert(
           fmt::format("agent {} needs its program on each host; a relative path starts at the "

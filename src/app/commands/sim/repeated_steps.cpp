@@ -89,7 +89,7 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
   Step step{event, state ? std::optional(*state) : std::nullopt};
   Answers answers(step, &environment);
   entities::Outcome outcome =
-      code_.handle_in(WorkerApplication::Child::First, event, state, answers);
+      code_.handle_in(workers::WorkerApplication::Child::First, event, state, answers);
   if (!step.choices.empty()) inputs += fmt::format("\n{}", fmt::join(step.choices, " "));
   if (step.has_used_time)
     inputs += fmt::format("\n@{} {}", step.time.elapsed.count(), step.time.unix_time.count());
@@ -125,7 +125,7 @@ void RepeatedSteps::repeat_sample() {
         std::min<std::chrono::nanoseconds>(left, std::chrono::seconds(1) + kClockLagMax));
   }
   sample_due_.reset();
-  code_.end_child(WorkerApplication::Child::Second);
+  code_.end_child(workers::WorkerApplication::Child::Second);
   // In the reverse order, a handler finds the globals that only later ones had set.
   for (auto each = sample_.rbegin(); each != sample_.rend(); ++each) repeat(*each);
 }
@@ -133,7 +133,7 @@ void RepeatedSteps::repeat_sample() {
 void RepeatedSteps::repeat(Step& step) {
   Answers answers(step, nullptr);
   compare(step.event, step.outcome,
-          code_.handle_in(WorkerApplication::Child::Second, step.event,
+          code_.handle_in(workers::WorkerApplication::Child::Second, step.event,
                           step.state ? &*step.state : nullptr, answers));
 }
 
@@ -145,7 +145,7 @@ void RepeatedSteps::compare(const entities::Event& event, const entities::Outcom
     return;
   RunReport::give_up(
       explore::nondeterminism_text(code_.schema(), event, first, second) +
-      (is_node_script(code_.name())
+      (workers::is_node_script(code_.name())
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."
            : "\n  In Go, avoid time.Now and math/rand, and sort the keys of a map before you "

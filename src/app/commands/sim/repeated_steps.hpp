@@ -13,7 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/worker/worker_application.hpp"
+#include "workers/worker_application.hpp"
 
 namespace ovid::app {
 
@@ -21,7 +21,7 @@ namespace ovid::app {
 class RepeatedSteps {
  public:
   /// Borrows the application.
-  explicit RepeatedSteps(WorkerApplication& code) : code_(code) {}
+  explicit RepeatedSteps(workers::WorkerApplication& code) : code_(code) {}
 
   /// Runs a handler, and compares its outcome with all that the same step has had.
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
@@ -46,7 +46,7 @@ class RepeatedSteps {
   void compare(const entities::Event& event, const entities::Outcome& first,
                const entities::Outcome& second) const;
 
-  WorkerApplication& code_;
+  workers::WorkerApplication& code_;
   std::unordered_map<std::string, entities::Outcome> outcomes_;  // by all inputs of a step
   std::size_t outcomes_bytes_ = 0;
   std::map<std::string, std::uint64_t> steps_by_shape_;

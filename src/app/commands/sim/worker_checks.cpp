@@ -23,7 +23,7 @@
 #include "entities/decorator.hpp"
 #include "entities/signature.hpp"
 #include "explore/application_checks.hpp"
-#include "server/worker/worker_application.hpp"
+#include "workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -49,7 +49,7 @@ Value reply_field(const nlohmann::json& reply, const char* name) {
 class CheckedWorker final : public entities::Decorator, public explore::ApplicationChecks {
  public:
   /// Throws base::CannotStart.
-  explicit CheckedWorker(std::shared_ptr<WorkerApplication> code)
+  explicit CheckedWorker(std::shared_ptr<workers::WorkerApplication> code)
       : Decorator(code), code_(std::move(code)) {
     try {
       has_workload = reply_field<bool>(code_->hello(), "workload");
@@ -102,7 +102,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
     again["choices"] = choices;
     // A counter would have the same value in both processes if each got the request once.
     for (int i = 0; i < 2 && workload_rounds_ < kRepeatedWorkloadRounds; ++i)
-      if (calls_in(code_->ask(again, WorkerApplication::Child::Second)) != calls)
+      if (calls_in(code_->ask(again, workers::WorkerApplication::Child::Second)) != calls)
         give_up(fmt::format(
             "the workload of {} is not deterministic: round {} of caller {} has had different "
             "calls\n  Use only the caller's own round and random numbers, and no global variables.",
@@ -209,7 +209,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
     return calls;
   }
 
-  const std::shared_ptr<WorkerApplication> code_;
+  const std::shared_ptr<workers::WorkerApplication> code_;
   RepeatedSteps steps_{*code_};
   std::vector<Lists> read_;  // by check, the lists that it has ever read
   std::unordered_map<std::string, Verdict> verdicts_;
@@ -244,12 +244,12 @@ TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
   }};
 }
 
-class CheckedWorkerLoader final : public WorkerLoader {
+class CheckedWorkerLoader final : public workers::WorkerLoader {
  public:
   explicit CheckedWorkerLoader(std::string obstacle) : obstacle_(std::move(obstacle)) {}
 
  private:
-  void extend(AgentKind& kind, const std::shared_ptr<WorkerApplication>& code) override {
+  void extend(AgentKind& kind, const std::shared_ptr<workers::WorkerApplication>& code) override {
     if (!obstacle_.empty()) throw base::CannotStart(obstacle_);
     const auto worker = std::make_shared<CheckedWorker>(code);
     kind.application = worker;
@@ -268,7 +268,7 @@ class CheckedWorkerLoader final : public WorkerLoader {
 }  // namespace
 
 AgentKind checked_worker_kinds(std::string obstacle) {
-  return worker_kinds(std::make_shared<CheckedWorkerLoader>(std::move(obstacle)));
+  return workers::worker_kinds(std::make_shared<CheckedWorkerLoader>(std::move(obstacle)));
 }
 
 }  // namespace ovid::app

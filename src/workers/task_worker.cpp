@@ -1,4 +1,4 @@
-#include "server/worker/task_worker.hpp"
+#include "workers/task_worker.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "drivers/net/now.hpp"
-#include "server/worker/worker_messages.hpp"
+#include "workers/worker_messages.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 using entities::TaskResult;
@@ -109,4 +109,4 @@ void TaskWorker::retire(const std::string& why) {
   current_ = nullptr;
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

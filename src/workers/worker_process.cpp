@@ -1,4 +1,4 @@
-#include "server/worker/worker_process.hpp"
+#include "workers/worker_process.hpp"
 
 #include <algorithm>
 #include <array>
@@ -17,7 +17,7 @@
 #include "drivers/net/now.hpp"
 #include "os/parent_death.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 constexpr int kWorkerProtocol = 1;
@@ -61,15 +61,15 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
     epoll->watch(output_.number(), 0);
   }
   // In a session of its own, the worker gets no signal from the terminal.
-  child_.emplace(
-      ChildProcess::Setup{ChildProcess::kDevNull, its_output.number(), its_output.number(), true},
-      [&] {
-        keep_only_as_descriptor_3(its_socket.number());
-        unblock_all_signals();
-        exec_program(setup.command.at(0), setup.command);
-      });
-  kill_group_when_closed({parent_death_pipe_[0].number(), parent_death_pipe_[1].number()},
-                         child_->pid());
+  child_.emplace(app::ChildProcess::Setup{app::ChildProcess::kDevNull, its_output.number(),
+                                          its_output.number(), true},
+                 [&] {
+                   app::keep_only_as_descriptor_3(its_socket.number());
+                   app::unblock_all_signals();
+                   app::exec_program(setup.command.at(0), setup.command);
+                 });
+  app::kill_group_when_closed({parent_death_pipe_[0].number(), parent_death_pipe_[1].number()},
+                              child_->pid());
   request({{"type", "hello"},
            {"protocol", kWorkerProtocol},
            {"role", runs_tasks ? "tasks" : "handlers"}},
@@ -243,4 +243,4 @@ bool WorkerProcess::read_output() {
   return true;
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

@@ -13,9 +13,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/worker/worker_keeper.hpp"
+#include "workers/worker_keeper.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 class HandlerWorker final : public WorkerKeeper {
  public:
@@ -59,4 +59,4 @@ class HandlerWorker final : public WorkerKeeper {
   base::Time worked_at_{};
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

@@ -7,7 +7,7 @@
 
 #include "entities/application.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 /// Reads the reply to `hello`. Throws std::runtime_error or nlohmann::json::exception if it is
 /// malformed.
@@ -24,4 +24,4 @@ nlohmann::json task_request(const char* type, const entities::TaskAttempt& attem
 /// Throws nlohmann::json::exception if the reply is malformed.
 entities::TaskResult task_result_in(const nlohmann::json& reply);
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

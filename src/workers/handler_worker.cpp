@@ -1,4 +1,4 @@
-#include "server/worker/handler_worker.hpp"
+#include "workers/handler_worker.hpp"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 
 #include "drivers/net/now.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 constexpr int kHandlerCrashesMax = 3;
@@ -84,4 +84,4 @@ void HandlerWorker::lose_process() {
                      std::max(request.crashes, request.interruptions), *ended->end()));
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

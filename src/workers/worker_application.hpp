@@ -19,7 +19,7 @@
 #include "entities/application.hpp"
 #include "entities/signature.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 class HandlerWorker;
 class WorkerApplication;
@@ -112,10 +112,10 @@ class WorkerApplication final : public entities::Application {
 };
 
 /// A box finds its loader with dynamic_cast, so derive from this class instead of wrapping it.
-class WorkerLoader : public KindLoader {
+class WorkerLoader : public app::KindLoader {
  public:
   void search_beside(const std::string& file) override;
-  const AgentKind& load(const std::string& type) override;
+  const app::AgentKind& load(const std::string& type) override;
   /// Returns an executable, or a script with the modules that it imports by relative paths.
   std::map<std::string, std::string> application_files(const std::string& type) const override;
   /// Calls WorkerApplication::run_in_box for all applications, including later ones.
@@ -125,11 +125,12 @@ class WorkerLoader : public KindLoader {
 
  protected:
   /// Called once for each new kind, in every command. May throw base::CannotStart.
-  virtual void extend(AgentKind& /*kind*/, const std::shared_ptr<WorkerApplication>& /*code*/) {}
+  virtual void extend(app::AgentKind& /*kind*/,
+                      const std::shared_ptr<WorkerApplication>& /*code*/) {}
 
  private:
   struct Loaded {
-    AgentKind kind;
+    app::AgentKind kind;
     std::shared_ptr<WorkerApplication> application;
   };
   struct Failure {
@@ -144,6 +145,7 @@ class WorkerLoader : public KindLoader {
 };
 
 /// Returns the kind whose loader provides all "worker:" types.
-AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader = std::make_shared<WorkerLoader>());
+app::AgentKind worker_kinds(
+    std::shared_ptr<WorkerLoader> loader = std::make_shared<WorkerLoader>());
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

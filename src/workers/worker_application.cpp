@@ -1,4 +1,4 @@
-#include "server/worker/worker_application.hpp"
+#include "workers/worker_application.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -19,10 +19,10 @@
 #include "entities/kind.hpp"
 #include "exec/child.hpp"
 #include "os/files.hpp"
-#include "server/worker/handler_worker.hpp"
-#include "server/worker/worker_messages.hpp"
+#include "workers/handler_worker.hpp"
+#include "workers/worker_messages.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 /// A box waits this long for a handler before it postpones the step.
@@ -60,7 +60,7 @@ std::vector<std::string> worker_command_for(const std::string& name,
     if (const std::string why = exec::obstacle_to_running(path); !why.empty()) refuse(why);
     return {path};
   }
-  const std::string node = program_in_path("node");
+  const std::string node = app::program_in_path("node");
   if (node.empty()) refuse("needs Node.js, but there is no `node` in PATH");
   return {std::filesystem::absolute(node), path};
 }
@@ -255,7 +255,7 @@ void WorkerLoader::search_beside(const std::string& file) {
   directory_ = std::filesystem::absolute(file, ignored).parent_path();
 }
 
-const AgentKind& WorkerLoader::load(const std::string& type) {
+const app::AgentKind& WorkerLoader::load(const std::string& type) {
   if (const auto known = loaded_.find(type); known != loaded_.end()) return known->second.kind;
   const base::Time began = net::now();
   if (const auto failed = failures_.find(type);
@@ -267,7 +267,7 @@ const AgentKind& WorkerLoader::load(const std::string& type) {
     const auto code = std::make_shared<WorkerApplication>(
         name, worker_command_for(name, (directory_ / name).lexically_normal()));
     code->run_in_box(find_in_box_);
-    AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
+    app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     return loaded_.emplace(type, Loaded{std::move(kind), code}).first->second.kind;
   } catch (const std::runtime_error& error) {
@@ -288,7 +288,7 @@ std::map<std::string, std::string> WorkerLoader::application_files(const std::st
     wanted.pop_back();
     std::string bytes;
     if (path.is_absolute() || *path.begin() == ".." || files.contains(path) ||
-        !read_file(directory_ / path, bytes, kProgramBytesMax).empty())
+        !app::read_file(directory_ / path, bytes, kProgramBytesMax).empty())
       continue;
     if (is_node_script(path))
       for (const std::string& imported : relative_imports(bytes))
@@ -310,7 +310,7 @@ std::shared_ptr<WorkerApplication> WorkerLoader::application(const std::string& 
   return found == loaded_.end() ? nullptr : found->second.application;
 }
 
-AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {
+app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {
   const auto load = [loader](const std::string& name) -> const config::AgentType& {
     return loader->load(name).type;
   };
@@ -318,4 +318,4 @@ AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {
           .loader = std::move(loader)};
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

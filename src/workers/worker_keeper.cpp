@@ -1,4 +1,4 @@
-#include "server/worker/worker_keeper.hpp"
+#include "workers/worker_keeper.hpp"
 
 #include <chrono>
 #include <stdexcept>
@@ -7,7 +7,7 @@
 
 #include "entities/partition_calls.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 constexpr std::chrono::milliseconds kFirstWorkerRestartDelay{100};
@@ -54,4 +54,4 @@ void WorkerKeeper::schedule_restart(const std::string& why, bool can_start, base
     log(base::Severity::Error, why);
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

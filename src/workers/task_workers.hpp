@@ -4,6 +4,7 @@
 // the handlers of each such program. They start with the box, so that they load the same files,
 // even if the box leads no shard for days.
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -16,19 +17,21 @@
 #include "drivers/net/epoll.hpp"
 #include "drivers/net/source.hpp"
 #include "ovid/app/agent_kinds.hpp"
-#include "server/log/log.hpp"
+#include "ovid/base/severity.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 class HandlerWorker;
 class TaskWorker;
 class WorkerApplication;
 class WorkerLoader;
 
-/// Used on the loop's thread. It borrows its arguments, and outlives the relays that it makes.
+/// Used on the loop's thread. It borrows the kinds, and outlives the relays that it makes.
 class TaskWorkers final : public net::Source {
  public:
-  TaskWorkers(const AgentKinds& kinds, Log& log);
+  using Log = std::function<void(base::Severity, const std::string&)>;
+
+  TaskWorkers(const app::AgentKinds& kinds, Log log);
   TaskWorkers(const TaskWorkers&) = delete;
   TaskWorkers& operator=(const TaskWorkers&) = delete;
   ~TaskWorkers() override;
@@ -51,14 +54,14 @@ class TaskWorkers final : public net::Source {
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
   /// Returns the worker, which is created if necessary. Its first work() starts a process.
-  std::shared_ptr<TaskWorker> worker_for(const Key& key, const AgentKind& kind);
+  std::shared_ptr<TaskWorker> worker_for(const Key& key, const app::AgentKind& kind);
   HandlerWorker& handlers_of(const WorkerApplication& application);
   /// Calls `visit` with each worker that still works.
   template <typename Visit>
   void for_each_worker(const Visit& visit);
 
-  const AgentKinds& kinds_;
-  Log& log_;
+  const app::AgentKinds& kinds_;
+  const Log log_;
   WorkerLoader* const loader_;  // may be null
   net::Epoll epoll_;
   std::map<std::string, std::unique_ptr<HandlerWorker>> handlers_;  // by program
@@ -67,4 +70,4 @@ class TaskWorkers final : public net::Source {
   bool is_stopped_ = false;
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

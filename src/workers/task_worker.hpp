@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "entities/task_queue.hpp"
-#include "server/worker/worker_keeper.hpp"
+#include "workers/worker_keeper.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 class TaskWorker final : public WorkerKeeper, public entities::TaskRunner {
  public:
@@ -48,4 +48,4 @@ class TaskWorker final : public WorkerKeeper, public entities::TaskRunner {
   base::Time review_at_{};
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

@@ -1,4 +1,4 @@
-#include "server/worker/task_workers.hpp"
+#include "workers/task_workers.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -8,17 +8,16 @@
 
 #include "config/registry.hpp"
 #include "entities/relay.hpp"
-#include "server/node/box_directory.hpp"
-#include "server/worker/handler_worker.hpp"
-#include "server/worker/task_worker.hpp"
-#include "server/worker/worker_application.hpp"
+#include "workers/handler_worker.hpp"
+#include "workers/task_worker.hpp"
+#include "workers/worker_application.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
-TaskWorkers::TaskWorkers(const AgentKinds& kinds, Log& log)
+TaskWorkers::TaskWorkers(const app::AgentKinds& kinds, Log log)
     : kinds_(kinds),
-      log_(log),
-      loader_(dynamic_cast<WorkerLoader*>(loader_of(kinds, kWorkerPrefix))) {
+      log_(std::move(log)),
+      loader_(dynamic_cast<WorkerLoader*>(app::loader_of(kinds, kWorkerPrefix))) {
   if (loader_) loader_->run_in_box(std::bind_front(&TaskWorkers::handlers_of, this));
 }
 
@@ -31,8 +30,7 @@ HandlerWorker& TaskWorkers::handlers_of(const WorkerApplication& application) {
   if (worker) return *worker;
   const auto log = [this, name = application.name()](base::Severity severity,
                                                      std::string_view text) {
-    log_.write(observe::AgentNote{kSupervisorName, severity,
-                                  fmt::format("{}: handler worker: {}", name, text)});
+    log_(severity, fmt::format("{}: handler worker: {}", name, text));
   };
   worker = std::make_unique<HandlerWorker>(
       WorkerProcess::Setup{application.worker_command(), WorkerProcess::Role::Handlers,
@@ -41,12 +39,11 @@ HandlerWorker& TaskWorkers::handlers_of(const WorkerApplication& application) {
   return *worker;
 }
 
-std::shared_ptr<TaskWorker> TaskWorkers::worker_for(const Key& key, const AgentKind& kind) {
+std::shared_ptr<TaskWorker> TaskWorkers::worker_for(const Key& key, const app::AgentKind& kind) {
   if (const auto known = workers_.find(key); known != workers_.end()) return known->second;
   const auto log = [this, agent = key.first](base::Severity severity, std::string_view text) {
     // What a task prints is shown at every log level, like what a handler prints.
-    log_.write(observe::AgentNote{kSupervisorName, severity,
-                                  fmt::format("{}: task worker: {}", agent, text)});
+    log_(severity, fmt::format("{}: task worker: {}", agent, text));
   };
   auto worker = std::make_shared<TaskWorker>(
       WorkerProcess::Setup{kind.application->worker_command(), WorkerProcess::Role::Tasks,
@@ -58,7 +55,7 @@ std::shared_ptr<TaskWorker> TaskWorkers::worker_for(const Key& key, const AgentK
 }
 
 std::unique_ptr<cluster::Relay> TaskWorkers::make_relay(cluster::Relay::Parts box) {
-  const AgentKind& kind = kind_of(kinds_, box.type);
+  const app::AgentKind& kind = app::kind_of(kinds_, box.type);
   auto worker = worker_for({box.agent, box.type}, kind);
   return entities::make_relay(std::move(box), kind.application, std::move(worker));
 }
@@ -70,7 +67,7 @@ void TaskWorkers::follow(const cluster::Spec& spec, const std::string& box) {
     if (agent.logging != cluster::Logging::Keyed || std::ranges::count(agent.boxes, box) == 0)
       continue;
     const Key& key = *wanted.emplace(name, agent.type).first;
-    const AgentKind& kind = kind_of(kinds_, agent.type);
+    const app::AgentKind& kind = app::kind_of(kinds_, agent.type);
     if (kind.application && !kind.application->schema().tasks.empty()) worker_for(key, kind);
     if (const auto program = loader_ ? loader_->application(agent.type) : nullptr) {
       programs.insert(program->name());
@@ -126,4 +123,4 @@ void TaskWorkers::read(const Turn& turn) {
   });
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

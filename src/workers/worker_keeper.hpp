@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include "server/worker/worker_process.hpp"
+#include "workers/worker_process.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 /// The base of TaskWorker and HandlerWorker. Used on one thread. It borrows the epoll set, if there
 /// is one, which tells when to call work().
@@ -54,4 +54,4 @@ class WorkerKeeper {
   std::string obstacle_;
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

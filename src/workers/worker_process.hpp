@@ -21,7 +21,7 @@
 #include "ovid/base/severity.hpp"
 #include "ovid/base/time.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 
 /// Used on one thread. The process ends with this object, and with that thread. Its process group
 /// ends with this object, and with this program.
@@ -85,7 +85,7 @@ class WorkerProcess {
   disk::Descriptor socket_;
   disk::Descriptor output_;  // the worker's standard output and standard error
   std::array<disk::Descriptor, 2> parent_death_pipe_;
-  std::optional<ChildProcess> child_;
+  std::optional<app::ChildProcess> child_;
   wire::LineSplitter replies_;
   wire::LineSplitter printed_;
   std::deque<std::string> unsent_;
@@ -107,4 +107,4 @@ class WorkerProcess {
   std::optional<std::string> end_;
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

@@ -1,4 +1,4 @@
-server_worker_files = files(
+workers_files = files(
   'handler_worker.cpp',
   'task_worker.cpp',
   'task_workers.cpp',

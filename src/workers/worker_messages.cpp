@@ -1,4 +1,4 @@
-#include "server/worker/worker_messages.hpp"
+#include "workers/worker_messages.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,7 +16,7 @@
 
 #include "core/base/shown.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 /// Returns null for a field that is left out.
@@ -255,4 +255,4 @@ entities::TaskResult task_result_in(const nlohmann::json& reply) {
   return {End::Failed, reply.at("error").get<std::string>()};
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers
