@@ -1,6 +1,7 @@
 entities_files = files(
   'application.cpp',
   'call.cpp',
+  'check/application_state.cpp',
   'host.cpp',
   'images.cpp',
   'inspection.cpp',

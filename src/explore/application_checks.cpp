@@ -39,7 +39,7 @@ struct AgentCheck {
   bool is_final() const { return kind == CheckKind::AtEnd || kind == CheckKind::Eventually; }
 
   /// A condition may be false, but must not fail.
-  ApplicationChecks::Verdict evaluate(const ApplicationState& state) const {
+  ApplicationChecks::Verdict evaluate(const entities::ApplicationState& state) const {
     ApplicationChecks::Verdict verdict = code->evaluate(index, state);
     if (kind != CheckKind::Invariant && !is_final() && !verdict.error.empty())
       code->give_up(fmt::format("{} must return a truth value: {}\n{}", label, verdict.error,
@@ -95,7 +95,7 @@ class ApplicationChecker final : public agent::Promises,
     if (observation.kind == entities::Observation::Kind::Handled) check_step();
   }
 
-  void application_stepped(std::uint16_t agent, const ApplicationState& state) override {
+  void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
     if (checks_.empty()) return;
     states_[agent_ = agent] = state;
     check_step();
@@ -184,8 +184,8 @@ class ApplicationChecker final : public agent::Promises,
   ApplicationChecks& code_;
   const bool has_invariants_;
   std::vector<AgentCheck> checks_;
-  std::map<std::uint32_t, ApplicationState> states_;  // by agent
-  std::set<std::string> met_;                         // the `eventually` checks that have passed
+  std::map<std::uint32_t, entities::ApplicationState> states_;  // by agent
+  std::set<std::string> met_;  // the `eventually` checks that have passed
   std::uint32_t agent_ = 0;
   std::string failed_;  // the label of the check that has failed last
 };
@@ -300,7 +300,7 @@ class ApplicationLanguage final : public Language {
 
   ApplicationChecks::Verdict evaluate(const AgentCheck& check,
                                       std::span<const std::uint32_t> states) const {
-    const ApplicationState* const state = states_.at(states[check.agent]);
+    const entities::ApplicationState* const state = states_.at(states[check.agent]);
     ApplicationChecks::Verdict verdict = state ? check.evaluate(*state) : check.evaluate({});
     model_.compares_calls |= verdict.has_read_calls;
     return verdict;
@@ -310,7 +310,7 @@ class ApplicationLanguage final : public Language {
   Language* const other_;
   std::vector<ApplicationChecks*> codes_;
   std::vector<AgentCheck> checks_;
-  std::vector<const ApplicationState*> states_;  // by the id of an agent's state, or null
+  std::vector<const entities::ApplicationState*> states_;  // by the id of an agent's state, or null
 };
 
 }  // namespace

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "explore/application_state.hpp"
+#include "entities/check/application_state.hpp"
 #include "explore/language.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
@@ -35,7 +35,7 @@ class ApplicationChecks {
 
   virtual ~ApplicationChecks() = default;
   /// `check` is an index into `checks`.
-  virtual Verdict evaluate(std::size_t check, const ApplicationState& state) = 0;
+  virtual Verdict evaluate(std::size_t check, const entities::ApplicationState& state) = 0;
   /// Called at the end of each run, walk and search.
   virtual void end_run() = 0;
   /// Sets what a report of the latest run adds to its violation.

@@ -90,7 +90,7 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
   const auto* event = std::get_if<entities::Event>(&resolved);
   if (event && !valid->idempotency_key.empty()) {
     model_.compares_calls = true;
-    for (const auto& earlier : state_.items(ApplicationState::Kind::Call)) {
+    for (const auto& earlier : state_.items(entities::ApplicationState::Kind::Call)) {
       if (earlier->entity != event->entity || earlier->idempotency_key != valid->idempotency_key)
         continue;
       resolved = earlier->name == event->method && earlier->json == event->arguments
@@ -120,8 +120,9 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
 
 void ApplicationProcess::take(Turn& turn, const Item& item) {
   using Cause = entities::Event::Cause;
-  if (item.kind == ApplicationState::Kind::Task) return end_task(turn, item);
-  const Cause cause = item.kind == ApplicationState::Kind::Timer ? Cause::Timer : Cause::Send;
+  if (item.kind == entities::ApplicationState::Kind::Task) return end_task(turn, item);
+  const Cause cause =
+      item.kind == entities::ApplicationState::Kind::Timer ? Cause::Timer : Cause::Send;
   handle(turn,
          {.message = {{cause, item.entity, item.name, item.json}, item.sender, item.sequence}});
 }
@@ -204,8 +205,8 @@ void ApplicationProcess::trace_handler(const entities::Observation& step) const 
 std::vector<const ApplicationProcess::Item*> ApplicationProcess::moves() const {
   std::vector<const Item*> found;
   for (const auto& each : state_.items()) {
-    if (each->kind == ApplicationState::Kind::Call) break;
-    if (each->kind != ApplicationState::Kind::Entity &&
+    if (each->kind == entities::ApplicationState::Kind::Call) break;
+    if (each->kind != entities::ApplicationState::Kind::Entity &&
         (found.empty() || !share_queue(*found.back(), *each)))
       found.push_back(each.get());
   }
@@ -215,9 +216,9 @@ std::vector<const ApplicationProcess::Item*> ApplicationProcess::moves() const {
 std::string ApplicationProcess::comparable_state(bool with_deadlines) const {
   std::string bytes = fmt::format("{}", samples_);
   for (const auto& each : state_.items()) {
-    if (each->kind == ApplicationState::Kind::Call && !model_.compares_calls) break;
+    if (each->kind == entities::ApplicationState::Kind::Call && !model_.compares_calls) break;
     fmt::format_to(std::back_inserter(bytes), " {:x}", handlers_.number_of(*each));
-    if (with_deadlines && each->kind == ApplicationState::Kind::Timer)
+    if (with_deadlines && each->kind == entities::ApplicationState::Kind::Timer)
       fmt::format_to(std::back_inserter(bytes), "@{}", each->due.count());
   }
   return bytes;

@@ -19,7 +19,7 @@ namespace ovid::explore {
 /// A value, which borrows its model.
 class ApplicationProcess {
  public:
-  using Item = ApplicationState::Item;
+  using Item = entities::ApplicationState::Item;
 
   ApplicationProcess(const Model& model, Index agent, std::uint64_t seed)
       : model_(model), handlers_(*model.agents[agent].handlers), seed_(seed) {}
@@ -28,7 +28,7 @@ class ApplicationProcess {
   /// moves(). The step fails if a handler throws, or if its event would be parked.
   cluster::Step run(const agent::Event& event, agent::StepTime time, cluster::Chooser& chooser);
 
-  const ApplicationState& state() const { return state_; }
+  const entities::ApplicationState& state() const { return state_; }
   /// Returns the messages, tasks and timers that can be next, in an order that equal states share.
   std::vector<const Item*> moves() const;
   /// The calls so far count only if checks read them, and deadlines only `with_deadlines`.
@@ -52,7 +52,7 @@ class ApplicationProcess {
   const Model& model_;
   Handlers& handlers_;
   const std::uint64_t seed_;
-  ApplicationState state_;
+  entities::ApplicationState state_;
   std::uint64_t next_sequence_ = 1;
   std::uint64_t samples_ = 0;  // choices that had too many options, and took a random one
 };

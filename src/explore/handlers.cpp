@@ -217,7 +217,8 @@ std::uint32_t Handlers::number_of(const Item& item) {
 const std::string& Handlers::name_of(const Item& item) const {
   if (item.move_name.empty())
     item.move_name =
-        (item.kind == ApplicationState::Kind::Message ? entity_text(item.sender) + " -> " : "") +
+        (item.kind == entities::ApplicationState::Kind::Message ? entity_text(item.sender) + " -> "
+                                                                : "") +
         entity_text(item.entity) + " " + invocation_text(item);
   return item.move_name;
 }
@@ -227,7 +228,7 @@ std::string Handlers::entity_text(const entities::EntityId& entity) const {
 }
 
 std::string Handlers::invocation_text(const Item& item) const {
-  return entities::invocation_text(item.kind == ApplicationState::Kind::Task
+  return entities::invocation_text(item.kind == entities::ApplicationState::Kind::Task
                                        ? schema().shown_task(item.name)
                                        : schema().shown_method(item.entity.type, item.name),
                                    item.json);

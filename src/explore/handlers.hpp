@@ -12,7 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "explore/application_state.hpp"
+#include "entities/check/application_state.hpp"
 
 namespace ovid::explore {
 
@@ -25,7 +25,7 @@ std::string nondeterminism_text(const entities::Schema& schema, const entities::
 /// Owned by a Model, and used on its thread.
 class Handlers {
  public:
-  using Item = ApplicationState::Item;
+  using Item = entities::ApplicationState::Item;
 
   /// Borrows `nondeterminism`, in which it describes the first case that it finds.
   Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,

@@ -15,9 +15,12 @@
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/explore.hpp"
 
+namespace ovid::entities {
+class ApplicationState;
+}
+
 namespace ovid::explore {
 
-class ApplicationState;
 class Model;
 class Process;
 struct Performed;
@@ -71,7 +74,8 @@ class MixedChecks {
   /// Announces that the agent has crashed permanently.
   virtual void remove_agent(std::uint16_t agent) = 0;
   /// Runs the checks after a step of an application.
-  virtual void application_stepped(std::uint16_t agent, const ApplicationState& state) = 0;
+  virtual void application_stepped(std::uint16_t agent,
+                                   const entities::ApplicationState& state) = 0;
   /// Evaluates all checks for display. No step may follow.
   virtual std::vector<CheckStatus> statuses() = 0;
   /// Drops the final checks whose setting for further calls differs from this one.

@@ -1,7 +1,6 @@
 explore_files = files(
   'application_checks.cpp',
   'application_process.cpp',
-  'application_state.cpp',
   'deadlines.cpp',
   'execution.cpp',
   'fairness.cpp',

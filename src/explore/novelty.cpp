@@ -52,8 +52,8 @@ void read_described_fields(const Process& process, std::vector<Field>& fields) {
 }
 
 /// Each entity is an entry, so that its key does not count.
-void read_entity_fields(const ApplicationState& state, std::vector<Field>& fields) {
-  for (const auto& entity : state.items(ApplicationState::Kind::Entity))
+void read_entity_fields(const entities::ApplicationState& state, std::vector<Field>& fields) {
+  for (const auto& entity : state.items(entities::ApplicationState::Kind::Entity))
     for (const auto& [name, text] : entities::fields_in(entity->json))
       fields.emplace_back(field_of(name, text)).entry =
           base::text_hash(entity->entity.key, base::text_hash(entity->entity.type)) | 1;

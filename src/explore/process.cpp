@@ -108,7 +108,7 @@ Performed Process::run(const agent::Event& event, base::Duration now, cluster::C
 
 Performed Process::run_application(const agent::Event& event, base::Duration now,
                                    cluster::Chooser& chooser) {
-  using Kind = ApplicationState::Kind;
+  using Kind = entities::ApplicationState::Kind;
   ++steps_;
   const std::vector<Timer> former = std::exchange(timers_, {});
   if (const auto* move = std::get_if<agent::Timer>(&event);
@@ -121,7 +121,7 @@ Performed Process::run_application(const agent::Event& event, base::Duration now
                  .application = &application_->state()};
   const auto moves = application_->moves();
   timers_.reserve(moves.size());
-  for (const ApplicationState::Item* item : moves) {
+  for (const entities::ApplicationState::Item* item : moves) {
     const Action action = item->kind == Kind::Timer  ? Action::Timer
                           : item->kind == Kind::Task ? Action::EndTask
                                                      : Action::Receive;

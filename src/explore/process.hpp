@@ -38,7 +38,7 @@ struct Performed {
   std::shared_ptr<const void> saved{};  ///< owns what a Start refers to
   bool stops = false;                   ///< The agent crashed permanently, with no event.
   /// The state of an application, which is valid until its process takes another step.
-  const ApplicationState* application = nullptr;
+  const entities::ApplicationState* application = nullptr;
 
   /// Returns whether the step threw, violated the agent contract, or crashed during the start.
   bool failed() const;

@@ -154,9 +154,9 @@ class Search final : Transitions, public StateSpace {
 
   /// Returns whether an application has a message in flight or an open task.
   bool has_work(const State& state) const {
-    using Kind = ApplicationState::Kind;
+    using Kind = entities::ApplicationState::Kind;
     return std::ranges::any_of(applications_, [&](Index agent) {
-      const ApplicationState& own = application_in(state, agent)->state();
+      const entities::ApplicationState& own = application_in(state, agent)->state();
       return !own.items(Kind::Message).empty() || !own.items(Kind::Task).empty();
     });
   }

@@ -34,9 +34,9 @@ std::vector<std::string> agent_names(const explore::Model& model) {
 
 }  // namespace
 
-py::list items_of(const explore::ApplicationState& state, int kind, std::string_view type) {
+py::list items_of(const entities::ApplicationState& state, int kind, std::string_view type) {
   py::list list;
-  for (const auto& each : state.items(static_cast<explore::ApplicationState::Kind>(kind)))
+  for (const auto& each : state.items(static_cast<entities::ApplicationState::Kind>(kind)))
     if (type.empty() || each->entity.type == type)
       list.append(py::make_tuple(each->entity.type, each->entity.key, each->name,
                                  py::bytes(each->json), each->version, each->sender.type,
@@ -84,7 +84,7 @@ void PythonLanguage::begin_search(const explore::Model& model) {
   for (std::size_t agent = 0; agent < model.agents.size(); ++agent) {
     if (!model.agents[agent].handlers || explore::checks_of(*model.agents[agent].kind)) continue;
     const auto read = [this, &model, agent](int kind, std::string_view type) {
-      model.compares_calls |= kind == static_cast<int>(explore::ApplicationState::Kind::Call);
+      model.compares_calls |= kind == static_cast<int>(entities::ApplicationState::Kind::Call);
       return items_of(*applications_.at(shown_.at(agent)), kind, type);
     };
     bound_->attr("add_application")(*search_, model.agents[agent].kind->type.name,

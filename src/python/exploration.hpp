@@ -17,7 +17,7 @@ namespace ovid::python {
 
 /// Returns the items of one kind, as ovid/_entity_view.py reads them. `type` is a stored name, or
 /// empty for all types.
-py::list items_of(const explore::ApplicationState& state, int kind, std::string_view type);
+py::list items_of(const entities::ApplicationState& state, int kind, std::string_view type);
 
 /// Its methods take the GIL.
 class PythonLanguage : public explore::Language {
@@ -50,8 +50,8 @@ class PythonLanguage : public explore::Language {
   const Reference bound_;
   Reference search_;
   Reference judge_;
-  std::vector<const explore::ApplicationState*> applications_;  // by the id of a state, or null
-  std::vector<std::uint32_t> shown_;                            // by agent
+  std::vector<const entities::ApplicationState*> applications_;  // by the id of a state, or null
+  std::vector<std::uint32_t> shown_;                             // by agent
   bool has_checks_ = false;
   bool has_final_checks_ = false;
 };

@@ -12,7 +12,7 @@
 #include "config/topology.hpp"
 #include "core/agent/caveats.hpp"
 #include "core/base/check.hpp"
-#include "explore/application_state.hpp"
+#include "entities/check/application_state.hpp"
 #include "explore/language.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -64,7 +64,7 @@ class PythonInvariants final : public agent::Promises,
 
   /// Returns the function through which the checks read an application.
   py::cpp_function reader_of(std::uint16_t agent) {
-    return [state = applications_[agent] = std::make_shared<explore::ApplicationState>()](
+    return [state = applications_[agent] = std::make_shared<entities::ApplicationState>()](
                int kind, std::string_view type) { return items_of(*state, kind, type); };
   }
 
@@ -81,7 +81,7 @@ class PythonInvariants final : public agent::Promises,
     base::check(!has_checks_, "a run with Python checks has no restore");
   }
 
-  void application_stepped(std::uint16_t agent, const explore::ApplicationState& state) override {
+  void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
     agent_ = agent;
     if (!has_checks_) return;
     *applications_.at(agent) = state;
@@ -185,7 +185,7 @@ class PythonInvariants final : public agent::Promises,
   const bool has_checks_ = run_->attr("has_checks").cast<bool>();
   std::uint16_t agent_ = 0;
   Step step_;
-  std::map<std::uint16_t, std::shared_ptr<explore::ApplicationState>> applications_;  // by agent
+  std::map<std::uint16_t, std::shared_ptr<entities::ApplicationState>> applications_;  // by agent
 };
 
 bool is_routed_to(const app::WorkloadContext& context) {

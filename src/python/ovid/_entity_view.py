@@ -14,7 +14,7 @@ from ._task import TaskFunction
 if TYPE_CHECKING:
     from ._application import Application
 
-_ENTITY, _MESSAGE, _TASK, _TIMER, _CALL = range(5)  # as in explore::ApplicationState::Kind
+_ENTITY, _MESSAGE, _TASK, _TIMER, _CALL = range(5)  # as in entities::ApplicationState::Kind
 # The type, key, method, JSON, version, the sender's type and key, and the reply; see items_of().
 _Item = tuple[str, str, str, bytes, int, str, str, bytes]
 Reader = Callable[[int, str], list[_Item]]  # takes a kind of item, and a stored type or ""

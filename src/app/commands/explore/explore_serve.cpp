@@ -182,12 +182,12 @@ class ServedModel final : public stepper::Model {
 
   /// Adds each entity that has a state or a choice, and the messages that wait behind others.
   void add_entities(const explore::Execution& execution, stepper::Position& position) const {
-    using Kind = explore::ApplicationState::Kind;
+    using Kind = entities::ApplicationState::Kind;
     std::map<std::string, agent::Describing::Fields> shown;
     for (explore::Index i = 0; i < model_.agents.size(); ++i) {
       const auto& handlers = model_.agents[i].handlers;
       if (!handlers) continue;
-      const explore::ApplicationState& state = execution.process(i).application()->state();
+      const entities::ApplicationState& state = execution.process(i).application()->state();
       for (const auto& each : state.items(Kind::Entity))
         for (auto& fields = shown[handlers->entity_text(each->entity)];
              const auto& [name, value] : entities::fields_in(each->json))

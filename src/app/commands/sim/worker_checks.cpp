@@ -31,7 +31,7 @@ namespace {
 /// By explore::ApplicationChecks::Kind.
 constexpr std::array<std::string_view, 6> kCheckKindNames{"invariant", "at_end",     "eventually",
                                                           "sometimes", "constraint", "leads_to"};
-/// By explore::ApplicationState::Kind.
+/// By entities::ApplicationState::Kind.
 constexpr std::array<const char*, 5> kWorldLists{"entities", "messages", "tasks", "timers",
                                                  "calls"};
 constexpr std::size_t kVerdictsBytesMax = std::size_t{32} << 20;
@@ -72,7 +72,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   void set_traceback(const std::string& text) override { RunReport::set_traceback(text); }
   [[noreturn]] void give_up(const std::string& problem) override { RunReport::give_up(problem); }
 
-  Verdict evaluate(std::size_t check, const explore::ApplicationState& state) override {
+  Verdict evaluate(std::size_t check, const entities::ApplicationState& state) override {
     if (verdicts_bytes_ > kVerdictsBytesMax) {
       verdicts_.clear();
       verdicts_bytes_ = 0;
@@ -114,8 +114,8 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   }
 
  private:
-  using Item = explore::ApplicationState::Item;
-  using List = explore::ApplicationState::Kind;
+  using Item = entities::ApplicationState::Item;
+  using List = entities::ApplicationState::Kind;
   using Lists = std::array<bool, kWorldLists.size()>;
 
   void declare(const nlohmann::json& described) {
@@ -134,7 +134,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   }
 
   /// States that differ only in what the check has never read have the same key.
-  std::string key_of(std::size_t check, const explore::ApplicationState& state) const {
+  std::string key_of(std::size_t check, const entities::ApplicationState& state) const {
     std::string key = fmt::format("{}", check);
     for (std::size_t list = 0; list < kWorldLists.size(); ++list) {
       if (!read_[check].at(list)) continue;
@@ -146,7 +146,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   }
 
   /// Returns nullopt if the check has read a list that it was not shown.
-  std::optional<Verdict> ask_check(std::size_t check, const explore::ApplicationState& state) try {
+  std::optional<Verdict> ask_check(std::size_t check, const entities::ApplicationState& state) try {
     const Lists shown = read_[check];
     nlohmann::json world = nlohmann::json::object();
     for (std::size_t list = 0; list < kWorldLists.size(); ++list) {

@@ -1,10 +1,10 @@
-#include "explore/application_state.hpp"
+#include "entities/check/application_state.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-namespace ovid::explore {
+namespace ovid::entities {
 namespace {
 
 /// As for agents, a timer without a delay must not stop the clock.
@@ -39,7 +39,7 @@ void ApplicationState::remove_first(const auto& matches) {
   if (found != end) items_.erase(found);
 }
 
-void ApplicationState::remove_timer(const entities::EntityId& entity, const std::string& method,
+void ApplicationState::remove_timer(const EntityId& entity, const std::string& method,
                                     const std::string& arguments) {
   remove_first([&](const Item& each) {
     return each.kind == Kind::Timer && each.entity == entity && each.name == method &&
@@ -47,20 +47,20 @@ void ApplicationState::remove_timer(const entities::EntityId& entity, const std:
   });
 }
 
-void ApplicationState::apply(const entities::Observation& observation, std::uint32_t version) {
-  using Cause = entities::Event::Cause;
-  using End = entities::Outcome::End;
-  const entities::Message& message = observation.message;
-  const entities::Event& event = message.event;
-  const entities::Outcome& outcome = observation.outcome;
-  const bool has_run = observation.kind == entities::Observation::Kind::Handled;
+void ApplicationState::apply(const Observation& observation, std::uint32_t version) {
+  using Cause = Event::Cause;
+  using End = Outcome::End;
+  const Message& message = observation.message;
+  const Event& event = message.event;
+  const Outcome& outcome = observation.outcome;
+  const bool has_run = observation.kind == Observation::Kind::Handled;
   if (has_run && event.cause == Cause::Call &&
       (outcome.end == End::Returned || outcome.end == End::Refused))
     add({.kind = Kind::Call,
          .entity = event.entity,
          .name = event.method,
          .json = event.arguments,
-         .reply = text_of(entities::reply_after(outcome)),
+         .reply = text_of(reply_after(outcome)),
          .idempotency_key = observation.idempotency_key});
   if (has_run && (outcome.end != End::Returned || event.cause == Cause::Query)) return;
 
@@ -81,8 +81,8 @@ void ApplicationState::apply(const entities::Observation& observation, std::uint
   add({.entity = event.entity, .json = outcome.state, .version = version});
 }
 
-void ApplicationState::add_effects(const entities::Observation& handled) {
-  const entities::EntityId& own = handled.message.event.entity;
+void ApplicationState::add_effects(const Observation& handled) {
+  const EntityId& own = handled.message.event.entity;
   std::uint64_t sequence = handled.first_sequence;
   for (const auto& [to, method, arguments] : handled.outcome.sends)
     add({.kind = Kind::Message,
@@ -111,7 +111,7 @@ void ApplicationState::add_effects(const entities::Observation& handled) {
   }
 }
 
-void ApplicationState::remove_entity(const entities::EntityId& entity) {
+void ApplicationState::remove_entity(const EntityId& entity) {
   std::vector<Item> orphans;
   for (const auto& task : items(Kind::Task))
     if (task->entity == entity)
@@ -132,7 +132,7 @@ ApplicationState::Items ApplicationState::items(Kind kind) const {
           std::ranges::upper_bound(items_, kind, {}, kind_of)};
 }
 
-const ApplicationState::Item* ApplicationState::state_of(const entities::EntityId& entity) const {
+const ApplicationState::Item* ApplicationState::state_of(const EntityId& entity) const {
   const Items states = items(Kind::Entity);
   const auto found =
       std::ranges::partition_point(states, [&](const auto& each) { return each->entity < entity; });
@@ -149,4 +149,4 @@ std::uint32_t ApplicationState::longest_queue() const {
   return longest;
 }
 
-}  // namespace ovid::explore
+}  // namespace ovid::entities

@@ -14,7 +14,7 @@
 
 #include "entities/observation.hpp"
 
-namespace ovid::explore {
+namespace ovid::entities {
 
 /// A value. Copies share their items, which never change.
 class ApplicationState {
@@ -25,14 +25,14 @@ class ApplicationState {
   /// All names are stored names.
   struct Item {
     Kind kind = Kind::Entity;
-    entities::EntityId entity{};  ///< the receiver or the owner
-    std::string name{};           ///< of the method or the task
-    std::string json{};           ///< the arguments, or the state of an entity
-    entities::EntityId sender{};  ///< of a message
+    EntityId entity{};   ///< the receiver or the owner
+    std::string name{};  ///< of the method or the task
+    std::string json{};  ///< the arguments, or the state of an entity
+    EntityId sender{};   ///< of a message
     /// A task loses both of these when its entity is deleted.
-    std::optional<entities::Continuation> then{};
-    std::optional<entities::Continuation> otherwise{};
-    std::string reply{};  ///< to a call, as entities::text_of() writes it
+    std::optional<Continuation> then{};
+    std::optional<Continuation> otherwise{};
+    std::string reply{};  ///< to a call, as text_of() writes it
     std::string idempotency_key{};
     std::uint32_t version = 0;  ///< of an entity's state
 
@@ -52,24 +52,24 @@ class ApplicationState {
 
   /// Performs an observed step. A handler that has not returned changes nothing, except that the
   /// refusal of a call is recorded. Timers get the sequence numbers after those of the tasks.
-  void apply(const entities::Observation& observation, std::uint32_t version);
+  void apply(const Observation& observation, std::uint32_t version);
 
   /// The order is by kind and entity. The messages of one pair of entities, and the calls of one
   /// entity, are oldest first. Nothing else in the order depends on the schedule.
   Items items() const { return items_; }
   Items items(Kind kind) const;
   /// Returns null if the entity has no state.
-  const Item* state_of(const entities::EntityId& entity) const;
+  const Item* state_of(const EntityId& entity) const;
   /// Returns the most messages that one entity has in flight to another.
   std::uint32_t longest_queue() const;
 
  private:
   void add(Item item);
   void remove_first(const auto& matches);
-  void remove_timer(const entities::EntityId& entity, const std::string& method,
+  void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);
-  void add_effects(const entities::Observation& handled);
-  void remove_entity(const entities::EntityId& entity);
+  void add_effects(const Observation& handled);
+  void remove_entity(const EntityId& entity);
 
   std::vector<std::shared_ptr<const Item>> items_;
 };
@@ -77,4 +77,4 @@ class ApplicationState {
 /// Returns whether both items are messages, from one entity to one other.
 bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item& other);
 
-}  // namespace ovid::explore
+}  // namespace ovid::entities
