@@ -13,7 +13,7 @@
 #include <sysexits.h>
 
 #include "app/commands/chat/chat.hpp"
-#include "app/commands/sim/worker_checks.hpp"
+#include "app/commands/sim/report.hpp"
 #include "app/options.hpp"
 #include "cli/results.hpp"
 #include "compat/json/interface.hpp"
@@ -21,6 +21,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/loop.hpp"
+#include "explore/application/worker_checks.hpp"
 #include "kinds/node_kinds.hpp"
 #include "labs/chatroom/chat_log.hpp"
 #include "maelstrom/exec_kind.hpp"
@@ -260,7 +261,9 @@ int program(int argc, char** argv, AgentKinds kinds) {
   try {
     Surroundings around = surroundings();
     if (!loader_of(kinds, maelstrom::kExecPrefix)) kinds.push_back(maelstrom::exec_kinds());
-    if (!loader_of(kinds, workers::kWorkerPrefix)) kinds.push_back(checked_worker_kinds());
+    if (!loader_of(kinds, workers::kWorkerPrefix))
+      kinds.push_back(
+          explore::checked_worker_kinds({RunReport::give_up, RunReport::set_traceback}));
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     around.invocation = own_program();

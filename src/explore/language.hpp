@@ -84,7 +84,7 @@ class MixedChecks {
   virtual bool is_shared_by_kinds() const { return true; }
 };
 
-/// A second base class of an app::KindLoader, or see application_checks.hpp.
+/// A second base class of an app::KindLoader, or see application/application_checks.hpp.
 class Language {
  public:
   virtual ~Language() = default;

@@ -8,8 +8,8 @@
 
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
-#include "explore/application_checks.hpp"
-#include "explore/handlers.hpp"
+#include "explore/application/application_checks.hpp"
+#include "explore/application/handlers.hpp"
 #include "kinds/service_spec.hpp"
 #include "sim/network/seeded_random.hpp"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/machine/instance.hpp"
-#include "explore/application_process.hpp"
+#include "explore/application/application_process.hpp"
 #include "explore/deadlines.hpp"
 #include "explore/schedule.hpp"
 #include "ovid/agent/describe.hpp"

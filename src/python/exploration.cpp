@@ -6,7 +6,7 @@
 #include "python/fields.hpp"
 #include "python/hosted_agent.hpp"
 
-#include "explore/application_checks.hpp"
+#include "explore/application/application_checks.hpp"
 #include "explore/process.hpp"
 
 namespace ovid::python {

@@ -12,10 +12,11 @@
 #include "python/simulation.hpp"
 
 #include "app/commands/sim/interpreter.hpp"
-#include "app/commands/sim/worker_checks.hpp"
+#include "app/commands/sim/report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "entities/kind.hpp"
+#include "explore/application/worker_checks.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
 
@@ -173,7 +174,8 @@ app::AgentKinds kinds_with_python(const py::object& runtime) {
     };
     for (app::AgentKind& kind : kinds) extend(kind);
     kinds.push_back(maelstrom::exec_kinds(extend));
-    kinds.push_back(app::checked_worker_kinds(
+    kinds.push_back(explore::checked_worker_kinds(
+        {app::RunReport::give_up, app::RunReport::set_traceback},
         "the invariants and workloads that a Python test passes cannot see this application; "
         "declare them in its program, and those of Python agents in their modules"));
   }

@@ -95,11 +95,11 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "harness": {*_LIBRARIES, *_SIM},
     "exec": {"os", "sim/network"},
     "maelstrom": {*_LIBRARIES, *_SIM, "exec"},
-    "explore": {*_LIBRARIES, *_SIM, "harness"},
+    "explore": {*_LIBRARIES, *_SIM, "harness", "workers"},  # with explore/application
     "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore", "web"},
     "web": set(),
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore/stepper", "maelstrom", "web"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore", "explore/stepper", "maelstrom", "web"},
     "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore", "maelstrom"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }

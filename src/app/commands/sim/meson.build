@@ -2,7 +2,6 @@ app_commands_sim_files = files(
   'chat_masters.cpp',
   'lab_simulation.cpp',
   'playlist_masters.cpp',
-  'repeated_steps.cpp',
   'replay_command.cpp',
   'report.cpp',
   'seed_runs.cpp',
@@ -10,6 +9,5 @@ app_commands_sim_files = files(
   'sim_options.cpp',
   'sim_recording.cpp',
   'sim_setting.cpp',
-  'worker_checks.cpp',
   'workers.cpp',
 )

@@ -13,7 +13,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
-#include "explore/application_checks.hpp"
+#include "explore/application/application_checks.hpp"
 #include "harness/campaign.hpp"
 #include "kinds/agents/echo.hpp"
 #include "kinds/agents/echo_promises.hpp"

@@ -11,7 +11,7 @@
 
 #include "cluster/machine/instance.hpp"
 #include "core/observe/agent_event.hpp"
-#include "explore/handlers.hpp"
+#include "explore/application/handlers.hpp"
 #include "explore/model.hpp"
 
 namespace ovid::explore {

@@ -1,4 +1,4 @@
-#include "explore/application_process.hpp"
+#include "explore/application/application_process.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,7 +1,8 @@
-#include "app/commands/sim/worker_checks.hpp"
+#include "explore/application/worker_checks.hpp"
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <deque>
 #include <map>
 #include <memory>
@@ -14,21 +15,20 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "app/commands/sim/repeated_steps.hpp"
-#include "app/commands/sim/report.hpp"
 #include "cluster/layout/codec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "entities/call.hpp"
 #include "entities/decorator.hpp"
 #include "entities/signature.hpp"
-#include "explore/application_checks.hpp"
+#include "explore/application/application_checks.hpp"
+#include "explore/application/repeated_steps.hpp"
 #include "workers/worker_application.hpp"
 
-namespace ovid::app {
+namespace ovid::explore {
 namespace {
 
-/// By explore::ApplicationChecks::Kind.
+/// By ApplicationChecks::Kind.
 constexpr std::array<std::string_view, 6> kCheckKindNames{"invariant", "at_end",     "eventually",
                                                           "sometimes", "constraint", "leads_to"};
 /// By entities::ApplicationState::Kind.
@@ -46,11 +46,11 @@ Value reply_field(const nlohmann::json& reply, const char* name) {
 }
 
 /// Boxes run the handlers of the WorkerApplication itself, so only tests come through here.
-class CheckedWorker final : public entities::Decorator, public explore::ApplicationChecks {
+class CheckedWorker final : public entities::Decorator, public ApplicationChecks {
  public:
   /// Throws base::CannotStart.
-  explicit CheckedWorker(std::shared_ptr<workers::WorkerApplication> code)
-      : Decorator(code), code_(std::move(code)) {
+  CheckedWorker(std::shared_ptr<workers::WorkerApplication> code, FailureReport report)
+      : Decorator(code), code_(std::move(code)), report_(report) {
     try {
       has_workload = reply_field<bool>(code_->hello(), "workload");
       for (const auto& each : reply_field<nlohmann::json::array_t>(code_->hello(), "checks"))
@@ -69,8 +69,11 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   bool can_be_late() const override { return code_->can_be_late(); }
 
   void end_run() override { steps_.repeat_sample(); }
-  void set_traceback(const std::string& text) override { RunReport::set_traceback(text); }
-  [[noreturn]] void give_up(const std::string& problem) override { RunReport::give_up(problem); }
+  void set_traceback(const std::string& text) override { report_.set_traceback(text); }
+  [[noreturn]] void give_up(const std::string& problem) override {
+    report_.give_up(problem);
+    std::abort();
+  }
 
   Verdict evaluate(std::size_t check, const entities::ApplicationState& state) override {
     if (verdicts_bytes_ > kVerdictsBytesMax) {
@@ -88,7 +91,7 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
 
   /// Returns the calls of one round of a caller.
   std::deque<std::string> draw_calls(const std::string& agent, std::uint64_t caller,
-                                     std::uint64_t round, const RandomBelow& random) try {
+                                     std::uint64_t round, const app::RandomBelow& random) try {
     const nlohmann::json request{{"type", "workload"}, {"caller", caller}, {"round", round}};
     std::vector<std::uint32_t> choices;
     const nlohmann::json reply = code_->ask(request, [&](std::uint32_t bound) {
@@ -210,7 +213,8 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
   }
 
   const std::shared_ptr<workers::WorkerApplication> code_;
-  RepeatedSteps steps_{*code_};
+  const FailureReport report_;
+  RepeatedSteps steps_{*code_, *this};
   std::vector<Lists> read_;  // by check, the lists that it has ever read
   std::unordered_map<std::string, Verdict> verdicts_;
   std::size_t verdicts_bytes_ = 0;
@@ -218,14 +222,14 @@ class CheckedWorker final : public entities::Decorator, public explore::Applicat
 };
 
 /// A unique word ends with ".COUNT", and the number before that differs between callers.
-std::uint64_t caller_number(const WorkloadContext& context) {
+std::uint64_t caller_number(const app::WorkloadContext& context) {
   std::string word = context.unique();
   word.erase(word.rfind('.'));
   return std::stoull(word.substr(word.rfind('.') + 1));
 }
 
-TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
-                                 const WorkloadContext& context) {
+app::TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
+                                      const app::WorkloadContext& context) {
   struct Progress {
     std::uint64_t rounds = 0;
     std::deque<std::string> calls{};
@@ -246,29 +250,32 @@ TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
 
 class CheckedWorkerLoader final : public workers::WorkerLoader {
  public:
-  explicit CheckedWorkerLoader(std::string obstacle) : obstacle_(std::move(obstacle)) {}
+  CheckedWorkerLoader(FailureReport report, std::string obstacle)
+      : report_(report), obstacle_(std::move(obstacle)) {}
 
  private:
-  void extend(AgentKind& kind, const std::shared_ptr<workers::WorkerApplication>& code) override {
+  void extend(app::AgentKind& kind,
+              const std::shared_ptr<workers::WorkerApplication>& code) override {
     if (!obstacle_.empty()) throw base::CannotStart(obstacle_);
-    const auto worker = std::make_shared<CheckedWorker>(code);
+    const auto worker = std::make_shared<CheckedWorker>(code, report_);
     kind.application = worker;
     kind.promises = [worker, type = kind.type.name](const config::Configuration& grid) {
-      return explore::make_checker(*worker, grid, type);
+      return make_checker(*worker, grid, type);
     };
     if (worker->has_workload)
-      kind.calls = [worker](const WorkloadContext& context) {
+      kind.calls = [worker](const app::WorkloadContext& context) {
         return worker_workload(worker, context);
       };
   }
 
+  const FailureReport report_;
   const std::string obstacle_;
 };
 
 }  // namespace
 
-AgentKind checked_worker_kinds(std::string obstacle) {
-  return workers::worker_kinds(std::make_shared<CheckedWorkerLoader>(std::move(obstacle)));
+app::AgentKind checked_worker_kinds(FailureReport report, std::string obstacle) {
+  return workers::worker_kinds(std::make_shared<CheckedWorkerLoader>(report, std::move(obstacle)));
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::explore

@@ -13,15 +13,17 @@
 #include <unordered_map>
 #include <vector>
 
+#include "explore/application/application_checks.hpp"
 #include "workers/worker_application.hpp"
 
-namespace ovid::app {
+namespace ovid::explore {
 
-/// Used on one thread. A difference ends the command, through RunReport::give_up.
+/// Used on one thread. A difference ends the command, through ApplicationChecks::give_up.
 class RepeatedSteps {
  public:
-  /// Borrows the application.
-  explicit RepeatedSteps(workers::WorkerApplication& code) : code_(code) {}
+  /// Borrows its arguments.
+  RepeatedSteps(workers::WorkerApplication& code, ApplicationChecks& checks)
+      : code_(code), checks_(checks) {}
 
   /// Runs a handler, and compares its outcome with all that the same step has had.
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
@@ -47,6 +49,7 @@ class RepeatedSteps {
                const entities::Outcome& second) const;
 
   workers::WorkerApplication& code_;
+  ApplicationChecks& checks_;
   std::unordered_map<std::string, entities::Outcome> outcomes_;  // by all inputs of a step
   std::size_t outcomes_bytes_ = 0;
   std::map<std::string, std::uint64_t> steps_by_shape_;
@@ -56,4 +59,4 @@ class RepeatedSteps {
   bool has_waited_ = false;
 };
 
-}  // namespace ovid::app
+}  // namespace ovid::explore

@@ -1,4 +1,4 @@
-#include "explore/application_checks.hpp"
+#include "explore/application/application_checks.hpp"
 
 #include <algorithm>
 #include <initializer_list>

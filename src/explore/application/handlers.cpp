@@ -1,4 +1,4 @@
-#include "explore/handlers.hpp"
+#include "explore/application/handlers.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "app/commands/sim/repeated_steps.hpp"
+#include "explore/application/repeated_steps.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -7,11 +7,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/sim/report.hpp"
 #include "cluster/layout/codec.hpp"
-#include "explore/handlers.hpp"
+#include "explore/application/handlers.hpp"
 
-namespace ovid::app {
+namespace ovid::explore {
 namespace {
 
 /// Go iterates over a map of two keys in the other order only one time in eight, so a step needs
@@ -140,11 +139,11 @@ void RepeatedSteps::repeat(Step& step) {
 void RepeatedSteps::compare(const entities::Event& event, const entities::Outcome& first,
                             const entities::Outcome& second) const {
   // The text of an error may have an address.
-  if (explore::have_equal_effects(first, second) ||
+  if (have_equal_effects(first, second) ||
       (first.end == second.end && first.end > entities::Outcome::End::Refused))
     return;
-  RunReport::give_up(
-      explore::nondeterminism_text(code_.schema(), event, first, second) +
+  checks_.give_up(
+      nondeterminism_text(code_.schema(), event, first, second) +
       (workers::is_node_script(code_.name())
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."
@@ -152,4 +151,4 @@ void RepeatedSteps::compare(const entities::Event& event, const entities::Outcom
              "range over it."));
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::explore

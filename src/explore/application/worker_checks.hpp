@@ -8,10 +8,16 @@
 
 #include "ovid/app/agent_kinds.hpp"
 
-namespace ovid::app {
+namespace ovid::explore {
+
+/// The command's report, which implements the functions of ApplicationChecks with these names.
+struct FailureReport {
+  void (*give_up)(const std::string& problem);  ///< It does not return.
+  void (*set_traceback)(const std::string& text);
+};
 
 /// Returns the kind whose loader provides all "worker:" types. If there is an `obstacle`, each load
 /// fails with it.
-AgentKind checked_worker_kinds(std::string obstacle = {});
+app::AgentKind checked_worker_kinds(FailureReport report, std::string obstacle = {});
 
-}  // namespace ovid::app
+}  // namespace ovid::explore
