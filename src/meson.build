@@ -212,14 +212,17 @@ app_settings = {
     nlohmann_json, prometheus, zlib],
 }
 server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files, os_files,
-  server_log_files, server_node_files, server_options_files, server_terminal_files,
-  workers_files,
+  server_log_files, server_node_files, server_options_files, server_service_files,
+  server_terminal_files,
   kwargs: app_settings)
-# What runs agents in a real box or in a simulated one.
-hosting = static_library('ovid_hosting', kinds_files, kinds_agents_files, kinds_examples_files,
-  compat_json_files, server_service_files,
+workers = static_library('ovid_workers', workers_files, dependencies: [net_dep, nlohmann_json])
+# The rest of compat/json is here, because it provides kinds of agents too.
+kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
+  compat_json_files,
+  override_options: cold, dependencies: [net_dep, nlohmann_json])
+harness = static_library('ovid_harness',
   harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
-  override_options: cold, cpp_args: version_args, dependencies: [net_dep, nlohmann_json])
+  override_options: cold, dependencies: [net_dep, nlohmann_json])
 # Ninja starts the units in this order, so the large ones come before the small ones.
 commands = static_library('ovid_commands',
   app_files,
@@ -267,7 +270,8 @@ tools = static_library('ovid_tools', server_security_files, app_commands_deploy_
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
-  gateways, http, hosting, analysis, config, operator, exec, maelstrom, tools, web, commands]
+  workers, gateways, http, kinds, harness, analysis, config, operator, exec, maelstrom, tools, web,
+  commands]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
