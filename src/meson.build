@@ -188,7 +188,8 @@ http_args = has_beast ? ['-DOVID_HAS_BEAST'] : []
 http = static_library('ovid_http', gateways_http_files, cpp_args: http_args,
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 
-version_args = '-DOVID_VERSION="@0@"'.format(meson.project_version())
+ovid_version = static_library('ovid_version', 'os/version.cpp', include_directories: includes,
+  cpp_args: '-DOVID_VERSION="@0@"'.format(meson.project_version()))
 
 # Compresses the pages of `ovid draw`.
 zlib = dependency('zlib', include_type: 'system', required: false)
@@ -202,7 +203,6 @@ prometheus = dependency('prometheus-cpp-pull', include_type: 'system', required:
 # The program without its main function, so that tests and libovid can use it.
 app_settings = {
   'cpp_args': [
-    version_args,
     zlib.found() ? '-DOVID_HAS_ZLIB' : [],
     libedit.found() ? '-DOVID_HAS_LIBEDIT' : [],
     ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
@@ -265,13 +265,12 @@ maelstrom = static_library('ovid_maelstrom', analysis_transactions_files, maelst
   override_options: cold, dependencies: [core_dep, nlohmann_json])
 tools = static_library('ovid_tools', server_security_files, app_commands_deploy_files,
   app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
-  override_options: cold, cpp_args: version_args,
-  dependencies: [net_dep, nlohmann_json, tomlplusplus])
+  override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 
 # The linker keeps the first copy of an inline function, so the cold libraries come last.
 libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
   workers, gateways, http, kinds, harness, analysis, config, operator, exec, maelstrom, tools, web,
-  commands]
+  commands, ovid_version]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
@@ -280,7 +279,6 @@ sqlite = dependency('sqlite3', include_type: 'system', required: false)
 grpc = dependency('grpc++', include_type: 'system', required: false)
 bench = static_library('ovid_bench',
   [bench_files], build_by_default: false,
-  cpp_args: [version_args, sqlite.found() ? '-DOVID_HAS_SQLITE' : [],
-    grpc.found() ? '-DOVID_HAS_GRPC' : []],
+  cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : []],
   dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite])
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)

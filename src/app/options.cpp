@@ -20,6 +20,7 @@
 #include "cli/help.hpp"
 #include "cli/suggestion.hpp"
 #include "core/base/shown.hpp"
+#include "os/version.hpp"
 
 namespace ovid::app {
 namespace {
@@ -332,7 +333,7 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
     return BenchOptions{std::vector<std::string>(argv + 2, argv + argc)};
   CLI::App app("", surroundings.program);
   app.require_subcommand(1);
-  add_help(app, kProgramHelp, "ovid " OVID_VERSION);
+  add_help(app, kProgramHelp, std::string("ovid ") + ovid_version());
   const auto groups = command_groups(surroundings);
   std::map<std::string, const Command*> commands;
   std::vector<std::string> names{"help", "--version"};
@@ -340,7 +341,7 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
     for (const Command& each : group) {
       CLI::App& parser = *app.add_subcommand(each.name)->group(heading);
       each.declare(parser);
-      add_help(parser, each.help, "ovid " OVID_VERSION);
+      add_help(parser, each.help, std::string("ovid ") + ovid_version());
       commands[each.name] = &each;
       names.push_back(each.name);
     }

@@ -12,6 +12,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/help.hpp"
+#include "os/version.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::bench {
@@ -139,7 +140,7 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       command,
       {"[figures] [options]", "benchmark Ovid against libzmq, TCP, NATS, etcd, Redis and Restate",
        "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
-      "ovid-bench " OVID_VERSION);
+      std::string("ovid-bench ") + app::ovid_version());
   try {
     command.parse(argc, argv);
   } catch (const CLI::ParseError& stopped) {

@@ -16,6 +16,7 @@
 
 #include "analysis/history/drawing.hpp"
 #include "app/commands/sim/report.hpp"
+#include "os/version.hpp"
 #include "ovid/agent/peers.hpp"
 #include "ovid/app/program.hpp"
 #include "server/service/call_client.hpp"
@@ -90,7 +91,7 @@ py::cpp_function connect(const std::string& file, const std::string& key, const 
 }  // namespace
 
 PYBIND11_MODULE(_native, native) {
-  native.attr("VERSION") = OVID_VERSION;
+  native.attr("VERSION") = app::ovid_version();
   native.attr("MESSAGE_BYTES_MAX") = agent::kContentsBytesMax;
   native.attr("VALUE_BYTES_MAX") = agent::kValueBytesMax;
   native.attr("TIMER_NS_MAX") = agent::kTimerMax.count();

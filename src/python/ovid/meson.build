@@ -48,7 +48,7 @@ package_files = [
 # src/app/python_handover.cpp and _launch.py know this path.
 private_dir = 'lib/ovid/python/ovid'
 python_package += package_python.extension_module('_native', python_files,
-  cpp_args: version_args, link_whole: libraries,
+  link_whole: libraries,
   # meson-python ignores the option `strip`.
   link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
   dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],

@@ -12,6 +12,7 @@
 #include "core/base/text_hash.hpp"
 #include "drivers/net/resolver.hpp"
 #include "os/invocation.hpp"
+#include "os/version.hpp"
 #include "server/security/certificate.hpp"
 
 namespace ovid::app {
@@ -222,7 +223,7 @@ net::Membership membership_of(const config::Configuration& local,
                               const std::map<std::string, std::uint16_t>& numbers,
                               bool trust_local_keys) {
   net::Membership membership{
-      .release = OVID_VERSION,
+      .release = ovid_version(),
       .fingerprint = file_fingerprint(applied.empty() ? local : applied.back())};
   std::map<std::string, net::Member> boxes;
   const auto take = [&](const config::Configuration& file, bool with_keys) {

@@ -17,6 +17,7 @@
 #include "gateways/send_progress.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/program_hash.hpp"
+#include "os/version.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
 #include "server/security/secrets.hpp"
@@ -90,7 +91,7 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .read_clocks = read_system_clocks,
        .trace = trace,
        .program = program_hash(),
-       .release = OVID_VERSION,
+       .release = ovid_version(),
        .make_relay = std::bind_front(&workers::TaskWorkers::make_relay, &workers)});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,

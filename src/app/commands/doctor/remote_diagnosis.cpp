@@ -9,6 +9,7 @@
 
 #include "core/wire/envelope.hpp"
 #include "os/invocation.hpp"
+#include "os/version.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -90,9 +91,9 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
         fmt::format("compare them with `{} apply {} --dry-run`; if this file is already applied "
                     "or the grid is not founded yet, copy it to the box's host and restart the box",
                     own_program(), shell_word(plan.file)));
-  if (!found.release.empty() && found.release != OVID_VERSION)
+  if (!found.release.empty() && found.release != ovid_version())
     return finding("versions_differ",
-                   fmt::format("it runs version {}, not {}", found.release, OVID_VERSION), "",
+                   fmt::format("it runs version {}, not {}", found.release, ovid_version()), "",
                    false);
   return std::nullopt;
 }
