@@ -159,7 +159,7 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
   } catch (const std::exception& error) {
     outcome = {Outcome::End::Failed, error.what()};
   }
-  if (outcome.end == Outcome::End::Invalid && event.cause <= Event::Cause::Query)
+  if (outcome.end == Outcome::End::Invalid && event.has_caller())
     if (std::string why = objection_to_arguments(event, application.schema()); !why.empty())
       outcome.text = std::move(why);
   return checked_outcome(std::move(outcome), event, application.schema());
@@ -182,7 +182,7 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
 
 std::optional<Event> event_after(const EntityId& entity, const Task& task,
                                  const TaskResult& result) {
-  base::check(result.end != TaskResult::End::Failed, "a failed attempt does not end its task");
+  base::check(result.ends_task(), "a failed attempt does not end its task");
   const auto& next = result.end == TaskResult::End::Returned ? task.then : task.otherwise;
   if (!next) return std::nullopt;
   const std::string rest = next->context == "[]" ? "]" : "," + next->context.substr(1);

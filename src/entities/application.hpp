@@ -100,6 +100,8 @@ struct Event {
   /// A JSON array. A call or a query may instead have an object, with the arguments by name.
   std::string arguments{};
 
+  /// Returns whether a client waits for the reply.
+  bool has_caller() const { return cause == Cause::Call || cause == Cause::Query; }
   static auto fields(auto& self) {
     return std::tie(self.cause, self.entity, self.method, self.arguments);
   }
@@ -173,6 +175,8 @@ struct Outcome {
   std::vector<Task> tasks{};
   std::vector<LogLine> log{};
 
+  /// Returns whether `text` is the application's answer, which is a result or a refusal.
+  bool is_answer() const { return end == End::Returned || end == End::Refused; }
   static auto fields(auto& self) {
     return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
                     self.tasks, self.log);
@@ -207,6 +211,8 @@ struct TaskResult {
   End end = End::Returned;
   std::string text{};  ///< the result, or the reason of a refusal, as JSON; or else the error
 
+  /// Returns whether no further attempt follows. An unknown `end` in a request counts as Failed.
+  bool ends_task() const { return end == End::Returned || end == End::Refused; }
   static auto fields(auto& self) { return std::tie(self.end, self.text); }
   auto operator<=>(const TaskResult&) const = default;
 };

@@ -153,7 +153,7 @@ Reply serve(ShardStep& step, const Finish& finish) {
   }
   std::string index = task_key(open->entity, finish.sequence);
   TaskProgress progress = step.records.get<TaskProgress>(index).value_or(TaskProgress{});
-  if (finish.result.end > TaskResult::End::Refused) {
+  if (!finish.result.ends_task()) {
     ++progress.failures;
     progress.error = finish.result.text;
     step.records.put(std::move(index), progress);

@@ -15,6 +15,21 @@ constexpr std::size_t kPageBytes = std::size_t{256} << 10;
 constexpr int kRecordsPerPage = 4096;
 constexpr std::size_t kShownArgumentsBytes = 4096;
 
+/// A request may have any number for either argument.
+bool applies_to(Action action, Subject subject) {
+  switch (subject) {
+    case Subject::Entities:
+    case Subject::Timers:
+    case Subject::Messages:
+      return action == Action::List;
+    case Subject::Tasks:
+      return action == Action::List || action == Action::Drop;
+    case Subject::Parked:
+      return action == Action::List || action == Action::Drop || action == Action::Retry;
+  }
+  return false;
+}
+
 /// Reads one record of the subject, with the stored names.
 std::optional<Item> item_of(const table::Table& table, Subject subject, table::Table::Entry entry) {
   if (subject == Subject::Entities) {
@@ -188,11 +203,8 @@ class Visitor {
 }  // namespace
 
 Reply visit_records(ShardStep& step, const Visit& visit) {
-  const bool is_valid = visit.action == Action::List
-                            ? visit.subject <= Subject::Parked
-                            : (visit.subject == Subject::Parked && visit.action <= Action::Drop) ||
-                                  (visit.subject == Subject::Tasks && visit.action == Action::Drop);
-  if (!is_valid) return {Status::Invalid, "this action does not apply to these records"};
+  if (!applies_to(visit.action, visit.subject))
+    return {Status::Invalid, "this action does not apply to these records"};
   const Schema& schema = step.host.application->schema();
   // Other shards may have records of a removed type, so a wider visit just finds nothing here.
   if (!visit.key.empty() && !schema.type_named(visit.type) &&

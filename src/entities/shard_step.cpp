@@ -247,11 +247,10 @@ void ShardStep::report_failure(const Message& message, const Outcome& outcome,
                                const std::string& idempotency_key) {
   const Event& event = message.event;
   write_log(event, outcome);
-  const bool has_caller = event.cause == Event::Cause::Call || event.cause == Event::Cause::Query;
-  if (!has_caller || outcome.end == Outcome::End::Failed)
+  if (!event.has_caller() || outcome.end == Outcome::End::Failed)
     effects.write_log(base::Severity::Error,
-                      fmt::format("{} {}: {}", describe(event), has_caller ? "failed" : "is parked",
-                                  error_of(outcome)));
+                      fmt::format("{} {}: {}", describe(event),
+                                  event.has_caller() ? "failed" : "is parked", error_of(outcome)));
   if (access.is_observed())
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
 }

@@ -108,10 +108,10 @@ void TaskQueue::ended(OutboxId id, std::uint32_t attempt, TaskResult result) {
   const auto found = tasks_.find(id);
   if (found == tasks_.end() || found->second.state == State::Reporting) return;
   Entry& entry = found->second;
-  if (result.end != TaskResult::End::Failed && result.text.size() > kJsonBytesMax)
+  if (result.ends_task() && result.text.size() > kJsonBytesMax)
     result = {TaskResult::End::Failed, fmt::format("the result has {} bytes; the limit is {}",
                                                    result.text.size(), kJsonBytesMax)};
-  if (result.end != TaskResult::End::Failed) {
+  if (result.ends_task()) {
     entry.result = std::move(result);
     return enter(id, entry, State::Reporting, box_.now());
   }

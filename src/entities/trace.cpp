@@ -158,18 +158,18 @@ std::string invocation_text(std::string_view name, std::string_view arguments) {
 
 std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& handled,
                                       std::string_view before, const std::string& caller) {
-  const Event::Cause cause = handled.message.event.cause;
+  const Event& event = handled.message.event;
   const Outcome& outcome = handled.outcome;
   HandlerTrace trace(schema, handled);
   trace.add_cause(caller);
   if (!handled.idempotency_key.empty())
     trace.events.back().text += " with the key " + handled.idempotency_key;
   for (const LogLine& line : outcome.log) trace.add(Traced::Note, {}, line.text);
-  if (outcome.end == Outcome::End::Returned && cause != Event::Cause::Query) {
+  if (outcome.end == Outcome::End::Returned && event.cause != Event::Cause::Query) {
     trace.add_changes(before);
     trace.add_effects();
   }
-  if (cause == Event::Cause::Call || cause == Event::Cause::Query)
+  if (event.has_caller())
     trace.add(Traced::Reply, caller, reply_text(reply_after(outcome)));
   else if (outcome.end != Outcome::End::Returned)
     trace.add(Traced::Note, "is parked:", outcome.text);

@@ -184,7 +184,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
                                                const entities::StoredState* state,
                                                entities::Environment& environment) {
   nlohmann::json request = handle_request(event, state, environment.peek_time());
-  if (event.cause <= entities::Event::Cause::Query)
+  if (event.has_caller())
     if (const auto type = signatures_.find(event.entity.type); type != signatures_.end())
       if (const auto method = type->second.find(event.method); method != type->second.end())
         if (std::string why = method->second.bind(request["arguments"].get_ref<std::string&>());

@@ -54,8 +54,7 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
   const Event& event = message.event;
   const Outcome& outcome = observation.outcome;
   const bool has_run = observation.kind == Observation::Kind::Handled;
-  if (has_run && event.cause == Cause::Call &&
-      (outcome.end == End::Returned || outcome.end == End::Refused))
+  if (has_run && event.cause == Cause::Call && outcome.is_answer())
     add({.kind = Kind::Call,
          .entity = event.entity,
          .name = event.method,

@@ -171,14 +171,13 @@ entities::Reply ApplicationProcess::handle(Turn& turn, entities::Observation ste
   step.first_sequence = next_sequence_;
   step.now = turn.time.elapsed;
   const entities::Outcome& outcome = step.outcome;
-  const bool has_caller = event.cause == Cause::Call || event.cause == Cause::Query;
-  const bool fails = has_caller ? outcome.end == End::Failed : outcome.end != End::Returned;
+  const bool fails = event.has_caller() ? outcome.end == End::Failed : outcome.end != End::Returned;
   const bool is_silent = event.cause == Cause::Query && turn.is_querying && !fails;
   if (trace && !is_silent) trace_handler(step);
   if (fails)
     turn.fail(fmt::format("{} {} {}: {}{}", handlers_.entity_text(event.entity),
                           base::truncated(handlers_.invocation_text(event), kFailedHandlerBytesMax),
-                          has_caller ? "fails" : "would be parked",
+                          event.has_caller() ? "fails" : "would be parked",
                           outcome.end == End::Refused ? "refused: " : "", outcome.text));
   next_sequence_ += outcome.sends.size() + outcome.tasks.size() + outcome.timers.size();
   state_.apply(step, handlers_.version);

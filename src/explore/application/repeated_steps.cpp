@@ -139,9 +139,7 @@ void RepeatedSteps::repeat(Step& step) {
 void RepeatedSteps::compare(const entities::Event& event, const entities::Outcome& first,
                             const entities::Outcome& second) const {
   // The text of an error may have an address.
-  if (have_equal_effects(first, second) ||
-      (first.end == second.end && first.end > entities::Outcome::End::Refused))
-    return;
+  if (have_equal_effects(first, second) || (first.end == second.end && !first.is_answer())) return;
   checks_.give_up(
       nondeterminism_text(code_.schema(), event, first, second) +
       (workers::is_node_script(code_.name())

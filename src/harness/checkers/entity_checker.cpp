@@ -51,11 +51,10 @@ class RepeatedChoices final : public entities::Environment {
 
 /// Returns how two outcomes differ; empty if only their logs or the texts of their errors do.
 std::string difference_of(const entities::Outcome& one, const entities::Outcome& other) {
-  using End = entities::Outcome::End;
   const auto both = [](const char* what, std::string_view first, std::string_view second) {
     return fmt::format("{} {}, and then {}", what, base::shown(first), base::shown(second));
   };
-  if (one.end != other.end || (one.end <= End::Refused && one.text != other.text))
+  if (one.end != other.end || (one.is_answer() && one.text != other.text))
     return both("the reply", text_of(reply_after(one)), text_of(reply_after(other)));
   if (one.deletes != other.deletes || one.state != other.state)
     return both("the state", one.state, other.state);
@@ -200,8 +199,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
   for (const entities::Observation& seen : done.observations) {
     const Event& event = seen.message.event;
-    if (seen.outcome.end != entities::Outcome::End::Returned && event.cause != Event::Cause::Call &&
-        event.cause != Event::Cause::Query) {
+    if (seen.outcome.end != entities::Outcome::End::Returned && !event.has_caller()) {
       if (!seen.outcome.text.ends_with(kExpectedException))
         throw EntityModel::Violation(fmt::format(
             "{} would be parked: {}", handler_text(application.schema, event),
