@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
+#include <iterator>
 
+#include "core/base/check.hpp"
 #include "core/base/numbers.hpp"
 
 namespace ovid::entities {
@@ -18,13 +19,32 @@ constexpr base::Duration kAcknowledgementDelay = std::chrono::milliseconds(100);
 
 }  // namespace
 
+template <typename Entry>
+bool Lanes::push(Queue<Entry>& queue, Entry entry) {
+  queue.entries.push_back(entry);
+  if (queue.state != State::Idle) return false;
+  base::check(queue.entries.size() == 1, "a queue with entries has a timer or an open request");
+  queue.state = State::Scheduled;
+  return true;
+}
+
+template <typename Entry>
+bool Lanes::close(Queue<Entry>& queue, bool has_succeeded) {
+  base::check(queue.state == State::Open, "a reply belongs to the one open request of its queue");
+  queue.failures = has_succeeded ? 0 : queue.failures + 1;
+  queue.state = queue.entries.empty() ? State::Idle : State::Scheduled;
+  return queue.state == State::Scheduled;
+}
+
 void Lanes::add(OutboxId message, Partition receiver) {
-  Queue<OutboxId>& queue = undelivered_[receiver];
-  queue.entries.push_back(message);
-  if (!std::exchange(queue.is_active, true)) deliveries_.set(receiver, box_.now());
+  base::check(message.sequence > last_added_[message.partition],
+              "the messages of a partition are added once, in the order of their sequence numbers");
+  last_added_[message.partition] = message.sequence;
+  if (push(undelivered_[receiver], message)) deliveries_.set(receiver, box_.now());
 }
 
 void Lanes::forget(Partition sender) {
+  last_added_[sender] = 0;
   for (Queue<OutboxId>& queue : undelivered_)
     std::erase_if(queue.entries, [&](OutboxId each) { return each.partition == sender; });
 }
@@ -36,6 +56,7 @@ void Lanes::work(const table::Table& committed) {
 
 void Lanes::deliver(Partition receiver, const table::Table& committed) {
   Queue<OutboxId>& queue = undelivered_[receiver];
+  base::check(queue.state == State::Scheduled, "only a scheduled delivery has a timer");
   Deliver request{receiver};
   std::vector<OutboxId> offered;
   std::size_t bytes = 0;
@@ -51,7 +72,7 @@ void Lanes::deliver(Partition receiver, const table::Table& committed) {
     request.messages.push_back(*message);
     offered.push_back(*each++);
   }
-  queue.is_active = !offered.empty();
+  queue.state = offered.empty() ? State::Idle : State::Open;
   if (offered.empty()) return;
   calls_.call(request, [this, receiver, offered](const std::optional<std::string>& reply) {
     delivered(receiver, offered, reply ? base::numbers::whole<std::size_t>(*reply).value_or(0) : 0);
@@ -62,16 +83,13 @@ void Lanes::delivered(Partition receiver, const std::vector<OutboxId>& offered,
                       std::size_t accepted) {
   Queue<OutboxId>& queue = undelivered_[receiver];
   for (std::size_t i = 0; i < std::min(accepted, offered.size()); ++i) {
-    if (queue.entries.empty() || queue.entries.front() != offered[i]) continue;  // It is forgotten.
+    // The shard may have lost the sender's partition since the request.
+    if (queue.entries.empty() || queue.entries.front() != offered[i]) continue;
     queue.entries.pop_front();
-    Queue<std::uint64_t>& done = unacknowledged_[offered[i].partition];
-    done.entries.push_back(offered[i].sequence);
-    if (!std::exchange(done.is_active, true))
+    if (push(unacknowledged_[offered[i].partition], offered[i].sequence))
       acknowledgements_.set(offered[i].partition, box_.now() + kAcknowledgementDelay);
   }
-  queue.failures = accepted > 0 ? 0 : queue.failures + 1;
-  queue.is_active = !queue.entries.empty();
-  if (queue.is_active)
+  if (close(queue, accepted > 0))
     deliveries_.set(
         receiver, box_.now() + (accepted > 0 ? base::Duration() : request_backoff(queue.failures)));
 }
@@ -79,14 +97,16 @@ void Lanes::delivered(Partition receiver, const std::vector<OutboxId>& offered,
 /// An acknowledgement stays true if its partition moves, and the router finds the new shard.
 void Lanes::acknowledge(Partition sender) {
   Queue<std::uint64_t>& queue = unacknowledged_[sender];
+  base::check(queue.state == State::Scheduled, "only a scheduled acknowledgement has a timer");
+  base::check(!queue.entries.empty(), "an acknowledgement is scheduled for some message");
+  queue.state = State::Open;
   const auto count =
       static_cast<std::ptrdiff_t>(std::min(queue.entries.size(), kAcknowledgementsMax));
   const Acknowledge request{sender, {queue.entries.begin(), queue.entries.begin() + count}};
   calls_.call(request, [this, sender, count, &queue](const std::optional<std::string>& reply) {
+    base::check(count <= std::ssize(queue.entries), "only its reply ends an acknowledgement");
     if (reply) queue.entries.erase(queue.entries.begin(), queue.entries.begin() + count);
-    queue.failures = reply ? 0 : queue.failures + 1;
-    queue.is_active = !queue.entries.empty();
-    if (queue.is_active)
+    if (close(queue, reply.has_value()))
       acknowledgements_.set(
           sender, box_.now() + (reply ? kAcknowledgementDelay : request_backoff(queue.failures)));
   });

@@ -28,14 +28,25 @@ class Lanes {
   base::Time deadline() const { return std::min(deliveries_.next(), acknowledgements_.next()); }
 
  private:
-  /// A partition has at most one request of each kind scheduled or open.
+  /// A partition has at most one request of each kind, which is either scheduled or open.
+  enum class State : std::uint8_t {
+    Idle,       // The queue is empty.
+    Scheduled,  // The queue has a timer.
+    Open,       // The queue waits for a reply.
+  };
   template <typename Entry>
   struct Queue {
     std::deque<Entry> entries{};
-    bool is_active = false;
+    State state = State::Idle;
     std::uint32_t failures = 0;
   };
 
+  /// Appends an entry, and returns whether the caller has to set the queue's timer.
+  template <typename Entry>
+  static bool push(Queue<Entry>& queue, Entry entry);
+  /// Ends the open request, and returns whether the caller has to set the queue's timer.
+  template <typename Entry>
+  static bool close(Queue<Entry>& queue, bool has_succeeded);
   void deliver(Partition receiver, const table::Table& committed);
   void delivered(Partition receiver, const std::vector<OutboxId>& offered, std::size_t accepted);
   void acknowledge(Partition sender);
@@ -44,6 +55,7 @@ class Lanes {
   PartitionCalls& calls_;
   std::array<Queue<OutboxId>, kPartitions> undelivered_;          // by receiver
   std::array<Queue<std::uint64_t>, kPartitions> unacknowledged_;  // by sender
+  std::array<std::uint64_t, kPartitions> last_added_{};           // the sequence number, by sender
   base::Timers<Partition> deliveries_;
   base::Timers<Partition> acknowledgements_;
 };

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/base/check.hpp"
+
 namespace ovid::entities {
 
 PartitionCalls::~PartitionCalls() {
@@ -12,6 +14,7 @@ void PartitionCalls::call(const Request& request, OnReply on_reply) {
   const auto [place, is_new] = connections_.try_emplace(partition_of(request));
   Connection& connection = place->second;
   const auto on_result = [&connection](const cluster::Result& result) {
+    base::check(!connection.waiting.empty(), "each request has one result");
     const OnReply first = std::move(connection.waiting.front());
     connection.waiting.pop_front();
     const auto reply =

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "core/base/check.hpp"
 #include "entities/lanes.hpp"
 #include "entities/limits.hpp"
 #include "entities/transaction.hpp"
@@ -85,6 +86,8 @@ class ShardRelay final : public cluster::Relay {
       from = after_prefix(prefix);
       if (!serves(partition)) continue;
       committed.scan(prefix, first->key, [&](table::Table::Entry entry) {
+        base::check(sequence_in(entry.key) > read_[partition],
+                    "a relay reads each record of the outbox once");
         read_[partition] = sequence_in(entry.key);
         add({partition, read_[partition]}, entry.value, committed);
         return --left > 0;
@@ -95,6 +98,7 @@ class ShardRelay final : public cluster::Relay {
   }
 
   void add(OutboxId id, std::string_view record, const table::Table& committed) {
+    base::check(serves(id.partition), "a relay acts only for partitions that its shard serves");
     const auto outgoing = cluster::decode_stored<Outgoing>(record);
     if (const auto* message = std::get_if<Message>(&outgoing))
       return lanes_.add(id, partition_of(message->event.entity.key));

@@ -154,6 +154,7 @@ void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
 }
 
 void ShardStep::set_timer(const std::string& key, base::Duration delay) {
+  base::check(delay >= base::Duration(), "a timer is not set in the past");
   const base::Duration deadline = asked_time_.emplace(records.now(partition_in(key))) + delay;
   records.put(key, StoredTimer{deadline, records.unix_time() + delay});
   records.add(index_key(Space::TimerIndex, key, deadline));
@@ -182,6 +183,7 @@ void ShardStep::remove_entity(const EntityId& entity) {
 }
 
 bool ShardStep::dispatch(const Message& message, Capacity capacity) {
+  base::check(!message.event.has_caller(), "a call is answered, and never parked");
   const auto may_park = [&] {
     return capacity == Capacity::Waived || host.limits.may_park(records.table());
   };

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 
@@ -20,33 +21,63 @@ constexpr std::size_t kErrorBytesMax = 1024;
 }  // namespace
 
 void TaskQueue::add(OutboxId id, const OpenTask& open, const TaskProgress& progress) {
-  Entry& entry =
-      tasks_.emplace(id, Entry{open.task.name, open.unix_time, progress.failures}).first->second;
-  by_age_.emplace(entry.started, id);
-  enter(id, entry, State::Ready);
+  const auto [place, is_new] =
+      tasks_.emplace(id, Entry{open.task.name, open.unix_time, progress.failures});
+  base::check(is_new, "a task is added once");
+  by_age_.emplace(open.unix_time, id);
+  enter(id, place->second, State::Ready);
+}
+
+bool TaskQueue::is_legal(State from, State to) {
+  switch (from) {
+    case State::New:
+      return to == State::Ready;
+    case State::Ready:
+      return to == State::Running || to == State::Reporting;
+    case State::Running:
+      return to == State::Failed || to == State::Reporting;
+    case State::Failed:
+      return to == State::BackingOff || to == State::Reporting;
+    case State::BackingOff:
+      return to == State::Ready || to == State::Reporting;
+    case State::Reporting:
+      break;
+  }
+  return to == State::Reporting;
+}
+
+TaskQueue::Pool& TaskQueue::leave(OutboxId id, const Entry& entry) {
+  Pool& pool = pools_[entry.name];
+  const bool was_ready = pool.ready.erase({entry.turn, id}) > 0;
+  const bool was_running = pool.running.erase(id) > 0;
+  const bool was_due = due_.erase({entry.due, id}) > 0;
+  base::check(was_ready == (entry.state == State::Ready), "a pool has exactly its ready tasks");
+  base::check(was_running == (entry.state == State::Running),
+              "a pool has exactly its running tasks");
+  base::check(was_due == (entry.due != base::kNever), "each deadline of a task is pending");
+  return pool;
 }
 
 void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
-  Pool& pool = pools_[entry.name];
-  if (entry.state == State::Ready) pool.ready.erase({entry.turn, id});
-  if (entry.state == State::Running) --pool.running;
-  due_.erase({entry.due, id});
+  base::check(is_legal(entry.state, state), "a task makes only the transitions of task_queue.hpp");
+  Pool& pool = leave(id, entry);
   entry.state = state;
   entry.due = due;
   if (state == State::Ready) {
     entry.turn = box_.now() + (entry.attempts > 0 ? kRetryYield : base::Duration());
     pool.ready.emplace(entry.turn, id);
   }
-  if (state == State::Running) ++pool.running;
+  if (state == State::Running) pool.running.insert(id);
   if (due != base::kNever) due_.emplace(due, id);
   may_start_ |= !pool.ready.empty();
 }
 
 void TaskQueue::remove(OutboxId id) {
-  Entry& entry = tasks_.at(id);
-  enter(id, entry, State::BackingOff);
+  const Entry& entry = tasks_.at(id);
+  may_start_ |= !leave(id, entry).ready.empty();
   by_age_.erase({entry.started, id});
   tasks_.erase(id);
+  base::check(by_age_.size() == tasks_.size(), "each task has one age");
 }
 
 void TaskQueue::forget(Partition partition) {
@@ -81,7 +112,7 @@ void TaskQueue::work(const table::Table& committed) {
   if (!may_start_) return;
   for (auto& [name, pool] : pools_) {
     const Schema::Task* known = schema_.stored_task(name);
-    while (!pool.ready.empty() && (!known || pool.running < known->concurrency))
+    while (!pool.ready.empty() && (!known || pool.running.size() < known->concurrency))
       start(std::get<OutboxId>(*pool.ready.begin()), committed);
   }
   may_start_ = false;
@@ -122,6 +153,7 @@ void TaskQueue::ended(OutboxId id, std::uint32_t attempt, TaskResult result) {
 }
 
 void TaskQueue::back_off(OutboxId id, Entry& entry) {
+  base::check(!entry.result.ends_task(), "only a failed attempt is repeated");
   if (std::has_single_bit(entry.attempts))
     box_.log(
         base::Severity::Warning,
@@ -138,6 +170,7 @@ void TaskQueue::back_off(OutboxId id, Entry& entry) {
 }
 
 void TaskQueue::report(OutboxId id, Entry& entry) {
+  base::check(entry.result.ends_task(), "a task reports the result that ends it");
   const Finish request{id.partition, id.sequence, entry.result};
   enter(id, entry, State::Reporting);
   calls_.call(request, [this, id](const std::optional<std::string>& reply) {

@@ -3,13 +3,16 @@
 // Runs the open tasks of a shard until one attempt of each has returned or was refused, and reports
 // that result to the task's partition. A task is in one of these states:
 //
+//   New         is being added
 //   Ready       waits for its turn among the tasks with the same name
 //   Running     until an attempt ends, or its timeout passes
 //   Failed      the attempt has failed or timed out, which has yet to be logged
 //   BackingOff  waits before its next attempt
 //   Reporting   has a result, which is repeated until the task has left the outbox
 //
-// An attempt that has timed out may still have happened. Its result counts if it is the first.
+// A task goes round from Ready to BackingOff, in this order. An attempt that has timed out may
+// still have happened, and its result counts if it is the first, so each of those four states can
+// lead to Reporting.
 
 #include <cstdint>
 #include <functional>
@@ -43,6 +46,7 @@ class TaskQueue {
   TaskQueue(const TaskQueue&) = delete;
   TaskQueue& operator=(const TaskQueue&) = delete;
 
+  /// The queue must not have the task yet.
   void add(OutboxId id, const OpenTask& open, const TaskProgress& progress);
   /// Forgets the tasks of a partition that the shard no longer serves.
   void forget(Partition partition);
@@ -52,25 +56,29 @@ class TaskQueue {
   base::Duration oldest(const table::Table& committed) const;
 
  private:
-  enum class State : std::uint8_t { Ready, Running, Failed, BackingOff, Reporting };
+  enum class State : std::uint8_t { New, Ready, Running, Failed, BackingOff, Reporting };
   struct Entry {
     std::string name;
     base::Duration started;
     std::uint32_t attempts;  // that have begun
-    State state = State::BackingOff;
+    State state = State::New;
     base::Time due = base::kNever;  // the timeout, or the end of a delay
     TaskResult result{};            // while Failed or Reporting
     std::uint32_t failed_reports = 0;
     base::Time turn{};  // orders it among the ready tasks
   };
   using Rank = std::pair<base::Time, OutboxId>;
+  /// The tasks with one name that are in the states Ready and Running.
   struct Pool {
     std::set<Rank> ready{};
-    std::uint32_t running = 0;
+    std::set<OutboxId> running{};
   };
 
+  static bool is_legal(State from, State to);
   /// All changes of an entry's state go through here.
   void enter(OutboxId id, Entry& entry, State state, base::Time due = base::kNever);
+  /// Takes the task out of its pool and of `due_`, and returns that pool.
+  Pool& leave(OutboxId id, const Entry& entry);
   void remove(OutboxId id);
   void start(OutboxId id, const table::Table& committed);
   void ended(OutboxId id, std::uint32_t attempt, TaskResult result);

@@ -11,6 +11,9 @@
 #include "test_shard.hpp"
 #include <gtest/gtest.h>
 
+#include "core/base/check.hpp"
+#include "entities/lanes.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -41,10 +44,9 @@ class EntityRelay : public testing::Test, public cluster::Calls {
   base::ClientId listen(std::string, OnNotice) override { return {}; }
   void disconnect(base::ClientId client) override { clients_.erase(client.value); }
 
-  void fail_over() {
-    relay = make_relay({*this, "app", "type", [this] { return base::Time(shard.elapsed); },
-                        [](base::Severity, const std::string&) {}},
-                       shard.application, runner);
+  void fail_over() { relay = make_relay(parts, shard.application, runner); }
+  void repeat_reply(const std::string& text) {
+    clients_.at(last_client_)({cluster::Outcome::Replied, text});
   }
   void run_for(base::Duration duration) {
     for (const base::Duration end = shard.elapsed + duration; shard.elapsed < end;) {
@@ -66,6 +68,9 @@ class EntityRelay : public testing::Test, public cluster::Calls {
 
   TestShard shard;
   const std::shared_ptr<ManualRunner> runner = std::make_shared<ManualRunner>();
+  const cluster::Relay::Parts parts{*this, "app", "type",
+                                    [this] { return base::Time(shard.elapsed); },
+                                    [](base::Severity, const std::string&) {}};
   std::unique_ptr<cluster::Relay> relay;
   std::set<Partition> silent;
   bool loses_replies = false;
@@ -155,6 +160,55 @@ TEST_F(EntityRelay, ANewLeaderRunsOpenTasksAgainAndIgnoresResultsForTheFormerOne
   runner->attempts[2].second({.text = "3"});
   run_for(1s);
   EXPECT_EQ(shard.state("a"), "act;done[3];");
+}
+
+TEST_F(EntityRelay, APartitionThatLeavesAndReturnsWithOpenWorkViolatesNoAssertion) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[]"}};
+    outcome.tasks = {{"work", "[]", Continuation{"done", "[]"}}};
+  });
+  shard.request("Box/a/act");
+  relay->work(shard.stored, shard.served);
+  relay->work(shard.stored, {});
+  run_for(1s);
+  ASSERT_EQ(runner->attempts.size(), 2U);
+  runner->attempts[0].second({.text = "1"});
+  runner->attempts[1].second({TaskResult::End::Failed, "boom"});
+  run_for(1s);
+  EXPECT_EQ(shard.state("a"), "act;done[1];");
+  EXPECT_EQ(shard.state("b"), "take[];");
+  EXPECT_EQ(relay->deadline(), base::kNever);
+}
+
+TEST_F(EntityRelay, AMessageThatIsAddedOutOfOrderViolatesAnAssertion) {
+  const base::CheckTrap trap;
+  PartitionCalls calls(*this, "app");
+  Lanes lanes(parts, calls);
+  lanes.add({1, 5}, 2);
+  lanes.add({1, 9}, 3);
+  lanes.add({2, 1}, 3);
+  EXPECT_THROW(lanes.add({1, 9}, 3), base::CheckFailed);
+  EXPECT_THROW(lanes.add({1, 7}, 2), base::CheckFailed);
+  lanes.forget(1);
+  EXPECT_NO_THROW(lanes.add({1, 5}, 2));
+}
+
+TEST_F(EntityRelay, ATaskThatIsAddedTwiceViolatesAnAssertion) {
+  const base::CheckTrap trap;
+  PartitionCalls calls(*this, "app");
+  TaskQueue tasks(parts, calls, shard.application->schema(), *runner);
+  tasks.add({1, 5}, {}, {});
+  EXPECT_THROW(tasks.add({1, 5}, {}, {}), base::CheckFailed);
+}
+
+TEST_F(EntityRelay, ASecondResultOfOneRequestViolatesAnAssertion) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[]"}};
+  });
+  shard.request("Box/a/act");
+  run_for(1s);
+  const base::CheckTrap trap;
+  EXPECT_THROW(repeat_reply("ok "), base::CheckFailed);
 }
 
 }  // namespace
