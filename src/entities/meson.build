@@ -5,6 +5,7 @@ entities_files = files(
   'host.cpp',
   'images.cpp',
   'inspection.cpp',
+  'json_parts.cpp',
   'kind.cpp',
   'lanes.cpp',
   'partition_calls.cpp',

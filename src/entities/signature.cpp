@@ -11,41 +11,14 @@
 
 #include "core/base/shown.hpp"
 #include "entities/call.hpp"
+#include "entities/json_parts.hpp"
 
 namespace ovid::entities {
-
-std::vector<JsonPart> json_parts(std::string_view container) {
-  std::vector<JsonPart> parts;
-  if (container.size() <= 2) return parts;
-  std::string name;
-  std::size_t depth = 0;
-  for (std::size_t begin = 1, at = 1; at < container.size(); ++at) {
-    const char each = container[at];
-    if (each == '"') {
-      for (++at; container.at(at) != '"'; ++at) at += container[at] == '\\' ? 1 : 0;
-    } else if (each == '[' || each == '{') {
-      ++depth;
-    } else if (depth > 0) {
-      depth -= each == ']' || each == '}' ? 1 : 0;
-    } else if (each == ':') {
-      const std::string_view quoted = container.substr(begin, at - begin);
-      name = quoted.find('\\') == std::string_view::npos
-                 ? std::string(quoted.substr(1, quoted.size() - 2))
-                 : nlohmann::json::parse(quoted).get<std::string>();
-      begin = at + 1;
-    } else if (each == ',' || at + 1 == container.size()) {
-      parts.push_back({std::exchange(name, {}), container.substr(begin, at - begin)});
-      begin = at + 1;
-    }
-  }
-  return parts;
-}
-
 namespace {
 
 /// Returns an empty text if there is no such member.
 std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name) {
-  const auto found = std::ranges::find(members, name, &JsonPart::name);
+  const auto found = std::ranges::find(members, name, &JsonPart::decoded_name);
   return found == members.end() ? std::string_view() : found->value;
 }
 
@@ -159,11 +132,12 @@ class SchemaCheck {
   }
 
   std::string object_mismatch(const std::vector<JsonPart>& members) const {
-    for (const auto& [name, value] : members) {
+    for (const JsonPart& each : members) {
+      const std::string name = each.decoded_name();
       const Json& declared = member(keyword("properties"), name);
       const Json& schema = declared.is_null() ? keyword("additionalProperties") : declared;
       if (schema == false) return fmt::format("unknown field '{}'", base::shown(name));
-      if (const std::string why = SchemaCheck(schema).mismatch(value); !why.empty())
+      if (const std::string why = SchemaCheck(schema).mismatch(each.value); !why.empty())
         return fmt::format("field {}: {}", base::shown(name), why);
     }
     for (const Json& each : keyword("required"))
@@ -187,11 +161,9 @@ struct Signature::Parameter {
 Signature::Signature(const Schema::Type& type, const Schema::Method& method)
     : label_(type.name + "." + method.name) {
   std::vector<Parameter> parameters;
-  for (const auto& [name, schema] :
-       json_parts(json_member(json_parts(method.parameters), "properties")))
-    parameters.push_back(
-        {name, nlohmann::json::parse(schema),
-         std::string(schema.starts_with('{') ? json_member(json_parts(schema), "default") : "")});
+  for (const JsonPart& each : json_parts(json_member(json_parts(method.parameters), "properties")))
+    parameters.push_back({each.decoded_name(), nlohmann::json::parse(each.value),
+                          std::string(json_member(json_parts(each.value), "default"))});
   parameters_ = std::make_shared<const std::vector<Parameter>>(std::move(parameters));
 }
 
@@ -205,21 +177,25 @@ std::string Signature::bind(std::string& arguments) const {
   std::string normal = arguments;
   if (std::string why = normalize_arguments(normal); !why.empty()) return why;
   const std::vector<Parameter>& parameters = *parameters_;
-  std::vector<JsonPart> given = json_parts(normal);
-  if (normal.starts_with('[')) {
-    if (given.size() > parameters.size())
-      return misuse(fmt::format("too many arguments ({})", given.size()));
-    for (std::size_t i = 0; i < given.size(); ++i) given[i].name = parameters[i].name;
+  const std::vector<JsonPart> given = json_parts(normal);
+  const bool is_array = normal.starts_with('[');
+  if (is_array && given.size() > parameters.size())
+    return misuse(fmt::format("too many arguments ({})", given.size()));
+  std::vector<std::string_view> values(parameters.size());  // empty if the argument is not given
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    const std::string name = is_array ? parameters[i].name : given[i].decoded_name();
+    const auto found = std::ranges::find(parameters, name, &Parameter::name);
+    if (found == parameters.end())
+      return misuse(fmt::format("unknown argument '{}'", base::shown(name)));
+    values[static_cast<std::size_t>(found - parameters.begin())] = given[i].value;
   }
-  for (const JsonPart& each : given)
-    if (std::ranges::count(parameters, each.name, &Parameter::name) == 0)
-      return misuse(fmt::format("unknown argument '{}'", base::shown(each.name)));
-  for (const Parameter& each : parameters)
-    if (each.fallback.empty() && json_member(given, each.name).empty())
-      return misuse("missing argument " + each.name);
+  for (std::size_t i = 0; i < parameters.size(); ++i)
+    if (parameters[i].fallback.empty() && values[i].empty())
+      return misuse("missing argument " + parameters[i].name);
   std::string array = "[";
-  for (const auto& [name, schema, fallback] : parameters) {
-    const std::string_view value = json_member(given, name);
+  for (std::size_t i = 0; i < parameters.size(); ++i) {
+    const auto& [name, schema, fallback] = parameters[i];
+    const std::string_view value = values[i];
     if (const std::string why = value.empty() ? "" : SchemaCheck(schema).mismatch(value);
         !why.empty())
       return fmt::format("argument {} of {}: {}", name, label_, why);

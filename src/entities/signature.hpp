@@ -4,27 +4,16 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "entities/application.hpp"
 
 namespace ovid::entities {
 
-/// A member of an object, or an item of an array. Values stay text, because a parsed tree would
-/// round integers beyond 64 bits.
-struct JsonPart {
-  std::string name;
-  std::string_view value;
-};
-
-/// The container must be valid JSON without white space.
-std::vector<JsonPart> json_parts(std::string_view container);
-
 /// The parameters of a public method or a query. Several threads may use one at once.
 class Signature {
  public:
-  /// The method's `parameters` must have no white space between their tokens.
+  /// The method's `parameters` must be valid JSON.
   Signature(const Schema::Type& type, const Schema::Method& method);
 
   /// Rewrites a JSON object or array as an array with a value for every parameter, in which numbers

@@ -1,6 +1,5 @@
 #include "entities/trace.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -16,40 +15,6 @@ namespace {
 
 using observe::AgentEvent;
 using Traced = AgentEvent::Kind;
-using JsonItems = std::vector<std::pair<std::string_view, std::string_view>>;
-
-std::string_view without(std::string_view text, std::string_view padding) {
-  text.remove_prefix(std::min(text.find_first_not_of(padding), text.size()));
-  return text.substr(0, text.find_last_not_of(padding) + 1);
-}
-
-/// Splits a JSON object into its names and values, or an array into values without names. It
-/// accepts any bytes, and does not recurse, since a client chooses the depth.
-JsonItems items_in(std::string_view json) {
-  JsonItems items;
-  std::string_view name;
-  std::size_t begin = 0;
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t at = 0; at < json.size(); ++at) {
-    const char each = json[at];
-    if (is_quoted || each == '"') {
-      if (each == '"') is_quoted = !is_quoted;
-      if (each == '\\') ++at;
-    } else if (each == '[' || each == '{') {
-      if (++depth == 1) begin = at + 1;
-    } else if (each == ']' || each == '}' ? depth-- == 1
-                                          : depth == 1 && (each == ',' || each == ':')) {
-      const std::string_view text = without(json.substr(begin, at - begin), " \t\r\n");
-      begin = at + 1;
-      if (each == ':')
-        name = without(text, "\"");
-      else if (!text.empty())
-        items.emplace_back(std::exchange(name, {}), text);
-    }
-  }
-  return items;
-}
 
 std::string reply_text(const Reply& reply) {
   return reply.status == Status::Ok ? reply.text : text_of(reply);
@@ -85,9 +50,9 @@ class HandlerTrace {
       if (state != before) add(Traced::Change, "state", state);
       return;
     }
-    const JsonItems items = items_in(before);
-    std::map<std::string_view, std::string_view> former(items.begin(), items.end());
-    for (const auto& [field, value] : items_in(state))
+    std::map<std::string_view, std::string_view> former;
+    for (const auto& [field, value] : json_parts(before)) former.emplace(field, value);
+    for (const auto& [field, value] : json_parts(state))
       if (const auto known = former.extract(field); !known || known.mapped() != value)
         add(Traced::Change, std::string(field), std::string(value));
     for (const auto& [field, value] : former) add(Traced::Change, std::string(field), "(removed)");
@@ -144,13 +109,13 @@ std::vector<AgentEvent> trace_call(const cluster::KeyedStep& step) {
 
 }  // namespace
 
-JsonItems fields_in(std::string_view state) {
-  return state.starts_with('{') ? items_in(state) : JsonItems{{"state", state}};
+std::vector<JsonPart> fields_in(std::string_view state) {
+  return state.starts_with('{') ? json_parts(state) : std::vector<JsonPart>{{"state", state}};
 }
 
 std::string invocation_text(std::string_view name, std::string_view arguments) {
   std::string text = std::string(name) + "(";
-  for (const auto& [parameter, value] : items_in(arguments))
+  for (const auto& [parameter, value] : json_parts(arguments))
     text += fmt::format("{}{}{}{}", text.size() > name.size() + 1 ? ", " : "", parameter,
                         parameter.empty() ? "" : "=", value);
   return text + ")";

@@ -5,11 +5,11 @@
 
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "cluster/layout/settings.hpp"
 #include "core/observe/agent_event.hpp"
+#include "entities/json_parts.hpp"
 #include "entities/observation.hpp"
 
 namespace ovid::entities {
@@ -22,7 +22,7 @@ std::vector<observe::AgentEvent> trace_handler(const Schema& schema, const Obser
 std::vector<observe::AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step);
 
 /// Returns the names and values of an entity's fields. Both borrow from the state.
-std::vector<std::pair<std::string_view, std::string_view>> fields_in(std::string_view state);
+std::vector<JsonPart> fields_in(std::string_view state);
 
 /// Returns "place(item="tea", cents=450)" for a name and its arguments as JSON.
 std::string invocation_text(std::string_view name, std::string_view arguments);

@@ -11,7 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
-#include "entities/signature.hpp"
+#include "entities/json_parts.hpp"
 #include "gateways/http/openapi.hpp"
 #include "harness/checkers/entity_checker.hpp"
 
@@ -71,8 +71,9 @@ std::string get_request(const entities::Call& call, const entities::Schema::Meth
   if (std::string copy = call.arguments; !entities::normalize_arguments(copy).empty())
     return fmt::format("GET {}&{}{}\r\n", target, url_encoded(call.arguments), kHttpHeaders);
   nlohmann::json parameters = http::schema_of(method.parameters)["properties"];
-  for (const auto& [name, json] : entities::json_parts(call.arguments)) {
-    std::string value(json);
+  for (const entities::JsonPart& each : entities::json_parts(call.arguments)) {
+    const std::string name = each.decoded_name();
+    std::string value(each.value);
     if (http::takes_only_text(parameters[name])) {
       const auto parsed = nlohmann::json::parse(value, nullptr, false);
       if (parsed.is_null()) continue;

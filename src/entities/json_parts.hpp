@@ -1,0 +1,24 @@
+#pragma once
+
+// Splits a JSON object or array without parsing its values. They stay text, because a parsed tree
+// would round integers beyond 64 bits.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ovid::entities {
+
+/// A member of an object, or an item of an array. It borrows from its container.
+struct JsonPart {
+  std::string_view name;  ///< as it is written between its quotes; empty for an item
+  std::string_view value;
+
+  /// Returns the name with its escape sequences decoded.
+  std::string decoded_name() const;
+};
+
+/// Accepts any bytes, and does not recurse, since a client chooses the depth.
+std::vector<JsonPart> json_parts(std::string_view container);
+
+}  // namespace ovid::entities
