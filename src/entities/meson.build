@@ -2,6 +2,7 @@ entities_files = files(
   'application.cpp',
   'call.cpp',
   'check/application_state.cpp',
+  'check/determinism.cpp',
   'host.cpp',
   'images.cpp',
   'inspection.cpp',

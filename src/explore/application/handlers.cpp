@@ -10,6 +10,7 @@
 #include "cluster/layout/codec.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/check/determinism.hpp"
 #include "entities/trace.hpp"
 #include "entities/workload.hpp"
 #include "explore/choices.hpp"
@@ -25,37 +26,20 @@ constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kFakeChoicesMax = 1000;
 
-/// Passes questions on, and can then give the same answers again.
-class RecordedEnvironment final : public entities::Environment {
+/// Gives a fake the time of another environment, and one combination of choices. It borrows both.
+class FakeEnvironment final : public entities::Environment {
  public:
-  /// Both are borrowed. If there are `choices`, they answer choose().
-  explicit RecordedEnvironment(entities::Environment& outer, Choices* choices = nullptr)
+  FakeEnvironment(entities::Environment& outer, Choices& choices)
       : outer_(outer), choices_(choices) {}
 
-  base::Duration now() override {
-    was_asked = true;
-    return outer_.now();
-  }
-  base::Duration unix_time() override {
-    was_asked = true;
-    return outer_.unix_time();
-  }
+  base::Duration now() override { return outer_.now(); }
+  base::Duration unix_time() override { return outer_.unix_time(); }
   agent::StepTime peek_time() override { return outer_.peek_time(); }
-  std::uint32_t choose(std::uint32_t count) override {
-    if (choices_) return choices_->choose(count);
-    was_asked = true;
-    if (!next_) return chosen_.emplace_back(outer_.choose(count));
-    return *next_ < chosen_.size() ? chosen_[(*next_)++] % count : 0;
-  }
-  void rewind() { next_ = 0; }
-
-  bool was_asked = false;
+  std::uint32_t choose(std::uint32_t count) override { return choices_.choose(count); }
 
  private:
   entities::Environment& outer_;
-  Choices* const choices_;
-  Options chosen_;
-  std::optional<std::size_t> next_;
+  Choices& choices_;
 };
 
 std::string results_text(const std::vector<entities::TaskResult>& results) {
@@ -86,14 +70,6 @@ std::string difference_text(const std::string& subject, const std::string& first
 }
 
 }  // namespace
-
-bool have_equal_effects(const entities::Outcome& one, const entities::Outcome& other) {
-  const auto effects = [](const entities::Outcome& each) {
-    return std::tie(each.end, each.text, each.state, each.deletes, each.sends, each.timers,
-                    each.tasks);
-  };
-  return effects(one) == effects(other);
-}
 
 std::string nondeterminism_text(const entities::Schema& schema, const entities::Event& event,
                                 const entities::Outcome& first, const entities::Outcome& second) {
@@ -139,7 +115,7 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
                                 entities::Environment& environment) {
   const entities::StoredState stored =
       state ? entities::StoredState{state->version, state->json} : entities::StoredState{};
-  RecordedEnvironment recorded(environment);
+  entities::RecordingEnvironment recorded(environment);
   const auto run_once = [&] {
     return entities::run_handler(*application_, event, state ? &stored : nullptr, recorded);
   };
@@ -157,11 +133,11 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
   entities::Outcome outcome = known.outcome ? *known.outcome : run_once();
   if (!is_due || outcome.end == entities::Outcome::End::Failed) return outcome;
   recorded.rewind();
-  if (const entities::Outcome again = run_once(); !have_equal_effects(outcome, again))
+  if (const entities::Outcome again = run_once(); !difference_of(outcome, again).empty())
     return {entities::Outcome::End::Failed,
             note_difference(nondeterminism_text(schema(), event, outcome, again))};
   known.next_check = known.uses * kRecheckFactor;
-  if (!recorded.was_asked) known.outcome = outcome;
+  if (!recorded.was_asked()) known.outcome = outcome;
   return outcome;
 }
 
@@ -170,7 +146,7 @@ std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
   const std::string& name = name_of(task);
   if (const auto known = results_.find(number_of(task)); known != results_.end())
     return known->second;
-  RecordedEnvironment recorded(environment);
+  entities::RecordingEnvironment recorded(environment);
   std::vector<entities::TaskResult> results = enumerate_results(task, recorded);
   if (!is_cached || results.front().end == entities::TaskResult::End::Failed) return results;
   if (const auto again = enumerate_results(task, recorded); again != results)
@@ -178,7 +154,7 @@ std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
              note_difference(difference_text("the fake of " + name, results_text(results),
                                              results_text(again)))}};
   known_bytes_ += name.size() + kKnownOverheadBytes;
-  if (!recorded.was_asked) results_[number_of(task)] = results;
+  if (!recorded.was_asked()) results_[number_of(task)] = results;
   return results;
 }
 
@@ -194,7 +170,7 @@ std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
   std::optional<Options> next{std::in_place};
   for (std::size_t i = 0; next && i < kFakeChoicesMax; ++i, next = choices.next()) {
     choices.begin(*next);
-    RecordedEnvironment enumerating(environment, &choices);
+    FakeEnvironment enumerating(environment, choices);
     entities::TaskResult result = application_->fake(attempt, enumerating);
     if (result.end == entities::TaskResult::End::Failed) return {result};
     if (std::ranges::count(results, result) == 0) results.push_back(std::move(result));

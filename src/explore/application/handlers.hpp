@@ -16,8 +16,6 @@
 
 namespace ovid::explore {
 
-/// Returns whether two outcomes differ at most in their logs.
-bool have_equal_effects(const entities::Outcome& one, const entities::Outcome& other);
 /// Returns a report on a handler that has had both outcomes. Its last line is advice.
 std::string nondeterminism_text(const entities::Schema& schema, const entities::Event& event,
                                 const entities::Outcome& first, const entities::Outcome& second);

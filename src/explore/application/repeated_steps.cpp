@@ -41,36 +41,6 @@ std::string step_shape(const entities::Event& event, std::string_view state,
 
 }  // namespace
 
-/// Records in a step what its handler asks for or, without an environment, gives that again.
-class RepeatedSteps::Answers final : public entities::Environment {
- public:
-  Answers(Step& step, entities::Environment* real) : step_(step), real_(real) {}
-
-  agent::StepTime peek_time() override {
-    if (real_) step_.time = real_->peek_time();
-    return step_.time;
-  }
-  base::Duration now() override {
-    step_.has_used_time = true;
-    if (real_) step_.time.elapsed = real_->now();
-    return step_.time.elapsed;
-  }
-  base::Duration unix_time() override {
-    step_.has_used_time = true;
-    if (real_) step_.time.unix_time = real_->unix_time();
-    return step_.time.unix_time;
-  }
-  std::uint32_t choose(std::uint32_t count) override {
-    if (real_) return step_.choices.emplace_back(real_->choose(count));
-    return next_ < step_.choices.size() ? step_.choices[next_++] % count : 0;
-  }
-
- private:
-  Step& step_;
-  entities::Environment* const real_;
-  std::size_t next_ = 0;
-};
-
 entities::Outcome RepeatedSteps::handle(const entities::Event& event,
                                         const entities::StoredState* state,
                                         entities::Environment& environment) {
@@ -85,21 +55,21 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
       known != outcomes_.end() && known->second.end == End::Failed)
     return known->second;
 
-  Step step{event, state ? std::optional(*state) : std::nullopt};
-  Answers answers(step, &environment);
+  entities::RecordingEnvironment answers(environment);
   entities::Outcome outcome =
       code_.handle_in(workers::WorkerApplication::Child::First, event, state, answers);
-  if (!step.choices.empty()) inputs += fmt::format("\n{}", fmt::join(step.choices, " "));
-  if (step.has_used_time)
-    inputs += fmt::format("\n@{} {}", step.time.elapsed.count(), step.time.unix_time.count());
+  answers.detach();
+  if (!answers.choices().empty()) inputs += fmt::format("\n{}", fmt::join(answers.choices(), " "));
+  if (const agent::StepTime time = answers.peek_time(); answers.has_used_time())
+    inputs += fmt::format("\n@{} {}", time.elapsed.count(), time.unix_time.count());
   const auto [known, is_new] = outcomes_.try_emplace(std::move(inputs), outcome);
   if (!is_new) {
     compare(event, known->second, outcome);
     return outcome;
   }
   outcomes_bytes_ += known->first.size() + cluster::encode(outcome).size() + sizeof(*known);
-  step.outcome = outcome;
-  if (outcome.end != End::Failed) examine_new(std::move(step));
+  if (outcome.end != End::Failed)
+    examine_new({event, state ? std::optional(*state) : std::nullopt, std::move(answers), outcome});
   return outcome;
 }
 
@@ -130,16 +100,15 @@ void RepeatedSteps::repeat_sample() {
 }
 
 void RepeatedSteps::repeat(Step& step) {
-  Answers answers(step, nullptr);
+  step.answers.rewind();
   compare(step.event, step.outcome,
           code_.handle_in(workers::WorkerApplication::Child::Second, step.event,
-                          step.state ? &*step.state : nullptr, answers));
+                          step.state ? &*step.state : nullptr, step.answers));
 }
 
 void RepeatedSteps::compare(const entities::Event& event, const entities::Outcome& first,
                             const entities::Outcome& second) const {
-  // The text of an error may have an address.
-  if (have_equal_effects(first, second) || (first.end == second.end && !first.is_answer())) return;
+  if (difference_of(first, second).empty()) return;
   checks_.give_up(
       nondeterminism_text(code_.schema(), event, first, second) +
       (workers::is_node_script(code_.name())

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "entities/check/determinism.hpp"
 #include "explore/application/application_checks.hpp"
 #include "workers/worker_application.hpp"
 
@@ -33,14 +34,11 @@ class RepeatedSteps {
   void repeat_sample();
 
  private:
-  class Answers;
   struct Step {
     entities::Event event;
     std::optional<entities::StoredState> state;
-    agent::StepTime time{};
-    bool has_used_time = false;
-    std::vector<std::uint32_t> choices{};
-    entities::Outcome outcome{};
+    entities::RecordingEnvironment answers;  // detached
+    entities::Outcome outcome;
   };
 
   void examine_new(Step step);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "entities/check/determinism.hpp"
 #include "entities/decorator.hpp"
 #include "entities/kind.hpp"
 #include "entities/limits.hpp"
@@ -29,41 +30,6 @@ std::string handler_text(const entities::Schema& schema, entities::Event event) 
   return event_text(event);
 }
 
-/// Gives a second run of a handler the choices of the first.
-class RepeatedChoices final : public entities::Environment {
- public:
-  explicit RepeatedChoices(entities::Environment& real) : real_(real) {}
-  void rewind() { next_ = 0; }
-
-  base::Duration now() override { return real_.now(); }
-  base::Duration unix_time() override { return real_.unix_time(); }
-  agent::StepTime peek_time() override { return real_.peek_time(); }
-  std::uint32_t choose(std::uint32_t count) override {
-    if (next_ == choices_.size()) choices_.push_back(real_.choose(count));
-    return choices_[next_++] % count;
-  }
-
- private:
-  entities::Environment& real_;
-  std::vector<std::uint32_t> choices_;
-  std::size_t next_ = 0;
-};
-
-/// Returns how two outcomes differ; empty if only their logs or the texts of their errors do.
-std::string difference_of(const entities::Outcome& one, const entities::Outcome& other) {
-  const auto both = [](const char* what, std::string_view first, std::string_view second) {
-    return fmt::format("{} {}, and then {}", what, base::shown(first), base::shown(second));
-  };
-  if (one.end != other.end || (one.is_answer() && one.text != other.text))
-    return both("the reply", text_of(reply_after(one)), text_of(reply_after(other)));
-  if (one.deletes != other.deletes || one.state != other.state)
-    return both("the state", one.state, other.state);
-  if (one.sends != other.sends) return "different sends";
-  if (one.timers != other.timers) return "different timers";
-  return one.tasks != other.tasks ? "different tasks" : "";
-}
-
-/// Only a leader runs handlers, so no replica would notice that one is not deterministic.
 class RunTwice final : public entities::Decorator {
  public:
   RunTwice(ServiceRun& run, std::shared_ptr<entities::Application> code)
@@ -71,11 +37,11 @@ class RunTwice final : public entities::Decorator {
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
-    RepeatedChoices choices(environment);
-    entities::Outcome first = run_handler(decorated(), event, state, choices);
-    choices.rewind();
+    entities::RecordingEnvironment recording(environment);
+    entities::Outcome first = run_handler(decorated(), event, state, recording);
+    recording.rewind();
     if (const std::string how =
-            difference_of(first, run_handler(decorated(), event, state, choices));
+            difference_of(first, run_handler(decorated(), event, state, recording));
         !how.empty())
       run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
                             handler_text(schema(), event), how));

@@ -1,5 +1,6 @@
 unit_entities = files(
   'call_test.cpp',
+  'check/determinism_test.cpp',
   'host_test.cpp',
   'images_test.cpp',
   'relay_test.cpp',
