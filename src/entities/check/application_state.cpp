@@ -25,6 +25,10 @@ bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item
          one.entity == other.entity && one.sender == other.sender;
 }
 
+ApplicationState::ApplicationState(std::vector<Item> items) {
+  for (Item& each : items) add(std::move(each));
+}
+
 void ApplicationState::add(Item item) {
   const auto at = std::upper_bound(
       items_.begin(), items_.end(), item,

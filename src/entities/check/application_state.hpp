@@ -2,7 +2,8 @@
 
 // An application as its checks see it: the states of its entities, their pending work, and the
 // calls so far. It has no shards, lanes or relays. The explorer steps one, and a checker of a
-// simulation rebuilds one from observations.
+// simulation rebuilds one from observations. The simulator also compares one with the real host
+// (harness/checkers/explorer_model.hpp).
 
 #include <cstdint>
 #include <memory>
@@ -49,6 +50,10 @@ class ApplicationState {
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
+
+  ApplicationState() = default;
+  /// The messages of each pair of entities must be oldest first.
+  explicit ApplicationState(std::vector<Item> items);
 
   /// Performs an observed step. A handler that has not returned changes nothing, except that the
   /// refusal of a call is recorded. Timers get the sequence numbers after those of the tasks.

@@ -160,6 +160,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   if (!done.observations.empty() && (application.is_paused || wiring.plan.restored))
     throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
   application.model.follow(done);
+  application.explorer.follow(done, application.model);
   if (const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input)))
     check_call(application, wiring, call->contents, step, &done);
   auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
@@ -234,6 +235,7 @@ void EntityChecker::restored(const std::string& agent, std::uint64_t /*token*/,
   guard(agent, [&](Checked& application) {
     application.is_paused = true;
     application.model.restore(images, run_.world().now());
+    application.explorer.restore(application.model);
     if (run_.world().traces_agents()) {
       observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,
                                 .text = agent + " is restored from a backup"};

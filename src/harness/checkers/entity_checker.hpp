@@ -1,8 +1,9 @@
 #pragma once
 
-// Checks the guarantees of every application against a model (entity_model.hpp), and shows the
-// committed handlers to the application's own invariants. A handler that fails ends the run, unless
-// its error ends with kExpectedException.
+// Checks the guarantees of every application against a model (entity_model.hpp), compares the
+// explorer's model with the host (explorer_model.hpp), and shows the committed handlers to the
+// application's own invariants. A handler that fails ends the run, unless its error ends with
+// kExpectedException.
 
 #include <cstdint>
 #include <map>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "harness/checkers/entity_model.hpp"
+#include "harness/checkers/explorer_model.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
@@ -44,6 +46,7 @@ class EntityChecker final : public Plugin {
     EntityModel model;
     const entities::Schema& schema;  // of the current release
     std::shared_ptr<agent::Promises> invariants;
+    ExplorerModel explorer{};
     bool is_paused = false;
   };
   /// How far any replica of a group has come.

@@ -27,6 +27,8 @@ class EntityModel {
     using std::runtime_error::runtime_error;
   };
   using Images = std::vector<cluster::Image>;
+  using Pair = std::pair<entities::EntityId, entities::EntityId>;  ///< The sender comes first.
+  using Queues = std::map<Pair, std::deque<EntityPartition::Message>>;
 
   /// A committed step of a shard.
   struct Step {
@@ -57,12 +59,14 @@ class EntityModel {
   void restore(const Images& images, base::Time now);
 
   std::map<entities::EntityId, entities::StoredState> states() const;
+  const std::map<entities::Partition, EntityPartition>& partitions() const { return partitions_; }
+  /// Returns the sends that have yet to take effect, by their sender and their receiver.
+  const Queues& queues() const { return queues_; }
   /// Describes some work that the run waits for.
   std::optional<std::string> pending() const;
 
  private:
   using Work = EntityPartition::Work;
-  using Pair = std::pair<entities::EntityId, entities::EntityId>;  // the sender comes first
 
   /// These take what has caused a handler, and return the earliest time at which it has arisen.
   base::Time take_cause(const entities::Observation& seen, const Step& step);
@@ -81,8 +85,8 @@ class EntityModel {
   const base::Time end_;
   const ResultOf result_of_;
   std::map<entities::Partition, EntityPartition> partitions_;
-  std::map<Pair, std::deque<EntityPartition::Message>> queues_;  // none is empty
-  std::map<std::string, entities::OpenTask> started_;            // by id, also before restores
+  Queues queues_;                                      // none is empty
+  std::map<std::string, entities::OpenTask> started_;  // by id, also before restores
   /// The digests that each partition has had, and since when.
   std::map<entities::Partition, std::vector<std::pair<base::Time, std::uint64_t>>> history_;
 };

@@ -5,6 +5,7 @@ harness_checkers_files = files(
   'entity_checker.cpp',
   'entity_model.cpp',
   'entity_partition.cpp',
+  'explorer_model.cpp',
   'expiry_checker.cpp',
   'group_checker.cpp',
   'http_checker.cpp',

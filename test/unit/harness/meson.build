@@ -1,5 +1,6 @@
 unit_app += files(
   'box_simulation_test.cpp',
+  'explorer_model_test.cpp',
   'redis_history_test.cpp',
   'scripted_test.cpp',
   'service_run_test.cpp',
