@@ -227,7 +227,7 @@ struct LateOutcome {
 /// In a box, Application::handle may throw these two. Neither is a failure of the handler, so they
 /// are no std::exception. The first says that the outcome will be known in a later turn.
 struct Postponed {
-  std::shared_ptr<const LateOutcome> late;  ///< null only within a host, for a read
+  std::shared_ptr<const LateOutcome> late;  ///< null if a read waits for a busy application
 };
 struct Unavailable {
   std::string why;  ///< no handler can run for now

@@ -23,10 +23,10 @@ using Capacity = ShardStep::Capacity;
 constexpr base::Duration kNoDeadline = base::Duration::max();
 /// A shard gains slots without a step, so it polls while it holds work that it does not serve.
 constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
-/// A timer that a limit keeps from taking effect is tried again after this time.
-constexpr base::Duration kPostponement = std::chrono::seconds(1);
-/// Postponed timers are this far apart, so that any number of them leaves time for other work.
-constexpr base::Duration kPostponementSpacing = std::chrono::milliseconds(2);
+/// A timer that a limit or an unavailable worker keeps from running is tried again after this time.
+constexpr base::Duration kTimerRetryDelay = std::chrono::seconds(1);
+/// Such retries are this far apart, so that any number of them leaves time for other work.
+constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
 /// Results may exceed the capacity by this much. Without a bound, a result that starts the next
 /// task could fill the memory.
 constexpr std::size_t kResultReserveBytes = std::size_t{64} << 20;
@@ -238,9 +238,9 @@ void fire_timer(ShardStep& step, const std::string& index) {
   const Event event = timer_in(key);
   if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
   const base::Duration now = step.effects.step_time().elapsed;
-  base::Duration& until = step.host.postponed_until;
-  until = std::max(until + kPostponementSpacing, now + kPostponement);
-  step.set_timer(key, until - now);
+  base::Duration& retry = step.host.last_timer_retry;
+  retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
+  step.set_timer(key, retry - now);
 }
 
 /// Runs the parked events that this code has not tried, or that an operator has released. Returns
@@ -261,7 +261,7 @@ base::Duration retry_parked(ShardStep& step) {
     if (left == 0 || step.is_exhausted()) return {};
     const auto entry = step.records.table().first(space, *host.retry_from);
     if (!entry) break;
-    // The cursor never points behind the first event of a queue.
+    // The cursor never points into a queue, so this event is the first of its queue.
     const std::string key(entry->key);
     std::string queue(without_sequence(key));
     auto parked = cluster::decode_stored<Parked>(entry->value);
@@ -303,7 +303,8 @@ Host::Host(std::shared_ptr<Application> application, std::uint32_t version, std:
 void Host::step(const agent::Event& event, agent::Effects& effects) {
   if (const auto* start = std::get_if<agent::Start>(&event)) {
     state_.incarnation = start->incarnation.value;
-    effects.step_time();  // From now on, moves tell the time of their source.
+    // Once a shard has asked for the time, its moves carry it, which imported() needs.
+    effects.step_time();
     // A new leader discards the effects of its start, so wakes_at stays unknown.
     return effects.timer(kWakeTimer, {}, {});
   }
@@ -328,7 +329,7 @@ void Host::step(const agent::Event& event, agent::Effects& effects) {
       reply({Status::Unavailable, unavailable.why});
     } else {
       state_.wakes_at = kNoDeadline;
-      step.wake_within(kPostponement);
+      step.wake_within(kTimerRetryDelay);
     }
   }
   if (step.access.is_read()) return;

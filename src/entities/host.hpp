@@ -16,7 +16,8 @@
 
 namespace ovid::entities {
 
-/// What a host has besides the table. Any failover may lose the members that have initializers.
+/// What a host keeps in memory, besides the table. Only the first four members are the same on a
+/// new leader. The others are not replicated, so no guarantee may depend on their values surviving.
 struct HostState {
   std::shared_ptr<Application> application;
   std::uint32_t version;
@@ -26,13 +27,14 @@ struct HostState {
   /// The elapsed time for which the agent's only timer is set; nullopt if that is unknown.
   std::optional<base::Duration> wakes_at{};
   std::optional<base::Duration> frozen_until{};
-  base::Duration postponed_until{};  ///< the deadline of the timer that was postponed last
+  base::Duration last_timer_retry{};  ///< the latest deadline of a timer that a limit has delayed
   /// Where the search for parked events that can run continues; nullopt once it is complete.
   std::optional<std::string> retry_from{};
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
 };
 
-/// A handler that has outlasted its step, for the repetition of that step.
+/// A handler that has outlasted its step. When the step is repeated, it uses the handler's outcome
+/// if the event and the state are still these, and so is the time if the handler has read it.
 struct LateHandler {
   Event event;
   std::optional<StoredState> state;
@@ -44,8 +46,10 @@ struct LateHandler {
 struct Postponements {
   std::optional<LateHandler> of_write{};
   std::optional<LateHandler> of_read{};
-  /// The repeated step ends with the late handler. If it is postponed again, it ends with its
-  /// first, whose outcome then cannot depend on an earlier one. 0 means no limit.
+  /// This limits the handlers of a write that is repeated; 0 means no limit. After one
+  /// postponement, the step runs its handlers up to the late one. After a second, it runs only its
+  /// first handler, because no earlier handler can then change that one's input and make it late
+  /// again.
   int handlers_max = 0;
 };
 

@@ -98,7 +98,7 @@ class PartitionRepair {
   bool has_records_ = false;
 };
 
-/// The messages that remain close ranks, so that the receiver finds no gap among them.
+/// Renumbers the messages that remain in the outbox, so that the receiver finds no gap among them.
 void repair_lane(LaneAudit::LaneId id, const LaneAudit::Lane& lane, table::Table& sender,
                  table::Table& receiver) {
   const auto [from, to] = id;

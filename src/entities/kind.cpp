@@ -31,7 +31,7 @@ agent::Scope scope_of(const Schema& schema, std::string_view text) {
                   method && method->access == Schema::Access::Query);
 }
 
-/// Other agents could pose as a relay.
+/// No agent may have a route to an application, because it could pose as a relay.
 std::vector<config::WiringError> check_isolation(const config::Configuration& grid,
                                                  config::PhysicalId id) {
   if (!grid.is_service())

@@ -105,7 +105,7 @@ struct TaskProgress {
 /// An event whose handler has failed, or a send that waits behind such a one.
 struct Parked {
   Message message{};
-  std::uint64_t code = 0;  ///< that has failed; 0 if it is to run once it is first in its queue
+  std::uint64_t code = 0;  ///< the HostState::code that has failed on it; 0 if it may run
   std::string error{};     ///< empty if it has never run
   base::Duration unix_time{};
 

@@ -227,7 +227,7 @@ void ShardStep::retry(const std::string& key, Parked parked) {
 }
 
 void ShardStep::wake_within(base::Duration delay) {
-  // The timer may already be set for an earlier time, so a host that does not know fires it now.
+  // If the timer's deadline is unknown, it fires now, so that no earlier deadline is missed.
   delay = host.wakes_at ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
   const base::Duration at = effects.step_time().elapsed + delay;
   if (host.wakes_at && *host.wakes_at <= at) return;

@@ -62,7 +62,7 @@ class ShardStep {
  private:
   class StepEnvironment;
 
-  /// Returns what an earlier attempt at this step has started, if that still counts.
+  /// Returns the outcome of a late handler that had the same inputs, or else null.
   std::shared_ptr<const LateOutcome> take_late(const Event& event,
                                                const std::optional<StoredState>& state,
                                                Environment& environment);

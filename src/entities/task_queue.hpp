@@ -60,7 +60,7 @@ class TaskQueue {
   struct Entry {
     std::string name;
     base::Duration started;
-    std::uint32_t attempts;  // that have begun
+    std::uint32_t attempts;  // how many have begun
     State state = State::New;
     base::Time due = base::kNever;  // the timeout, or the end of a delay
     TaskResult result{};            // while Failed or Reporting

@@ -76,8 +76,8 @@ class Session final : public StreamSession {
   StreamBuffer input_;
   StreamBuffer output_;
   bool is_starved_ = true;    // The parser has seen all input.
-  bool has_hung_up_ = false;  // Input may be left to receive.
-  bool has_ended_ = false;    // None is left.
+  bool has_hung_up_ = false;  // The client has closed its end, but its input may be unread.
+  bool has_ended_ = false;    // The session has received all of the client's input.
   bool is_draining_ = false;
   base::Time began_at_ = base::kNever;  // of the request that is arriving
   base::Time active_at_;                // of the latest response, or progress in sending one
