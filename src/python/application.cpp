@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -9,10 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "entities/check/application_state.hpp"
+
 namespace ovid::python {
 namespace {
 
-/// As in ovid/_entity_step.py.
+/// What Python asks of an entities::Environment.
 enum class Question : std::uint8_t { Now, UnixTime, Choose };
 
 thread_local entities::Environment* current_environment = nullptr;
@@ -62,29 +65,41 @@ entities::Schema schema_from(const py::object& application) {
   return schema;
 }
 
-entities::Outcome outcome_from(const py::tuple& members) {
+/// Reads an ovid._application.Outcome.
+entities::Outcome outcome_from(const py::object& given) {
   using Next = std::optional<std::pair<std::string, std::string>>;
   const auto continuation = [](const Next& next) {
     return next ? std::optional(entities::Continuation{next->first, next->second}) : std::nullopt;
   };
-  entities::Outcome outcome{.end = static_cast<entities::Outcome::End>(members[0].cast<int>()),
-                            .text = members[1].cast<std::string>(),
-                            .state = members[2].cast<std::string>(),
-                            .deletes = members[3].cast<bool>()};
+  entities::Outcome outcome{
+      .end = static_cast<entities::Outcome::End>(given.attr("end").cast<int>()),
+      .text = given.attr("text").cast<std::string>(),
+      .state = given.attr("state").cast<std::string>(),
+      .deletes = given.attr("deletes").cast<bool>()};
   for (auto& [type, key, method, arguments] :
-       members[4].cast<std::vector<std::array<std::string, 4>>>())
+       given.attr("sends").cast<std::vector<std::array<std::string, 4>>>())
     outcome.sends.push_back({{type, key}, method, std::move(arguments)});
   using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
-  for (auto& [method, arguments, delay] : members[5].cast<std::vector<Timer>>())
+  for (auto& [method, arguments, delay] : given.attr("timers").cast<std::vector<Timer>>())
     outcome.timers.push_back({method, std::move(arguments),
                               delay ? std::optional(base::Duration(*delay)) : std::nullopt});
   for (auto& [name, arguments, then, otherwise] :
-       members[6].cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
+       given.attr("tasks").cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
     outcome.tasks.push_back(
         {name, std::move(arguments), continuation(then), continuation(otherwise)});
-  for (auto& [severity, text] : members[7].cast<std::vector<std::pair<int, std::string>>>())
+  for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   return outcome;
+}
+
+/// Python compares the members of an enum.IntEnum much faster than those of a py::enum_.
+template <typename Enum>
+void bind_enum(py::module_& native, const char* name,
+               std::initializer_list<std::pair<const char*, Enum>> members) {
+  py::dict numbers;
+  for (const auto& [member, value] : members) numbers[member] = static_cast<int>(value);
+  native.attr(name) = py::module_::import("enum").attr("IntEnum")(
+      name, numbers, py::arg("module") = native.attr("__name__"));
 }
 
 class PythonApplication final : public entities::Application {
@@ -146,6 +161,35 @@ class PythonApplication final : public entities::Application {
 };
 
 }  // namespace
+
+void bind_entity_enums(py::module_& native) {
+  using End = entities::Outcome::End;
+  bind_enum<End>(native, "End",
+                 {{"RETURNED", End::Returned},
+                  {"REFUSED", End::Refused},
+                  {"NOT_YET", End::NotYet},
+                  {"INVALID", End::Invalid},
+                  {"FAILED", End::Failed}});
+  using TaskEnd = entities::TaskResult::End;
+  bind_enum<TaskEnd>(native, "TaskEnd",
+                     {{"RETURNED", TaskEnd::Returned},
+                      {"REFUSED", TaskEnd::Refused},
+                      {"FAILED", TaskEnd::Failed}});
+  using Access = entities::Schema::Access;
+  bind_enum<Access>(
+      native, "Access",
+      {{"INTERNAL", Access::Internal}, {"PUBLIC", Access::Public}, {"QUERY", Access::Query}});
+  bind_enum<Question>(
+      native, "Question",
+      {{"NOW", Question::Now}, {"UNIX_TIME", Question::UnixTime}, {"CHOOSE", Question::Choose}});
+  using Kind = entities::ApplicationState::Kind;
+  bind_enum<Kind>(native, "ItemKind",
+                  {{"ENTITY", Kind::Entity},
+                   {"MESSAGE", Kind::Message},
+                   {"TASK", Kind::Task},
+                   {"TIMER", Kind::Timer},
+                   {"CALL", Kind::Call}});
+}
 
 std::shared_ptr<entities::Application> make_application(const py::object& application,
                                                         Watchdog& watchdog) {

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <vector>
 
+#include "python/application.hpp"
 #include "python/hosted_agent.hpp"
 #include "python/loader.hpp"
 #include <sys/prctl.h>
@@ -98,6 +99,7 @@ PYBIND11_MODULE(_native, native) {
   native.attr("FIRST_CALL_PORT") = agent::kFirstCallPort;
   native.attr("HELD_MESSAGES_MAX") = agent::kHeldMessagesMax;
   native.attr("FIRST_PEER_ROUTE") = agent::kFirstPeerRoute;
+  bind_entity_enums(native);
   native.def("run_program", run_program);
   native.def("find_conflict", find_conflict);
   native.def("connect", connect);

@@ -20,7 +20,7 @@ namespace ovid::entities {
 /// A value. Copies share their items, which never change.
 class ApplicationState {
  public:
-  /// ovid/_entity_view.py knows these numbers.
+  /// The items are sorted in this order.
   enum class Kind : std::uint8_t { Entity, Message, Task, Timer, Call };
 
   /// All names are stored names.

@@ -3,21 +3,34 @@ import functools
 import os
 import sys
 import types
-from typing import Any
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from ._entity import Entity, NotYet
-from ._entity_step import CHOOSE, INTERNAL, QUERY, Continuation, Environment, Step
+from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
 from ._errors import explain
 from ._json_form import to_json
 from ._kind import Kind, LoadError, import_module, names_agent
+from ._native import Access, End, Question, TaskEnd
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
 from ._step import severity_of
 from ._task import Refused, Task, TaskFunction
 
-RETURNED, REFUSED, NOT_YET, INVALID, FAILED = range(5)  # as in entities::Outcome::End
-TASK_RETURNED, TASK_REFUSED, TASK_FAILED = range(3)  # as in entities::TaskResult::End
+
+class Outcome(NamedTuple):
+    """What a handler has done, as in entities::Outcome. All names in it are stored names."""
+
+    end: End
+    text: str | bytes
+    state: str = ""
+    deletes: bool = False
+    sends: Sequence[tuple[str, str, str, str]] = ()  # the type, key, method and arguments
+    timers: Sequence[tuple[str, str, int | None]] = ()  # the method, arguments and nanoseconds
+    # These have the name, the arguments, `then` and `otherwise`.
+    tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
+    log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
 
 
 def _utf8(text: str) -> bytes:
@@ -69,7 +82,7 @@ class Application:
         described = []
         for each in self.types.values():
             methods = [(method.name, method.stored_name, method.access, "", "")
-                       if method.access == INTERNAL else
+                       if method.access == Access.INTERNAL else
                        (method.name, method.stored_name, method.access,
                         to_json(method.signature.schema()), to_json(method.signature.result.schema))
                        for method in each.handlers.values()]
@@ -98,11 +111,12 @@ class Application:
         return ""
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
-               version: int, environment: Environment) -> tuple[Any, ...]:
-        """Returns the members of an entities::Outcome. `version` is 0 if there is no state."""
+               version: int, environment: Environment) -> Outcome:
+        """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
-        step = Step(key, environment, bool(handler and handler.access == QUERY), self._members)
+        is_query = bool(handler and handler.access == Access.QUERY)
+        step = Step(key, environment, is_query, self._members)
         values = None
         try:
             if not kind or not handler:
@@ -113,37 +127,39 @@ class Application:
             text, after = kind.run(handler, values, step, state, self._old(version))
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
-            return end, _utf8(text), "", False, (), (), (), self._log_of(step)
+            return Outcome(end, _utf8(text), log=self._log_of(step))
         if not (step.sends or step.timers or step.tasks or step.log):
-            return RETURNED, text, after, step.deletes, (), (), (), ()
-        return (RETURNED, text, after, step.deletes,
-                [(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
-                 for to, target, encoded in step.sends],
-                [(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
-                [(each.task.stored_name, each.arguments, _named(each.then), _named(each.otherwise))
-                 for each in step.tasks], self._log_of(step))
+            return Outcome(End.RETURNED, text, after, step.deletes)
+        return Outcome(
+            End.RETURNED, text, after, step.deletes,
+            sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
+                   for to, target, encoded in step.sends],
+            timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
+            tasks=[(each.task.stored_name, each.arguments, _named(each.then),
+                    _named(each.otherwise)) for each in step.tasks],
+            log=self._log_of(step))
 
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:
         return [(level, _utf8(text)) for level, text in step.log]
 
     @staticmethod
-    def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[int, str]:
+    def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str]:
         if isinstance(error, Refused):
-            return REFUSED, error.reason
+            return End.REFUSED, error.reason
         if isinstance(error, NotYet) and step.read_only:
-            return NOT_YET, str(error)
+            return End.NOT_YET, str(error)
         if isinstance(error, NotYet):
-            return FAILED, f"{explain(error)[0]}: only a method with @ovid.query may raise it"
+            return End.FAILED, f"{explain(error)[0]}: only a method with @ovid.query may raise it"
         if isinstance(error, InvalidCall) and not has_begun:
-            return INVALID, str(error)
+            return End.INVALID, str(error)
         summary, trace = explain(error)
         if has_begun:
             step.log += [(severity_of("error"), line) for line in trace.splitlines()]
-        return FAILED, summary
+        return End.FAILED, summary
 
     def run_task(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
-                 environment: Environment | None = None) -> tuple[int, str, str]:
+                 environment: Environment | None = None) -> tuple[TaskEnd, str, str]:
         """Runs one attempt in this thread, or with an environment its fake. It never raises.
 
         Returns the members of an entities::TaskResult, and the traceback of a failure.
@@ -154,14 +170,15 @@ class Application:
                                   "stored name with @ovid.stored_as")
             function = task.function
             if environment:
-                function = functools.partial(task.faked, functools.partial(environment, CHOOSE))
+                choose = functools.partial(environment, Question.CHOOSE)
+                function = functools.partial(task.faked, choose)
             first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout)
             result = task.signature.apply(function, first, task.signature.decode(arguments))
-            return TASK_RETURNED, task.signature.encode_result(result), ""
+            return TaskEnd.RETURNED, task.signature.encode_result(result), ""
         except Refused as refusal:
-            return TASK_REFUSED, to_json(refusal.reason), ""
+            return TaskEnd.REFUSED, to_json(refusal.reason), ""
         except BaseException as error:
-            return TASK_FAILED, *explain(error)
+            return TaskEnd.FAILED, *explain(error)
 
 
 def load(path: str, directory: str) -> Kind | Application:

@@ -6,8 +6,8 @@ from datetime import timedelta
 from random import Random
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast
 
-from ._entity_step import (NOW, PUBLIC, QUERY, UNIX_TIME, Choices, Handler, Step, TaskStart,
-                           check_key)
+from ._entity_step import Choices, Handler, Step, TaskStart, check_key
+from ._native import Access, Question
 from ._signature import MissingArgument
 from ._step import StepError, severity_of
 from ._task import TaskFunction
@@ -25,7 +25,7 @@ class NotYet(Exception):
     """A query has no answer yet: ``raise ovid.NotYet``. A caller that waits asks again."""
 
 
-def _with_access(method: _Method, access: int) -> _Method:
+def _with_access(method: _Method, access: Access) -> _Method:
     if not inspect.isfunction(cast(object, method)) or hasattr(method, "_ovid_access"):
         raise TypeError("@ovid.public and @ovid.query each expect a plain method, and exclude each "
                         f"other; got {method!r:.80}")
@@ -38,7 +38,7 @@ def public(method: _Method, /) -> _Method:
 
     Entities can send to it as to any other method. No parameter may be named ``wait``.
     """
-    return _with_access(method, PUBLIC)
+    return _with_access(method, Access.PUBLIC)
 
 
 def query(method: _Method, /) -> _Method:
@@ -47,7 +47,7 @@ def query(method: _Method, /) -> _Method:
     It fails if it changes a field, or uses anything but `key`, `now`, `unix_time` and `log`. Only
     clients can call it.
     """
-    return _with_access(method, QUERY)
+    return _with_access(method, Access.QUERY)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -160,12 +160,12 @@ class Entity:
 
         It is constant during a step. Compare it only with other readings of the same entity.
         """
-        return self._ovid.check("now", changes_state=False)(NOW, 0) / 1e9
+        return self._ovid.check("now", changes_state=False)(Question.NOW, 0) / 1e9
 
     @property
     def unix_time(self) -> float:
         """Seconds since 1970, for dates. It is constant during a step, and may jump."""
-        return self._ovid.check("unix_time", changes_state=False)(UNIX_TIME, 0) / 1e9
+        return self._ovid.check("unix_time", changes_state=False)(Question.UNIX_TIME, 0) / 1e9
 
     @property
     def random(self) -> Random:

@@ -9,7 +9,8 @@ from urllib.parse import quote
 from ._call_errors import CallError, NotExecuted, OutcomeUnknown
 from ._codec import Payload
 from ._entity import E, NotYet
-from ._entity_step import INTERNAL, check_key, handler_of
+from ._entity_step import check_key, handler_of
+from ._native import Access
 from ._json_form import MISMATCHES, from_json
 from ._signature import InvalidCall, MissingArgument
 from ._task import Refused
@@ -50,7 +51,7 @@ def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[st
                idempotency_key: str | None = None) -> str:
     """Like `request_by_name`, for an expression such as ``Order.place``."""
     handler = handler_of(method)
-    if handler.access == INTERNAL:
+    if handler.access == Access.INTERNAL:
         raise InvalidCall(f"{handler.label} is internal; declare it with @ovid.public")
     try:
         arguments = handler.signature.by_name(args, kwargs)

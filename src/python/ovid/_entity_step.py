@@ -6,14 +6,13 @@ import re
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
+from ._native import Access, Question
 from ._signature import Signature
 from ._step import StepError
 from ._task import TaskFunction
 
-INTERNAL, PUBLIC, QUERY = range(3)  # as in entities::Schema::Access
-NOW, UNIX_TIME, CHOOSE = range(3)  # as in application.cpp
-# It takes one of these three and a count, and returns nanoseconds or a number below the count.
-Environment = Callable[[int, int], int]
+# It takes a question and a count, and returns nanoseconds or a number below the count.
+Environment = Callable[[Question, int], int]
 _KEY_BYTES_MAX = 1024
 _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 
@@ -40,12 +39,12 @@ class Handler:
         self.owner, self.name, self.function = owner, name, function
         self.label = f"{owner.__name__}.{name}"
         self.stored_name = stored_name_of(function, name)
-        self.access: int = getattr(function, "_ovid_access", INTERNAL)
+        self.access: Access = getattr(function, "_ovid_access", Access.INTERNAL)
 
     @functools.cached_property
     def signature(self) -> Signature:
         """Raises TypeError for an invalid declaration. Annotations may name later classes."""
-        return Signature(self.function, self.label, has_result=self.access != INTERNAL)
+        return Signature(self.function, self.label, has_result=self.access != Access.INTERNAL)
 
 
 def handler_of(method: object) -> Handler:
@@ -105,7 +104,7 @@ class Step:
         """Returns the handler that a send, timer or result is for."""
         self.check(action)
         handler = handler_of(method)
-        if handler.access == QUERY:
+        if handler.access == Access.QUERY:
             raise TypeError(f"{action} cannot call the query {handler.label}, because nobody would "
                             "get its result; have the entity send a message back instead")
         self.check_member(handler.owner, handler.owner.__name__)
@@ -139,7 +138,7 @@ class Choices(random.Random):
 
     def _randbelow(self, count: int) -> int:
         if count < 2**32:
-            return self._step.check("random")(CHOOSE, count)
+            return self._step.check("random")(Question.CHOOSE, count)
         return self.getrandbits(count.bit_length() + 64) % count
 
     def getrandbits(self, k: int, /) -> int:

@@ -8,8 +8,9 @@ from typing import Any, NamedTuple, TypeVar
 
 from ._codec import DecodeError
 from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
-from ._entity_step import INTERNAL, QUERY, Handler, Step, stored_name_of
+from ._entity_step import Handler, Step, stored_name_of
 from ._json_form import MISMATCHES, Form, from_json, to_json
+from ._native import Access
 from ._step import StepError
 from ._task import TaskFunction
 
@@ -98,7 +99,7 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
                         "later; define each handler with a def of its own")
     if not is_helper:
         names = [each.name for each in handler.signature.parameters]
-        if "wait" in names and handler.access != INTERNAL:
+        if "wait" in names and handler.access != Access.INTERNAL:
             raise TypeError(f"{label} has a parameter named wait, which is reserved for the time "
                             "that a caller waits; rename it")
     return handler
@@ -173,14 +174,14 @@ class EntityType:
         finally:
             step.environment = None
         after = self.encode(entity)
-        if handler.access == QUERY and after != state:
+        if handler.access == Access.QUERY and after != state:
             old = from_json(self.encode(self.decode(step, state, old_version)))
             new = from_json(after)
             for name, stored_name, _, _ in self.fields.values():
                 if old[stored_name] != new[stored_name]:
                     raise StepError(f"the query {handler.label} has changed the field {name}; "
                                     "declare the method with @ovid.public")
-        is_served = handler.access != INTERNAL
+        is_served = handler.access != Access.INTERNAL
         return handler.signature.encode_result(result) if is_served else "null", after
 
 

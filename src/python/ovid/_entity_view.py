@@ -7,20 +7,20 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ._entity import Entity
-from ._entity_step import PUBLIC, check_key, handler_of
+from ._entity_step import check_key, handler_of
 from ._entity_type import entity_type
+from ._native import Access, ItemKind
 from ._task import TaskFunction
 
 if TYPE_CHECKING:
     from ._application import Application
 
-_ENTITY, _MESSAGE, _TASK, _TIMER, _CALL = range(5)  # as in entities::ApplicationState::Kind
 # The type, key, method, JSON, version, the sender's type and key, and the reply; see items_of().
 _Item = tuple[str, str, str, bytes, int, str, str, bytes]
-Reader = Callable[[int, str], list[_Item]]  # takes a kind of item, and a stored type or ""
+Reader = Callable[[ItemKind, str], list[_Item]]  # takes a kind, and a stored type or ""
 _IMMUTABLE = (str, int, float, bytes, type(None), enum.Enum)
 _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
-_decoded: dict[tuple[object, int, _Item], Any] = {}
+_decoded: dict[tuple[object, ItemKind, _Item], Any] = {}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,10 +63,10 @@ def _read_only(cls: type[Entity]) -> type[Entity]:
                                        "__module__": cls.__module__, "__slots__": ()})
 
 
-def _invocation(application: "Application", kind: int, item: _Item) -> Invocation:
+def _invocation(application: "Application", kind: ItemKind, item: _Item) -> Invocation:
     type_name, key, name, text, _, sender_type, sender_key, reply = item
     owner = application.types[type_name]
-    callee: Any = application.tasks[name] if kind == _TASK else owner.handlers[name]
+    callee: Any = application.tasks[name] if kind == ItemKind.TASK else owner.handlers[name]
     names = (each.name for each in callee.signature.parameters)
     status, _, answer = reply.decode(errors="replace").partition(" ")
     return Invocation(
@@ -76,11 +76,11 @@ def _invocation(application: "Application", kind: int, item: _Item) -> Invocatio
         f"{application.types[sender_type].name}/{sender_key}" if sender_type else None)
 
 
-def _decode(application: "Application", kind: int, item: _Item) -> Any:
+def _decode(application: "Application", kind: ItemKind, item: _Item) -> Any:
     """Returns the entity or the Invocation. Checks share those that nothing can change."""
     if (decoded := _decoded.get((application, kind, item))) is not None:
         return decoded
-    if kind == _ENTITY:
+    if kind == ItemKind.ENTITY:
         decoded = application.entity(item[0], item[1], item[3].decode(), item[4])
         cls: Any = type(decoded)
         decoded.__class__ = _read_only(cls)
@@ -99,11 +99,11 @@ class _Entities(dict[str, Any]):
     """Has the entities that exist. As for a query, any other key has the defaults."""
 
     def __init__(self, application: "Application", type_name: str, items: list[_Item]) -> None:
-        super().__init__({item[1]: _decode(application, _ENTITY, item) for item in items})
+        super().__init__({item[1]: _decode(application, ItemKind.ENTITY, item) for item in items})
         self._application, self._type_name = application, type_name
 
     def __missing__(self, key: str) -> Any:
-        return _decode(self._application, _ENTITY,
+        return _decode(self._application, ItemKind.ENTITY,
                        (self._type_name, check_key(key), "", b"{}", 0, "", "", b""))
 
 
@@ -116,27 +116,30 @@ class EntityView:
     def states(self, cls: type) -> Mapping[str, Any]:
         application, read = self._owner(cls)
         name = entity_type(cls).stored_name
-        return MappingProxyType(_Entities(application, name, read(_ENTITY, name)))
+        return MappingProxyType(_Entities(application, name, read(ItemKind.ENTITY, name)))
 
     def calls(self, method: object, refused: bool) -> list[Invocation]:
-        if (handler := handler_of(method)).access != PUBLIC:
+        if (handler := handler_of(method)).access != Access.PUBLIC:
             raise TypeError(f"calls_to expects a method with @ovid.public, not {handler.label}")
-        return [_decode(application, _CALL, item) for application, item in self._for(_CALL, method)
+        return [_decode(application, ItemKind.CALL, item)
+                for application, item in self._for(ItemKind.CALL, method)
                 if item[7].startswith(b"ok ") != refused]
 
     def messages(self, method: object) -> list[Invocation]:
-        return [_decode(each, _MESSAGE, item) for each, item in self._for(_MESSAGE, method)]
+        return [_decode(each, ItemKind.MESSAGE, item)
+                for each, item in self._for(ItemKind.MESSAGE, method)]
 
     def timers(self, method: object) -> list[Invocation]:
-        return [_decode(each, _TIMER, item) for each, item in self._for(_TIMER, method)]
+        return [_decode(each, ItemKind.TIMER, item)
+                for each, item in self._for(ItemKind.TIMER, method)]
 
     def tasks(self, task: object) -> list[Invocation]:
         if not (task is None or isinstance(task, TaskFunction)):
             raise TypeError(f"expected a function with @ovid.task, not {task!r:.80}")
-        return [_decode(each, _TASK, item) for each, item in self._for(_TASK, None)
+        return [_decode(each, ItemKind.TASK, item) for each, item in self._for(ItemKind.TASK, None)
                 if task is None or each.tasks[item[2]] is task]
 
-    def _for(self, kind: int, method: object) -> Iterator[tuple["Application", _Item]]:
+    def _for(self, kind: ItemKind, method: object) -> Iterator[tuple["Application", _Item]]:
         """Yields the items of a method, or all for None."""
         if method is None:
             return ((each, item) for each, read in self.applications.values()

@@ -4,9 +4,10 @@ from collections.abc import Callable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._entity import E
-from ._entity_step import (CHOOSE, NOW, QUERY, Handler, Step, TaskStart, check_key, handler_of)
+from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
 from ._entity_type import entity_type
 from ._json_form import to_json
+from ._native import Access, Question
 from ._step import StepError
 from ._task import Refused, TaskFunction
 
@@ -110,13 +111,13 @@ class Sandbox(Generic[E]):
             handler, context = continuation
             self._step(handler, f"[{text}]" if context == "[]" else f"[{text},{context[1:]}")
 
-    def _environment(self, question: int, count: int) -> int:
-        if question == CHOOSE:
+    def _environment(self, question: Question, count: int) -> int:
+        if question == Question.CHOOSE:
             return self._random.randrange(count)
-        return self._now_ns if question == NOW else self._now_ns + _UNIX_TIME_NS
+        return self._now_ns if question == Question.NOW else self._now_ns + _UNIX_TIME_NS
 
     def _step(self, handler: Handler, arguments: str) -> Any:
-        step = Step(self._key, self._environment, handler.access == QUERY)
+        step = Step(self._key, self._environment, handler.access == Access.QUERY)
         try:
             text, state = self._type.run(handler, handler.signature.decode(arguments), step,
                                          self._state)

@@ -10,13 +10,14 @@ import threading
 from typing import Any, NoReturn
 
 from . import _launch
-from ._application import TASK_FAILED, TASK_REFUSED, TASK_RETURNED, Application
+from ._application import Application
 from ._errors import explain, write
+from ._native import TaskEnd
 
 _PROTOCOL = 1
 _DESCRIPTOR = 3
 _TRACEBACK_CHARACTERS_MAX = 16384
-_FIELD_OF_END = {TASK_RETURNED: "result", TASK_REFUSED: "refusal", TASK_FAILED: "error"}
+_FIELD_OF_END = {TaskEnd.RETURNED: "result", TaskEnd.REFUSED: "refusal", TaskEnd.FAILED: "error"}
 
 
 class _Worker:
@@ -48,7 +49,7 @@ class _Worker:
         end, text, trace = self._application.run_task(
             request["name"], request["arguments"], request["task_id"], request["entity_key"],
             request["attempt"])
-        if end == TASK_REFUSED:
+        if end == TaskEnd.REFUSED:
             text = json.loads(text)
         details = {"traceback": trace[-_TRACEBACK_CHARACTERS_MAX:]} if trace else {}
         self._reply(request, **{_FIELD_OF_END[end]: text}, **details)

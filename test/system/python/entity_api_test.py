@@ -15,7 +15,8 @@ from typing import Annotated, Any, ClassVar, Literal, NamedTuple
 import ovid
 import pytest
 from ovid import _application
-from ovid._application import FAILED, INVALID, NOT_YET, REFUSED, RETURNED, Application
+from ovid._application import Application
+from ovid._native import End
 from ovid._json_form import Form
 from ovid._kind import Kind, LoadError
 
@@ -439,7 +440,7 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert task == ("mail", '["me"]', None, ("begin_again", "[]"))
     new = load(NEW)
     end, result, upgraded, _, [answer], [cancelled], _, _ = handle(new, *send[2:], state)
-    assert (end, result, upgraded) == (RETURNED, "25", '{"cents":25,"added":true}')
+    assert (end, result, upgraded) == (End.RETURNED, "25", '{"cents":25,"added":true}')
     assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
     assert new.run_task(*task[:2], "id", "k", 1) == (0, '"id k me none"', "")
@@ -473,23 +474,23 @@ OTHER = "class Other(ovid.Entity):\n    def f(self): ..."
 
 
 @pytest.mark.parametrize("method, arguments, end, text", [
-    ("get", ' {"x": 0} ', REFUSED, "no"),
-    ("get", "[1]", NOT_YET, ""),
-    ("get", "[2]", FAILED, "SystemExit: \\ud800 (app.py:"),
-    ("get", "{}", INVALID, "A.get(x, line): missing argument x"),
-    ("get", "[0, null, 0]", INVALID, "too many arguments (3)"),
-    ("get", '{"x": "0"}', INVALID, "argument x of A.get: expected float, not '0'"),
-    ("get", '[0, {"item": "ale"}]', INVALID, "expected 'tea', not 'ale'"),
-    ("get", "[NaN]", INVALID, "not a finite number"),
-    ("get", "[1e999]", INVALID, "not a finite number"),
-    ("get", "7", INVALID, "expected an object or an array"),
-    pytest.param("get", "[" * 100_000, INVALID, "malformed JSON", id="nested"),
-    ("stray", "[]", FAILED, "from app_other import Other"),
+    ("get", ' {"x": 0} ', End.REFUSED, "no"),
+    ("get", "[1]", End.NOT_YET, ""),
+    ("get", "[2]", End.FAILED, "SystemExit: \\ud800 (app.py:"),
+    ("get", "{}", End.INVALID, "A.get(x, line): missing argument x"),
+    ("get", "[0, null, 0]", End.INVALID, "too many arguments (3)"),
+    ("get", '{"x": "0"}', End.INVALID, "argument x of A.get: expected float, not '0'"),
+    ("get", '[0, {"item": "ale"}]', End.INVALID, "expected 'tea', not 'ale'"),
+    ("get", "[NaN]", End.INVALID, "not a finite number"),
+    ("get", "[1e999]", End.INVALID, "not a finite number"),
+    ("get", "7", End.INVALID, "expected an object or an array"),
+    pytest.param("get", "[" * 100_000, End.INVALID, "malformed JSON", id="nested"),
+    ("stray", "[]", End.FAILED, "from app_other import Other"),
 ])
 def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, end, text):
     outcome = handle(load(ENDS, app_other=OTHER), method, arguments)
     assert outcome[0] == end and text in outcome[1]
-    assert any(b"app.py" in line for _, line in outcome[-1]) == (end == FAILED)  # the traceback
+    assert any(b"app.py" in line for _, line in outcome[-1]) == (end == End.FAILED)  # the traceback
 
 
 def test_public_methods_have_json_schemas(load):
