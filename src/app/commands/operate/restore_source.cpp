@@ -184,6 +184,7 @@ Backup load_backup_source(const std::string& path, const OperatorOptions& option
 /// Loads the code that replays the target's log, if it is not built in. That may start the command
 /// again in Python. The other agents of the file need not be known to this program otherwise.
 void load_target_code(const OperatorOptions& options) {
+  if (!std::filesystem::is_regular_file(options.file)) return;  // A pipe can be read only once.
   const auto file = read_addresses(options.file, options.kinds);
   const auto* service = std::get_if<config::Configuration>(&file);
   if (!service) throw base::CannotStart("cannot use " + options.file);
