@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 #include "entities/call.hpp"
 
 namespace ovid::entities {
@@ -28,7 +29,10 @@ agent::StepTime RecordingEnvironment::peek_time() {
 
 std::uint32_t RecordingEnvironment::choose(std::uint32_t count) {
   if (!next_) return choices_.emplace_back(real_->choose(count));
-  return *next_ < choices_.size() ? choices_[(*next_)++] % count : 0;
+  // Further choices vary, because a handler may draw until it has different numbers.
+  const std::size_t index = (*next_)++;
+  return static_cast<std::uint32_t>(
+      (index < choices_.size() ? choices_[index] : base::text_hash("choice", index)) % count);
 }
 
 void RecordingEnvironment::detach() {

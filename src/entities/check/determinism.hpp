@@ -24,7 +24,7 @@ class RecordingEnvironment final : public Environment {
   agent::StepTime peek_time() override;
   std::uint32_t choose(std::uint32_t count) override;
 
-  /// Gives the next run the recorded choices, and 0 for any further ones.
+  /// Gives the next run the recorded choices, and arbitrary further ones.
   void rewind() { next_ = 0; }
   /// Like rewind(), but also repeats the recorded time, so that the real environment may end.
   void detach();

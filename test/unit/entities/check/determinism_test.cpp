@@ -1,6 +1,7 @@
 #include "entities/check/determinism.hpp"
 
 #include <cstdint>
+#include <set>
 
 #include <gtest/gtest.h>
 
@@ -29,8 +30,16 @@ TEST(EntityDeterminism, ARepeatedRunGetsTheAnswersOfTheFirst) {
   for (int run = 0; run < 2; ++run, recording.rewind()) {
     EXPECT_EQ(recording.now(), now);
     EXPECT_EQ(recording.choose(100), choice);
-    EXPECT_EQ(recording.choose(100), 0U);
   }
+}
+
+TEST(EntityDeterminism, ARepeatedRunThatDrawsMoreGetsVaryingChoices) {
+  CountingEnvironment real;
+  RecordingEnvironment recording(real);
+  recording.detach();
+  std::set<std::uint32_t> choices;
+  for (int draw = 0; draw < 100; ++draw) choices.insert(recording.choose(3));
+  EXPECT_EQ(choices, (std::set<std::uint32_t>{0, 1, 2}));
 }
 
 TEST(EntityDeterminism, OnlyLogsAndTheTextsOfErrorsMayDiffer) {
