@@ -18,7 +18,9 @@ test('linters find defects', python, args: ['-B', files('lint_test.py')], suite:
 # (stand_ins.py), and clones.
 test('rules find what is planted', python, args: ['-B', files('rules_test.py')],
   suite: 'rules', timeout: 120)
-test('packages', python, args: ['-B', files('packages_test.py')], suite: 'rules', timeout: 300)
+test('packages', python, args: ['-B', files('packages_test.py')],
+  suite: ['rules', 'nightly'], timeout: 300)
 test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py')],
-  suite: 'rules', timeout: 300)
-test('checkout', python, args: ['-B', files('checkout_test.py')], suite: 'rules', timeout: 600)
+  suite: ['rules', 'nightly'], timeout: 300)
+test('checkout', python, args: ['-B', files('checkout_test.py')],
+  suite: ['rules', 'nightly'], timeout: 600)

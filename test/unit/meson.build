@@ -50,5 +50,5 @@ foreach name : ['core', 'analysis', 'services', 'entities', 'app', 'bench', 'mae
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])
   test('unit ' + name, program, env: property_env, protocol: 'gtest', timeout: 600,
-    suite: {'bench': 'bench', 'sim': ['sim', 'quick']}.get(name, ['unit', 'quick']))
+    suite: {'bench': ['bench', 'nightly'], 'sim': ['sim', 'quick']}.get(name, ['unit', 'quick']))
 endforeach

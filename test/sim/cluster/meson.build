@@ -7,7 +7,7 @@ stream = executable('stream', 'stream_main.cpp',
 simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
   'versions': stream, 'bank': stream}
 campaigns = []
-foreach line : import('fs').read('campaigns.ini').split('\n')
+foreach line : fs.read('campaigns.ini').split('\n')
   name = line.strip('[]')
   if line.startswith('[') and (name != 'next release' or get_option('long_tests'))
     simulator = simulators.get(name.split()[0], ovid)
@@ -16,7 +16,8 @@ foreach line : import('fs').read('campaigns.ini').split('\n')
       test('campaign ' + name, python, args: campaign, timeout: 600,
         suite: name in ['two levels', 'bank progress'] ? 'sim' : ['sim', 'quick'])
     endif
-    test('campaign ' + name + ' long', python, args: campaign, kwargs: nightly_test)
+    test('campaign ' + name + ' long', python, args: campaign,
+      kwargs: long_test + {'suite': long_nightly})
     campaigns += [simulator, name]
   endif
 endforeach

@@ -6,12 +6,15 @@ if python_package.length() > 0
   test('package explore', package_python, args: explore_test, env: package_env,
     depends: [python_package, two_phase], suite: 'system', timeout: 300)
   test('package leads-to', package_python, args: [package_runner, files('leads_to_test.py')],
-    env: package_env, depends: python_package, suite: 'system', timeout: 300)
+    env: package_env, depends: python_package, suite: nightly_system, timeout: 300)
   test('package modelling', package_python, args: [package_runner, files('modelling_test.py')],
-    env: package_env, depends: python_package, suite: 'system', timeout: 300)
+    env: package_env, depends: python_package, suite: nightly_system, timeout: 300)
   test('package explore applications', package_python,
     args: [package_runner, files('application_test.py')],
     env: package_env, depends: python_package, suite: 'system', timeout: 300)
+  test('package explore applications long', package_python,
+    args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],
+    env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)
   worker_test = [package_runner, files('worker_test.py')]
   test('package explore workers', package_python, args: worker_test,
     env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 600)

@@ -1,5 +1,5 @@
-# suite faults: real nodes, and faults of processes, machines and networks. To repeat the random
-# choices of an earlier run:
+# suite faults: real nodes, and faults of processes, machines and networks. The seed is 1, except
+# in the long forms and in ./check --all. To repeat the random choices of an earlier run:
 #   OVID_SEED=7 meson test -C build 'faults connections' --verbose
 faults_env = {
   'OVID': ovid.full_path(),
@@ -19,7 +19,8 @@ faults_env += {'UNSYNCED': unsynced.full_path()}
 foreach name : ['account', 'relay', 'connections', 'kills', 'stop', 'veth', 'vanish',
     'handshakes', 'oneself', 'emulator', 'paths', 'strangers', 'store_kills', 'store_disks']
   test('faults ' + name, python, args: ['-B', files(name + '_test.py'), '-v'],
-    env: faults_env, depends: [ovid, emulator, unsynced], suite: 'faults', timeout: 180)
+    env: faults_env, depends: [ovid, emulator, unsynced], timeout: 180,
+    suite: name in ['account', 'relay', 'emulator', 'paths'] ? ['faults', 'nightly'] : 'faults')
 endforeach
 
 # The long forms use the default failure timeout, so they run alone.

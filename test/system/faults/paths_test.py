@@ -96,16 +96,17 @@ ALWAYS: List[Trial] = [
     *(Trial(SLOW, load, SECONDS) for load in (MEGABYTES, KILOBYTES)),
     Trial(VERY_FAR, SELDOM, either(5, 120), meeting_seconds_max=45),
     Trial(lossy(1, 1), SELDOM, SECONDS),
+    Trial(lossy(100, 5), SELDOM, SECONDS),
 ]
 # At 10 Mbit/s and 5 % loss, the retransmissions of one packet exceed 3 s about once per trial. By
 # chance, one of the three pairs then exceeds this number in one of a thousand trials.
 LOSSY_ENDS_MAX = 3
-# These are too slow for every run, or can fail by chance.
+# Too slow for every run.
 MORE: List[Trial] = [
     *(Trial(lossy(rtt_ms, 1), KILOBYTES, SECONDS) for rtt_ms in (1, 100)),
     Trial(lossy(1, 5), KILOBYTES, SECONDS, ends_max=LOSSY_ENDS_MAX),
     Trial(lossy(100, 5), KILOBYTES, SECONDS, ends_max=1),
-    *(Trial(lossy(rtt_ms, 5), SELDOM, SECONDS) for rtt_ms in (1, 100)),
+    Trial(lossy(1, 5), SELDOM, SECONDS),
     Trial(lossy(100, 1), SELDOM, SECONDS),
     *(Trial(lossy(300, 5), load, SECONDS, ends_max=1) for load in (SELDOM, KILOBYTES)),
 ]

@@ -3,9 +3,11 @@ foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'entry', 'en
     'foreign_master', 'grading', 'labs', 'later_labs', 'later_masters', 'master', 'master_end',
     'ownership', 'pictures', 'script', 'stopall', 'submission', 'text', 'verdict']
   test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
+    suite: part in ['arguments', 'boxes', 'commands', 'demo', 'entry', 'environment', 'master_end',
+      'pictures', 'submission'] ? nightly_system : 'system')
 endforeach
-test('python installed later', python, suite: 'system', timeout: 300,
+test('python installed later', python, suite: nightly_system, timeout: 300,
   args: ['-B', files('build_folder_test.py'), 'InstalledLaterTest'])
 test('python build folder', python, suite: 'long', timeout: 300,
   args: ['-B', files('build_folder_test.py'), 'BuildFolderTest'])

@@ -2,5 +2,5 @@
 if get_option('b_sanitize') == 'none'
   test('tutorial', python, args: ['-B', files('tutorial_test.py')],
     env: {'OVID_BUILD': meson.project_build_root()}, depends: [libovid, ovid, ovid_bench, python_package],
-    suite: 'system', timeout: 300)
+    suite: nightly_system, timeout: 300)
 endif

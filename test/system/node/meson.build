@@ -12,5 +12,6 @@ foreach name : ['feed', 'hostile_clients', 'hostile_mesh', 'log', 'promises', 'r
     'start_and_end']
   test('system ' + name.replace('_', ' ') + ' long', python,
     args: ['-B', files(name + '_test.py'), '-v'], env: system_env + {'OVID_LONG': '1'},
-    depends: ovid, suite: 'long', timeout: 600, is_parallel: false)
+    depends: ovid, suite: name == 'resources' ? long_nightly : 'long', timeout: 600,
+    is_parallel: false)
 endforeach

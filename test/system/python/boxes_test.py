@@ -49,6 +49,7 @@ def test_a_blocked_handler_is_named_and_its_box_can_be_stopped(service, expressi
     assert service.processes["a"].wait(TIMEOUT) == 1
 
 
+@pytest.mark.nightly
 def test_an_agent_that_kills_its_box_is_held_back_until_it_is_changed(service):
     def define(fatal):
         service.define("Fatal", {"kv": {"type": "kvs", "replicas": 3}}, replicas=3,

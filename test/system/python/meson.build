@@ -12,14 +12,26 @@ if python_package.length() > 0
       'stepper', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
-    test('package ' + name, package_python, args: [package_runner, files(name + '_test.py')],
-      env: package_env, depends: [python_package, ovid], timeout: 300,
-      suite: name in ['aliases', 'codec', 'entity_api', 'handover'] ? quick_system : 'system')
+    suite = 'system'
+    if name in ['aliases', 'codec', 'entity_api', 'handover']
+      suite = quick_system
+    elif name in ['examples', 'versions']
+      suite = nightly_system
+    endif
+    cases = [package_runner, files(name + '_test.py')]
+    settings = {'env': package_env, 'depends': [python_package, ovid], 'timeout': 300}
+    test('package ' + name, package_python, args: [cases, '-m', 'not nightly'], suite: suite,
+      kwargs: settings)
+    if fs.read(name + '_test.py').contains('pytest.mark.nightly')
+      test('package ' + name + ' nightly', package_python, args: [cases, '-m', 'nightly'],
+        suite: nightly_system, kwargs: settings)
+    endif
   endforeach
   foreach name : ['examples', 'http', 'pip', 'transfers']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
-      depends: [python_package, ovid, libovid], suite: 'long', timeout: 3600)
+      depends: [python_package, ovid, libovid], suite: name == 'http' ? long_nightly : 'long',
+      timeout: 3600)
   endforeach
   test('package newest python', python,
     args: ['-B', files('newest_python.py'), meson.project_build_root()],

@@ -69,6 +69,7 @@ def test_the_unreliable_network_repeats_and_reorders_and_replicas_agree(tmp_path
           coverage_of(file, "--seconds 14 --faults crash --network unreliable"), seeds=12)
 
 
+@pytest.mark.nightly
 # With random loss on every channel, some seeds end in a local minimum, with more calls or pauses.
 @pytest.mark.parametrize("network, calls_max, seconds_max",
                          [("ordered", 5, 3), ("unreliable", 40, 7)])

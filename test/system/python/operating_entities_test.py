@@ -132,6 +132,7 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     assert operator.read("c", 1) == ["ring"]
 
 
+@pytest.mark.nightly
 def test_shards_of_different_moments_need_a_salvage(operator):
     service = operator.service
     service.place("it", "ab")
@@ -156,6 +157,7 @@ def test_shards_of_different_moments_need_a_salvage(operator):
     post_to_all("third")
 
 
+@pytest.mark.nightly
 def test_a_salvage_keeps_the_entities_of_a_move_within_which_a_log_ends(operator):
     service = operator.service
     keys = [f"{{a}}{number}" for number in range(8)]

@@ -14,5 +14,6 @@ with tempfile.TemporaryDirectory(prefix="ovid-test-") as directory:
     tempfile.tempdir = os.environ["TMPDIR"] = directory
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     sys.exit(importlib.import_module("pytest").main(
-        ["-p", "no:cacheprovider", "--tb=short", f"--basetemp={directory}/pytest", *sys.argv[1:]],
+        ["-p", "no:cacheprovider", "-o", "markers=nightly", "--tb=short",
+         f"--basetemp={directory}/pytest", *sys.argv[1:]],
         plugins=[skips]))

@@ -118,6 +118,7 @@ def check_a_large_grid(page):
     assert page.run("return document.querySelectorAll('#groups tbody tr').length") == 15
 
 
+@pytest.mark.nightly
 def test_the_page_follows_a_store_through_failures(service, page):
     service.configure(store_service())
     service.start_all()
@@ -179,6 +180,7 @@ def test_the_page_follows_a_store_through_failures(service, page):
     check_a_large_grid(page)
 
 
+@pytest.mark.nightly
 def test_the_page_follows_a_change_of_plain_agents(service, page):
     service.define("counters.Counters")
     service.start_all()

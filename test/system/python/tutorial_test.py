@@ -73,12 +73,14 @@ def test_a_new_application_answers_the_call_that_new_prints(tmp_path, monkeypatc
         shell.run('kill "${boxes[@]}"; wait')
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_agent_tutorial_is_true(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")
     follow("python-tutorial.md", tmp_path, tmp_path / "tickets", shell)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_register_tutorial_is_true(tmp_path, monkeypatch, shell):
     monkeypatch.delenv("PYTHONPATH")

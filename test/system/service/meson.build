@@ -6,7 +6,8 @@ foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_te
   test('operations ' + name.replace('_test', ''), python, args: ['-B', files(name + '.py')],
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], timeout: 300,
-    suite: name in ['readme_test', 'service_grid_test'] ? quick_system : 'system')
+    suite: {'readme_test': quick_system, 'service_grid_test': quick_system,
+      'simulation_test': nightly_system}.get(name, 'system'))
 endforeach
 foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle',
     'shutdown', 'troubleshooting']
@@ -41,7 +42,8 @@ foreach mode : ['calls', 'redis', 'locks', 'hosts', 'rolling', 'changes', 'backu
   foreach suite, seconds : {'faults': '8', 'long': '120'}
     test('chaos @0@ @1@ s'.format(mode, seconds), python,
       args: ['-B', files('chaos.py'), mode, '--seconds', seconds],
-      env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
+      env: faults_env + (suite == 'long' ? long_test['env'] : {}),
+      depends: [ovid, emulator], suite: suite, timeout: 600)
   endforeach
 endforeach
 

@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 from support import LONG, OVID, ROOT
+from support.seeds import reach
 
 
 def simulate(example, *options):
@@ -23,8 +24,9 @@ class Simulation(unittest.TestCase):
                   for count, name in re.findall(r"^ +(\d+)  (.+)$", result.stdout, re.MULTILINE)}
         self.assertLessEqual({"answered while catching up", "log truncated"}, set(counts))
         self.assertIn("snapshot installed", counts)
-        if LONG:  # Any change of timing decides anew which states a few seeds reach.
-            self.assertEqual([name for name, count in counts.items() if count == 0], [])
+        if missing := {name for name, count in counts.items() if count == 0}:
+            reach(missing, lambda batch: simulate("kvs_paxos.json", "--seeds", batch,
+                                                  "--coverage").stdout, seeds=500)
         self.assertGreater(int(re.search(r"(\d+) operations", result.stdout)[1]), 50 * seeds)
         self.assertIn("checked: linearizability", result.stdout)
         self.assertNotIn("not checked", result.stdout)

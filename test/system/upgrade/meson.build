@@ -18,7 +18,7 @@ if get_option('long_tests')
     dependencies: [app_dep, scripting, xxhash])
   upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
   test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
-    depends: [ovid, ovid_next], suite: nightly, timeout: 600)
+    depends: [ovid, ovid_next], suite: long_nightly, timeout: 600)
   test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
     suite: planted_suites, timeout: 900)
   # Its first run builds the previous release.
