@@ -1,16 +1,17 @@
 # Suite system: the two compatibility promises of docs/reference/compatibility.md.
+# The slow tests have a priority, because they would otherwise start last, and run alone at the end.
 foreach name, programs : {
   'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
 }
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300)
+    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300, priority: 1)
 endforeach
 
 application_env = {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()}
 foreach case : ['Go', 'JavaScript']
   test('compat application ' + case.to_lower(), python,
     args: ['-B', files('application_test.py'), case], env: application_env,
-    depends: [ovid, wrong_date], suite: 'system', timeout: 300)
+    depends: [ovid, wrong_date], suite: 'system', timeout: 300, priority: 1)
 endforeach
 
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
@@ -40,9 +41,9 @@ if python_package.length() > 0
     args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers', 'PythonChoices',
       'PythonApplication'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
-    suite: 'system', timeout: 300)
+    suite: 'system', timeout: 300, priority: 1)
   test('compat application python', package_python,
     args: ['-B', files('application_test.py'), 'Python'],
     env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
-    depends: [ovid, wrong_date, python_package], suite: 'system', timeout: 300)
+    depends: [ovid, wrong_date, python_package], suite: 'system', timeout: 300, priority: 1)
 endif

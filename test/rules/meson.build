@@ -4,7 +4,7 @@ foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_hea
     suite: rule == 'formatting' ? 'rules' : ['rules', 'quick'])
 endforeach
 compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
-test('rule headers', python, args: compile_headers, suite: 'rules', timeout: 300)
+test('rule headers', python, args: compile_headers, suite: ['rules', 'nightly'], timeout: 300)
 test('rule headers long', python, args: compile_headers, kwargs: long_test)
 
 foreach linter : ['clang-tidy', 'eslint', 'flake8', 'go', 'gofmt', 'mypy', 'prettier', 'shellcheck',
@@ -17,7 +17,7 @@ test('linters find defects', python, args: ['-B', files('lint_test.py')], suite:
 # Planted violations, the commands at the top with stand-ins for apt-get, meson and ninja
 # (stand_ins.py), and clones.
 test('rules find what is planted', python, args: ['-B', files('rules_test.py')],
-  suite: 'rules', timeout: 120)
+  suite: ['rules', 'nightly'], timeout: 120)
 test('packages', python, args: ['-B', files('packages_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
 test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py')],

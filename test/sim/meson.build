@@ -54,7 +54,8 @@ if get_option('b_sanitize') == 'none'
     test('lab ' + lab + ' long', ovid, args: [campaign, '1..300'], kwargs: long_test)
   endforeach
   # Replicas with a leader: a store whose clients must see it as one, and requests in a log.
-  test('agreement', python, args: ['-B', files('agreement_test.py'), ovid], suite: 'sim', timeout: 300)
+  test('agreement', python, args: ['-B', files('agreement_test.py'), ovid],
+    suite: ['sim', 'nightly'], timeout: 300)
   test('agreement long', python, args: ['-B', files('agreement_test.py'), ovid], kwargs: long_test)
   subdir('core')
 endif

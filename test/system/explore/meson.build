@@ -17,7 +17,7 @@ if python_package.length() > 0
     env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)
   worker_test = [package_runner, files('worker_test.py')]
   test('package explore workers', package_python, args: worker_test,
-    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 600)
+    env: package_env, depends: [python_package, ovid], suite: nightly_system, timeout: 600)
   test('package explore workers long', package_python,
     args: [worker_test, '-k', 'assertion or nondeterminism or hang'],
     env: package_env + {'OVID_LONG': '1'}, depends: [python_package, ovid], suite: 'long',

@@ -81,7 +81,6 @@ def test_a_seed_gives_one_history(node, workload):
     assert history(1) == history(1) != history(2)
 
 
-@pytest.mark.nightly
 def test_the_tutorial_shrinks_repeats_and_fixes_a_failure(tmp_path, monkeypatch):
     page = (ROOT / "docs/start/gossip-glomers.md").read_text(encoding="utf-8")
     valid, invalid, fixed = re.findall(r"(?s)```console\n(.*?)```", page)

@@ -51,7 +51,7 @@ foreach name : ['connection_limit', 'json_snapshots', 'redis', 'redis_applicatio
     'redis_differential', 'redis_tls', 'redis_waiting', 'zmq_gateway']
   test('operations ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
-    suite: name == 'redis' ? quick_system : 'system')
+    suite: {'redis': quick_system, 'json_snapshots': nightly_system}.get(name, 'system'))
 endforeach
 foreach suite, cases : {'system': ['Sentinels', 'Libraries.test_redis_py'], 'long': ['Libraries']}
   test('operations redis_failover ' + suite, python,

@@ -3,4 +3,5 @@ program = executable('unit_cluster', 'level_test.cpp', 'listeners_test.cpp', 'op
   'scenarios_test.cpp', 'scripts_test.cpp', 'upgrade_test.cpp',
   override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
 test('unit cluster', program, args: '--gtest_filter=-Scaling.*', suite: 'unit', timeout: 600)
-test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: 'sim', timeout: 600)
+test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: ['sim', 'nightly'],
+  timeout: 600)
