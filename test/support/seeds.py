@@ -15,11 +15,11 @@ def seed():
     return chosen
 
 
-def reach(states, simulate, seeds):
+def reach(states, simulate, seeds, batches=20):
     """Simulates batches of this many seeds until all `states` have occurred, and returns all that
     have. `simulate` takes FIRST..LAST, and returns the output of `ovid sim --coverage`."""
     reached = set()
-    for first in range(1, 20 * seeds, seeds):
+    for first in range(1, batches * seeds, seeds):
         report = simulate(f"{first}..{first + seeds - 1}")
         assert "all invariants held" in report, report
         reached.update(re.findall(r"(?m)^ +[1-9]\d*  (.*)", report))

@@ -11,6 +11,8 @@ import re
 import subprocess
 import sys
 
+from support.seeds import reach
+
 HERE = pathlib.Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[2]
 OPERATIONS_PER_SEED_MIN = 20
@@ -34,18 +36,19 @@ def is_skipped(program, name):
     return True
 
 
-def reached_states(program, campaign, first, seeds):
-    """Runs these seeds, and exits if they fail."""
+def simulate(program, campaign, seeds):
+    """Runs the seeds FIRST..LAST and returns their summary, or exits if they fail."""
     done = subprocess.run([pathlib.Path(program).resolve(), "sim", *campaign["run"].split(),
-                           "--seeds", f"{first}..{first + seeds - 1}", "--coverage"],
+                           "--seeds", seeds, "--coverage"],
                           cwd=REPOSITORY, stdout=subprocess.PIPE, text=True)
     print(done.stdout, end="")
     if done.returncode != 0:
         sys.exit(1)
+    first, last = map(int, seeds.split(".."))
     operations = int(re.search(r"^(\d+) operations completed$", done.stdout, re.M)[1])
-    if operations < OPERATIONS_PER_SEED_MIN * seeds:
-        sys.exit(f"only {operations} requests were answered in {seeds} seeds")
-    return set(re.findall(r"^ +[1-9]\d*  (.+)$", done.stdout, re.M))
+    if operations < OPERATIONS_PER_SEED_MIN * (last - first + 1):
+        sys.exit(f"only {operations} requests were answered in the seeds {seeds}")
+    return done.stdout
 
 
 def main(program, name):
@@ -53,16 +56,13 @@ def main(program, name):
         return 77
     campaign = read_campaign(name)
     batch = campaign.getint("seeds", 40)
-    if os.environ.get("OVID_LONG") != "1":
+    if os.environ.get("OVID_LONG") == "1":
+        states = set(campaign.get("reaches", "").strip().splitlines())
+        reach(states, lambda seeds: simulate(program, campaign, seeds), batch, BATCHES_MAX)
+    else:
         quick = os.environ.get("OVID_QUICK") == "1"
-        reached_states(program, campaign, 1, SEEDS_MIN if quick else max(SEEDS_MIN, batch // 4))
-        return 0
-    missing = set(campaign.get("reaches", "").strip().splitlines())
-    for first in range(1, BATCHES_MAX * batch, batch):
-        missing -= reached_states(program, campaign, first, batch)
-        if not missing:
-            return 0
-    return "\n".join(f"never reached: {state}" for state in sorted(missing))
+        simulate(program, campaign, f"1..{SEEDS_MIN if quick else max(SEEDS_MIN, batch // 4)}")
+    return 0
 
 
 if __name__ == "__main__":
