@@ -148,6 +148,16 @@ struct Task {
   auto operator<=>(const Task&) const = default;
 };
 
+/// The arguments of pending work, as earlier code has encoded them.
+struct StoredArguments {
+  /// The arguments of a continuation are its context, which follows the result of its task.
+  enum class Use : std::uint8_t { Method, Continuation, Task };
+  Use use = Use::Method;
+  std::string type{};  ///< of the entity; unused for a task
+  std::string name{};  ///< of the method or the task
+  std::string json{};
+};
+
 struct LogLine {
   base::Severity severity = base::Severity::Info;
   std::string text{};
@@ -243,6 +253,8 @@ class Application {
                          Environment& environment) = 0;
   /// Returns why this code cannot read the state; empty if it can.
   virtual std::string decoding_error(const EntityId& entity, const StoredState& state) = 0;
+  /// Returns why this code cannot read the arguments; empty if it can, or cannot tell.
+  virtual std::string arguments_error(const StoredArguments& /*arguments*/) { return {}; }
   /// Stands in for the task in simulations and searches. It fails if the task has no fake.
   virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
   /// Returns the command line of the process that runs the tasks.

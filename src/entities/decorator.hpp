@@ -19,6 +19,9 @@ class Decorator : public Application {
   std::string decoding_error(const EntityId& entity, const StoredState& state) final {
     return decorated_->decoding_error(entity, state);
   }
+  std::string arguments_error(const StoredArguments& arguments) final {
+    return decorated_->arguments_error(arguments);
+  }
   TaskResult fake(const TaskAttempt& attempt, Environment& environment) final {
     return decorated_->fake(attempt, environment);
   }

@@ -4,7 +4,7 @@
 
 namespace ovid::cluster {
 
-const Levels kLevels{2, 4};
+const Levels kLevels{2, 5};
 
 std::string incompatibility(std::string_view other, Levels levels) {
   if (levels.max < kLevels.min)

@@ -53,6 +53,29 @@ struct TimeStatus {
   bool operator==(const TimeStatus&) const = default;
 };
 
+/// How much of one capacity a shard uses.
+struct CapacityUse {
+  std::uint64_t bytes = 0;
+  std::uint64_t limit = 0;
+
+  static auto fields(auto& self) { return std::tie(self.bytes, self.limit); }
+  bool operator==(const CapacityUse&) const = default;
+};
+
+/// The part of a backlog that consists of the sends to one method, or of the tasks with one name.
+struct BacklogShare {
+  bool is_task = false;
+  std::string name{};    ///< such as "Order.place", or "charge"
+  std::string entity{};  ///< the one that has started most of them, such as "Order/17"
+  std::uint64_t count = 0;
+  std::uint64_t bytes = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.is_task, self.name, self.entity, self.count, self.bytes);
+  }
+  bool operator==(const BacklogShare&) const = default;
+};
+
 /// What the table of one shard of an application holds, as its leader reports it.
 struct KeyedStatus {
   std::uint64_t entities = 0;
@@ -65,11 +88,14 @@ struct KeyedStatus {
   bool is_backlogged = false;       ///< All shards refuse the writes of clients.
   /// The attributes whose limits the shard has reached, such as "capacity".
   std::vector<std::string> exhausted{};
+  std::map<std::string, CapacityUse> capacities{};  ///< by attribute
+  std::vector<BacklogShare> backlog_shares{};       ///< the largest, while the backlog is large
 
   static auto fields(auto& self) {
     return std::tie(self.entities, self.timers, self.messages, self.tasks, self.parked,
                     self.backlog_bytes, self.oldest_task, self.is_backlogged, self.exhausted);
   }
+  static auto added(auto& self) { return std::tie(self.capacities, self.backlog_shares); }
   bool operator==(const KeyedStatus&) const = default;
 };
 

@@ -177,6 +177,7 @@ class Instance::Recording final : public agent::Effects,
   bool serves(std::uint16_t slot) const override {
     return covers(instance_.served_slots_, {slot, static_cast<std::uint16_t>(slot + 1)});
   }
+  Level level() const override { return instance_.view_.level; }
   bool is_read() const override { return instance_.view_.is_read; }
   bool is_observed() const override { return instance_.view_.is_observed; }
   bool is_backlogged() const override { return instance_.view_.is_backlogged; }

@@ -112,6 +112,7 @@ class Chooser {
 /// What the next step of a keyed agent gets through table::Access.
 struct TableView {
   const table::Table* table = nullptr;  ///< Null stands for an empty one.
+  Level level = kFirstLevel;
   bool is_read = false;
   bool is_observed = false;
   bool is_backlogged = false;

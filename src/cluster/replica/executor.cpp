@@ -62,6 +62,7 @@ Step Executor::step_agent(const Input& input, const Machine& machine, bool is_re
   if (machine.is_keyed())
     instance_.show_table(
         {.table = &machine.table(),
+         .level = machine.state().level,
          .is_read = is_read,
          .is_observed =
              box_.settings.observer || (box_.settings.trace && box_.settings.trace->wants_steps()),

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "core/agent/level.hpp"
 #include "core/table/table.hpp"
 #include "ovid/agent/effects.hpp"
 
@@ -27,6 +28,8 @@ class Access {
   virtual void put(std::string_view key, std::optional<std::string_view> value) = 0;
   /// A step may change only the slots that the group serves, and those that it imports.
   virtual bool serves(std::uint16_t slot) const = 0;
+  /// Returns the level of the group's log. A step must store nothing that a later level has added.
+  virtual agent::Level level() const = 0;
   /// A read bypasses the log. If it asks for the time, it is discarded and repeated as a write.
   virtual bool is_read() const = 0;
   /// Returns whether somebody reads what the agent replies to kObservers.

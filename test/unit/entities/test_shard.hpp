@@ -101,6 +101,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   bool serves(std::uint16_t slot) const override {
     return cluster::covers(served, {slot, static_cast<std::uint16_t>(slot + 1)});
   }
+  agent::Level level() const override { return log_level; }
   bool is_read() const override { return false; }
   bool is_observed() const override { return false; }
   bool is_backlogged() const override { return hears_of_backlog; }
@@ -126,6 +127,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   std::optional<base::Duration> wakes_at;
   std::size_t written_bytes = 0;
   bool hears_of_backlog = false;
+  agent::Level log_level = cluster::kLevels.max;
 
  private:
   void run(const std::function<void()>& step) {
