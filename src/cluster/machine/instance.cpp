@@ -184,6 +184,9 @@ class Instance::Recording final : public agent::Effects,
   bool is_overdue() const override {
     return instance_.view_.is_overdue && instance_.view_.is_overdue();
   }
+  std::span<const std::string_view> upcoming_requests() const override {
+    return instance_.view_.upcoming_requests;
+  }
   agent::StepTime peek_time() const override { return time_; }
   void discard_effects() override { step_.operations.clear(); }
   void postpone() override {

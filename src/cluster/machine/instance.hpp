@@ -117,6 +117,7 @@ struct TableView {
   bool is_observed = false;
   bool is_backlogged = false;
   std::function<bool()> is_overdue{};
+  std::span<const std::string_view> upcoming_requests{};
 };
 
 class Instance {

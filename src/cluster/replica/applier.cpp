@@ -8,6 +8,7 @@
 #include "cluster/layout/codec.hpp"
 #include "cluster/replica/effects_executor.hpp"
 #include "cluster/replica/inputs_executor.hpp"
+#include "cluster/replica/keyed_executor.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::cluster {
@@ -21,8 +22,9 @@ base::Rope with_header(const SnapshotHeader& header, base::Rope values) {
 std::unique_ptr<Executor> make_executor(Context& box, SavedState saved) {
   switch (saved.wiring->plan.logging) {
     case Logging::Effects:
-    case Logging::Keyed:
       return std::make_unique<EffectsExecutor>(box, std::move(saved));
+    case Logging::Keyed:
+      return std::make_unique<KeyedExecutor>(box, std::move(saved));
     case Logging::Inputs:
       return std::make_unique<InputsExecutor>(box, std::move(saved));
     case Logging::None:

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <optional>
-#include <stdexcept>
 #include <string_view>
 #include <utility>
 
@@ -31,15 +30,12 @@ void EffectsExecutor::begin_batch(const LoggedBatch& batch) {
     if (tracer()) tracer()->forget();
     instance().discard();
   }
-  runs_agent_ = !has_run && !batch.is_recovered && !machine().is_keyed();
+  runs_agent_ = !has_run && !batch.is_recovered;
   follows_other_code_ = batch.code_hash != code().hash;
 }
 
 Step EffectsExecutor::step(const Input& input, base::FieldReader& transcript) {
-  Step logged;
-  codec::take(transcript, logged);
-  if (!transcript.ok())
-    throw std::runtime_error("the log of " + machine().wiring().plan.agent + " lacks a step");
+  Step logged = logged_step(transcript);
   if (!runs_agent_ || !has_logged_version()) return logged;
   // The leader has not run a step that is held back. After a step of other code, the state would
   // differ from that of an agent that resumes from what this other code has saved.
@@ -79,7 +75,7 @@ void EffectsExecutor::report_difference(std::string& first, base::Severity sever
 }
 
 std::unique_ptr<RunAhead> EffectsExecutor::begin_term() {
-  if (!std::exchange(ahead_, {}).empty() || machine().is_keyed()) instance().discard();
+  if (!std::exchange(ahead_, {}).empty()) instance().discard();
   DirectExecutor::begin_term();
   return std::make_unique<RunAhead>(*this);
 }
@@ -97,7 +93,9 @@ RunAhead::Transcript RunAhead::run(const Entry& entry, base::Duration waited) {
     done.cost += step.cost;
     return step;
   };
+  if (const auto* requests = std::get_if<Requests>(&entry)) executor_.expect_calls(requests->calls);
   done.is_complete = machine_.apply(entry, run_step, nullptr);
+  executor_.expect_calls({});
   done.steps = steps.take();
   return done;
 }

@@ -3,9 +3,6 @@
 // Logging::Effects. The leader's agent takes its steps before they are decided, and the log holds
 // their transcripts. Those count on every replica; a follower's agent takes the same steps only to
 // keep its volatile state.
-//
-// With Logging::Keyed the state is in the machine. So followers take no steps, and the agent is
-// never ahead: the leader serves reads from the applied machine at any time.
 
 #include <cstdint>
 #include <deque>
@@ -27,11 +24,7 @@ class EffectsExecutor final : public DirectExecutor {
   bool has_own_transcripts() const override { return !follows_other_code_; }
   std::string divergence() const override { return divergence_; }
   std::string warning() const override { return warning_; }
-
-  /// The agent has already taken the steps of the batch that ends with this part.
-  void ran_ahead(std::uint64_t part) {
-    if (!machine().is_keyed()) ahead_.push_back(part);
-  }
+  void ran_ahead(std::uint64_t part) override { ahead_.push_back(part); }
 
  private:
   /// Records and logs how this copy has differed at the input, unless an earlier step did so too.
@@ -56,8 +49,7 @@ class RunAhead {
     bool is_postponed = false;
   };
 
-  explicit RunAhead(EffectsExecutor& executor)
-      : executor_(executor), machine_(executor.machine()) {}
+  explicit RunAhead(Executor& executor) : executor_(executor), machine_(executor.machine()) {}
 
   const Machine& machine() const { return machine_; }
   /// `waited` is added to the cost of the first step.
@@ -66,7 +58,7 @@ class RunAhead {
   void proposed(std::uint64_t part) { executor_.ran_ahead(part); }
 
  private:
-  EffectsExecutor& executor_;
+  Executor& executor_;
   Machine machine_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <stdexcept>
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/replica/effects_executor.hpp"
@@ -48,6 +49,14 @@ Step Executor::step(const Input& input, base::FieldReader& /*transcript*/) {
   return step;
 }
 
+Step Executor::logged_step(base::FieldReader& transcript) const {
+  Step logged;
+  codec::take(transcript, logged);
+  if (!transcript.ok())
+    throw std::runtime_error("the log of " + machine_.wiring().plan.agent + " lacks a step");
+  return logged;
+}
+
 Step Executor::step_agent(const Input& input, const Machine& machine, bool is_read) {
   base::check(machine.state().version == code_.version,
               "only the version that the log has switched to steps an agent");
@@ -59,17 +68,7 @@ Step Executor::step_agent(const Input& input, const Machine& machine, bool is_re
                         machine.delivering());
   const bool is_timed = !replays_inputs();  // or else all replicas must compute the same cost
   const base::Duration began = is_timed ? box_.clocks.own().monotonic : base::Duration();
-  if (machine.is_keyed())
-    instance_.show_table(
-        {.table = &machine.table(),
-         .level = machine.state().level,
-         .is_read = is_read,
-         .is_observed =
-             box_.settings.observer || (box_.settings.trace && box_.settings.trace->wants_steps()),
-         .is_backlogged = box_.backlogged.contains(machine.wiring().plan.agent),
-         .is_overdue = [this, began] {
-           return box_.clocks.own().monotonic - began >= kStepsCostMax;
-         }});
+  prepare_step(input, machine, is_read);
   Step step = instance_.run(input, machine.state().timestamp.time, nullptr, machine.state().steps);
   box_.quarantine.leave();
   if (is_timed)

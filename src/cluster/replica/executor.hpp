@@ -5,13 +5,14 @@
 //
 //   Logging::None      DirectExecutor    steps the agent as entries are applied
 //   Logging::Effects   EffectsExecutor   the leader runs ahead; the others follow its transcripts
-//   Logging::Keyed     EffectsExecutor   the same, but only the leader has an agent
+//   Logging::Keyed     KeyedExecutor     the leader runs ahead; the others apply its changes
 //   Logging::Inputs    InputsExecutor    every replica steps the agent, or else defers the entries
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -84,9 +85,8 @@ class Executor {
   /// A read has failed, and may have changed the agent.
   virtual void read_failed() = 0;
   /// Throws if the agent does.
-  base::Rope export_slots(agent::SlotRange slots) const {
-    return machine_.is_keyed() ? machine_.table().export_slots(slots)
-                               : instance_.export_slots(slots);
+  virtual base::Rope export_slots(agent::SlotRange slots) const {
+    return instance_.export_slots(slots);
   }
   /// The agent's part of a snapshot.
   virtual Image saved_values() const = 0;
@@ -98,6 +98,11 @@ class Executor {
   // Leading.
   /// Returns null unless the agent of a leader takes its steps before they are decided.
   virtual std::unique_ptr<RunAhead> begin_term();
+  /// The agent has already taken the steps of the batch that ends with this part.
+  virtual void ran_ahead(std::uint64_t /*part*/) {}
+  /// The next steps of the agent are for these calls, which are borrowed until the next call of
+  /// this function.
+  virtual void expect_calls(std::span<const Request> /*calls*/) {}
   /// Whether the agent has taken steps that are not applied.
   virtual bool is_ahead() const { return false; }
   /// Whether the last batch holds steps, and this replica's code has taken them.
@@ -130,6 +135,10 @@ class Executor {
 
   /// Called by execute(), once the logged version is that of the entry.
   virtual void apply(const LoggedEntry& logged, const Machine::RunStep& run, Outputs* out);
+  /// Called just before the agent takes a step.
+  virtual void prepare_step(const Input& /*input*/, const Machine& /*machine*/, bool /*is_read*/) {}
+  /// Reads the next step of an entry's transcript.
+  Step logged_step(base::FieldReader& transcript) const;
   /// Returns the step that takes the place of a start, if the box must not run it.
   virtual std::optional<Step> refuse(const Boot& /*boot*/) { return std::nullopt; }
   /// The hash of the attributes that a death in a step is blamed on.

@@ -6,6 +6,7 @@ cluster_replica_files = files(
   'election.cpp',
   'executor.cpp',
   'inputs_executor.cpp',
+  'keyed_executor.cpp',
   'log_tail.cpp',
   'read_queue.cpp',
   'replica.cpp',

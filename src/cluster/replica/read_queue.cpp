@@ -97,6 +97,7 @@ bool ReadQueue::answer(const Waiting& batch) {
   std::size_t bytes = 0;
   const base::Duration cost_max = box_.turn_cost + kStepsCostMax;
   done.results.reserve(reads.calls.size());
+  applier_.executor().expect_calls(reads.calls);
   for (const Request& call : reads.calls) {
     applier_.executor().instance().prefetch(std::span(reads.calls).subspan(done.results.size()));
     auto result = read(batch.from, call);
@@ -104,6 +105,7 @@ bool ReadQueue::answer(const Waiting& batch) {
     bytes += done.results.emplace_back(call.number, *std::move(result)).second.text.size();
     if (bytes > kReadResultBytes || box_.turn_cost >= cost_max || !applier_.warm()) break;
   }
+  applier_.executor().expect_calls({});
   if (done.results.empty()) return false;
   for (auto& [number, result] : done.results) box_.park_if_large(batch.from, result);
   box_.post_results(batch.from, std::move(done));

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "core/agent/level.hpp"
@@ -38,6 +39,8 @@ class Access {
   virtual bool is_backlogged() const = 0;
   /// Returns whether the step has taken so long that it should leave further work to the next one.
   virtual bool is_overdue() const = 0;
+  /// Returns the requests that are likely to follow this one at once, and at the same time.
+  virtual std::span<const std::string_view> upcoming_requests() const { return {}; }
   /// Returns what Effects::step_time() would, but does not count as a use of the time.
   virtual agent::StepTime peek_time() const = 0;
   /// Undoes all effects that the step has had so far.
