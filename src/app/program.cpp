@@ -83,7 +83,7 @@ void assume_id(NodeOptions& options, NodeProcess& process) {
   process.log.set_names(names);
 }
 
-workers::TaskWorkers::Log supervisor_log(Log& log) {
+workers::BoxWorkers::Log supervisor_log(Log& log) {
   return [&log](base::Severity severity, const std::string& text) {
     log.write(observe::AgentNote{kSupervisorName, severity, text});
   };
@@ -104,7 +104,7 @@ bool run_node(NodeOptions& options, NodeProcess& process) {
   };
   GrowingMemory memory(agents::ChatLog::kChunkBytesMax);  // outlives replies in the context
   sim::SeededRandom disturbing(box.seed ? *box.seed : process.random.next());
-  std::optional<workers::TaskWorkers> workers;
+  std::optional<workers::BoxWorkers> workers;
   std::vector<node::Hosted> agents;
   cluster::Supervisor* supervisor = nullptr;
   if (box.grid.is_service()) {

@@ -159,9 +159,6 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
   } catch (const std::exception& error) {
     outcome = {Outcome::End::Failed, error.what()};
   }
-  if (outcome.end == Outcome::End::Invalid && event.has_caller())
-    if (std::string why = objection_to_arguments(event, application.schema()); !why.empty())
-      outcome.text = std::move(why);
   return checked_outcome(std::move(outcome), event, application.schema());
 }
 
@@ -174,6 +171,9 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
   } else if (outcome.end == Outcome::End::NotYet && event.cause != Event::Cause::Query) {
     outcome.end = Outcome::End::Failed;
     outcome.text = "only a query may answer that it has no result yet";
+  } else if (outcome.end == Outcome::End::Invalid && event.has_caller()) {
+    if (std::string why = objection_to_arguments(event, schema); !why.empty())
+      outcome.text = std::move(why);
   }
   return {.end = outcome.end,
           .text = base::truncated(outcome.text, kReasonBytesMax),

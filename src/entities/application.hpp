@@ -227,20 +227,15 @@ struct TaskResult {
   auto operator<=>(const TaskResult&) const = default;
 };
 
-/// The end of a handler that runs in another process, and has outlasted its step.
-struct LateOutcome {
-  bool is_known = false;
-  std::optional<Outcome> outcome{};  ///< If it is known and empty, the handler has to run again.
-  bool used_time = false;
-};
-
-/// In a box, Application::handle may throw these two. Neither is a failure of the handler, so they
-/// are no std::exception. The first says that the outcome will be known in a later turn.
-struct Postponed {
-  std::shared_ptr<const LateOutcome> late;  ///< null if a read waits for a busy application
-};
-struct Unavailable {
-  std::string why;  ///< no handler can run for now
+/// How a box starts the processes that run an application's handlers and tasks.
+struct WorkerProgram {
+  std::vector<std::string> command{};
+  /// If this is not empty, a worker of handlers gets it, and loads its code from it.
+  std::string sources{};
+  base::Duration start_timeout = std::chrono::seconds(10);     ///< for a worker of handlers
+  base::Duration handler_deadline = std::chrono::seconds(10);  ///< unless an attribute sets it
+  /// The worker decodes a client's arguments itself, and all JSON that it writes is well-formed.
+  bool checks_json = false;
 };
 
 /// The code of one version of an application. A language binding implements it.
@@ -248,7 +243,8 @@ class Application {
  public:
   virtual ~Application() = default;
   virtual const Schema& schema() const = 0;
-  /// Runs a handler. `state` is null if the entity has none. Call run_handler() instead.
+  /// Runs a handler, and waits for it. `state` is null if the entity has none. Call run_handler()
+  /// instead. A box does not use this, but a HandlerRunner (handler_runner.hpp).
   virtual Outcome handle(const Event& event, const StoredState* state,
                          Environment& environment) = 0;
   /// Returns why this code cannot read the state; empty if it can.
@@ -257,20 +253,13 @@ class Application {
   virtual std::string arguments_error(const StoredArguments& /*arguments*/) { return {}; }
   /// Stands in for the task in simulations and searches. It fails if the task has no fake.
   virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
-  /// Returns the command line of the process that runs the tasks.
-  virtual std::vector<std::string> worker_command() const = 0;
-  /// Returns whether handlers can be late in a box, so that the simulator makes them late too.
-  virtual bool can_be_late() const { return false; }
-  /// Returns whether an earlier handler is still running, so that another would be postponed.
-  virtual bool is_busy() const { return false; }
-  /// Returns whether handle() would throw Unavailable.
-  virtual bool is_unavailable() const { return false; }
+  virtual WorkerProgram worker() const { return {}; }
 };
 
 /// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.
 Outcome run_handler(Application& application, const Event& event, const StoredState* state,
                     Environment& environment);
-/// Applies the limits to what Application::handle has returned, as run_handler() does.
+/// Applies the limits to the outcome of a handler, as run_handler() does.
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
 
 /// Returns the event that the end of a task causes, or nullopt if the entity has not asked for one.

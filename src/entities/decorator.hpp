@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "entities/application.hpp"
 
@@ -25,7 +24,7 @@ class Decorator : public Application {
   TaskResult fake(const TaskAttempt& attempt, Environment& environment) final {
     return decorated_->fake(attempt, environment);
   }
-  std::vector<std::string> worker_command() const final { return decorated_->worker_command(); }
+  WorkerProgram worker() const final { return decorated_->worker(); }
 
  protected:
   Application& decorated() const { return *decorated_; }

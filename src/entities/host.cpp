@@ -1,6 +1,7 @@
 #include "entities/host.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <set>
 #include <utility>
@@ -48,12 +49,13 @@ void record_reply(ShardStep& step, const std::string& key, const RecordedReply& 
 }
 
 Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
-  const Outcome outcome = step.run(event);
-  if (outcome.end != Outcome::End::Returned)
-    step.report_failure({.event = event}, outcome, idempotency_key);
-  else if (!step.apply({.event = event}, outcome, Capacity::Applies, idempotency_key))
+  const std::optional<Outcome> outcome = step.run(event);
+  if (!outcome) return {Status::Unavailable};  // The step is discarded, with this reply.
+  if (outcome->end != Outcome::End::Returned)
+    step.report_failure({.event = event}, *outcome, idempotency_key);
+  else if (!step.apply({.event = event}, *outcome, Capacity::Applies, idempotency_key))
     return limit_reached("the shard is full", Limits::kCapacity);
-  return reply_after(outcome);
+  return reply_after(*outcome);
 }
 
 Reply serve_write(ShardStep& step, const Event& event, const std::string& idempotency_key) {
@@ -71,7 +73,7 @@ Reply serve_write(ShardStep& step, const Event& event, const std::string& idempo
     if (!limits.may_record_reply(step.records.table()))
       return limit_reached("the shard holds too many idempotency keys", Limits::kReplies);
   }
-  if (step.access.is_backlogged() || limits.is_backlogged(step.records.table())) {
+  if (step.is_backlogged()) {
     step.effects.count_state("call refused by the backlog");
     return limit_reached("too many messages and tasks are waiting", Limits::kBacklog);
   }
@@ -237,6 +239,10 @@ void fire_timer(ShardStep& step, const std::string& index) {
   step.remove_timer(key);
   const Event event = timer_in(key);
   if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
+  if (step.is_interrupted()) {
+    step.records.put(key, *timer);
+    return step.records.add(index);
+  }
   const base::Duration now = step.effects.step_time().elapsed;
   base::Duration& retry = step.host.last_timer_retry;
   retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
@@ -257,6 +263,10 @@ base::Duration retry_parked(ShardStep& step) {
     awaits_move |= !served[each] && step.records.table().first(prefix_of(Space::Parked, partition));
   }
   if (std::exchange(host.retry_partitions, served) != served) host.retry_from = space;
+  if (!host.retry_from && host.reviews_at && step.effects.step_time().elapsed >= *host.reviews_at) {
+    host.reviews_at.reset();
+    host.retry_from = space;
+  }
   for (int left = kParkedVisitsPerStep; host.retry_from; --left) {
     if (left == 0 || step.is_exhausted()) return {};
     const auto entry = step.records.table().first(space, *host.retry_from);
@@ -265,27 +275,33 @@ base::Duration retry_parked(ShardStep& step) {
     const std::string key(entry->key);
     std::string queue(without_sequence(key));
     auto parked = cluster::decode_stored<Parked>(entry->value);
-    if (!served[partition_in(key)] || parked.code == host.code) {
-      host.retry_from = after_prefix(std::move(queue));
-    } else {
-      host.retry_from = std::move(queue);
-      step.retry(key, std::move(parked));
-    }
+    const bool is_blocked = !served[partition_in(key)] || parked.code == host.code ||
+                            !step.retry(key, std::move(parked));
+    host.retry_from = is_blocked ? after_prefix(std::move(queue)) : std::move(queue);
   }
   host.retry_from.reset();
   return awaits_move ? kMovePollInterval : kSleepMax;
 }
 
-void wake(ShardStep& step) {
-  step.host.wakes_at = kNoDeadline;
-  const auto forget_reply = [&](const std::string& index) {
+base::Duration forget_replies(ShardStep& step) {
+  return expire_due(step, Space::ReplyIndex, [&](const std::string& index) {
     step.records.erase(indexed_key(Space::Reply, index));
     step.records.erase(index);
-  };
-  const base::Duration wait =
-      std::min({expire_due(step, Space::ReplyIndex, forget_reply), retry_parked(step),
-                expire_due(step, Space::TimerIndex,
-                           [&](const std::string& key) { fire_timer(step, key); })});
+  });
+}
+
+base::Duration fire_timers(ShardStep& step) {
+  return expire_due(step, Space::TimerIndex,
+                    [&](const std::string& key) { fire_timer(step, key); });
+}
+
+void wake(ShardStep& step) {
+  // One chore may exhaust the step, so they take turns at going first.
+  constexpr std::array kChores{fire_timers, retry_parked, forget_replies};
+  step.wakes_at = kNoDeadline;
+  base::Duration wait = kNoDeadline;
+  for (std::size_t i = 0; i < kChores.size(); ++i)
+    wait = std::min(wait, kChores[(step.host.wakes + i) % kChores.size()](step));
   if (wait == kNoDeadline) return;
   // The group's time lags a little, so an exact delay would often wake the host too early.
   step.wake_within(wait > base::Duration() ? wait + std::chrono::milliseconds(1) : wait);
@@ -296,7 +312,9 @@ void wake(ShardStep& step) {
 Host::Host(std::shared_ptr<Application> application, std::uint32_t version, std::uint32_t code_hash,
            const config::Attributes& attributes)
     : state_{std::move(application), version, std::uint64_t{version} << 32 | code_hash,
-             Limits(attributes)} {
+             Limits(attributes)},
+      runs_(state_.application, state_.limits.handler_deadline.value_or(
+                                    state_.application->worker().handler_deadline)) {
   base::check(version > 0, "versions begin at 1");
 }
 
@@ -308,44 +326,38 @@ void Host::step(const agent::Event& event, agent::Effects& effects) {
     // A new leader discards the effects of its start, so wakes_at stays unknown.
     return effects.timer(kWakeTimer, {}, {});
   }
-  const HostState before = state_;
-  ShardStep step(state_, postponements_, effects);
+  ShardStep step(state_, runs_, effects);
   const auto* call = std::get_if<agent::Delivery>(&event);
   const auto reply = [&](const Reply& given) {
     effects.send(agent::Route{{call->port.value}}, text_of(given));
   };
-  try {
-    if (std::holds_alternative<agent::Timer>(event)) wake(step);
-    if (call && call->port.value >= agent::kFirstCallPort) reply(serve_text(step, call->contents));
-    step.records.commit();
-  } catch (const Postponed&) {
-    state_ = before;
+  const bool is_timer = std::holds_alternative<agent::Timer>(event);
+  if (is_timer) wake(step);
+  if (call && call->port.value >= agent::kFirstCallPort) {
+    look_ahead_.before(step, call->contents);
+    reply(serve_text(step, call->contents));
+  }
+  if (step.stall<Pending>()) {
     effects.count_state("step postponed for a late handler");
+    runs_.postpone(step.access.is_read());
     return step.access.postpone();
-  } catch (const Unavailable& unavailable) {
-    state_ = before;
-    step.access.discard_effects();
+  }
+  if (const auto* unavailable = step.stall<Unavailable>()) {
+    step.discard();
     if (call) {
-      reply({Status::Unavailable, unavailable.why});
+      reply({Status::Unavailable, unavailable->why});
     } else {
-      state_.wakes_at = kNoDeadline;
+      step.wakes_at = kNoDeadline;
       step.wake_within(kTimerRetryDelay);
     }
   }
-  if (step.access.is_read()) return;
-  postponements_.of_write.reset();
-  postponements_.handlers_max = 0;
-}
-
-bool Host::is_waiting() const {
-  const auto runs = [](const std::optional<LateHandler>& late) {
-    return late && !late->end->is_known;
-  };
-  return runs(postponements_.of_write) || runs(postponements_.of_read);
+  step.commit();
+  state_.wakes += is_timer ? 1 : 0;
+  if (!step.access.is_read()) runs_.end_write();
 }
 
 void Host::imported(std::string_view page, base::Duration shift, agent::Effects& effects) {
-  ShardStep step(state_, postponements_, effects);
+  ShardStep step(state_, runs_, effects);
   table::Table::scan_page(page, [&](table::Table::Entry entry) {
     if (static_cast<Space>(table::space_of(entry.key)) != Space::Header) return false;
     auto header = cluster::decode_stored<PartitionHeader>(entry.value);
@@ -354,7 +366,7 @@ void Host::imported(std::string_view page, base::Duration shift, agent::Effects&
     return true;
   });
   step.wake_within(kMovePollInterval);
-  step.records.commit();
+  step.commit();
 }
 
 }  // namespace ovid::entities

@@ -9,15 +9,20 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "core/table/keyed.hpp"
+#include "entities/handler_runs.hpp"
 #include "entities/limits.hpp"
+#include "entities/look_ahead.hpp"
 #include "ovid/agent/agent.hpp"
 
 namespace ovid::entities {
 
 /// What a host keeps in memory, besides the table. Only the first four members are the same on a
 /// new leader. The others are not replicated, so no guarantee may depend on their values surviving.
+/// A step that is postponed or discarded is not rolled back here. So `wakes_at` changes only when a
+/// step commits, and `retry_from` passes only events that the step has left as they were.
 struct HostState {
   std::shared_ptr<Application> application;
   std::uint32_t version;
@@ -31,26 +36,9 @@ struct HostState {
   /// Where the search for parked events that can run continues; nullopt once it is complete.
   std::optional<std::string> retry_from{};
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
-};
-
-/// A handler that has outlasted its step. When the step is repeated, it uses the handler's outcome
-/// if the event and the state are still these, and so is the time if the handler has read it.
-struct LateHandler {
-  Event event;
-  std::optional<StoredState> state;
-  agent::StepTime time;
-  std::shared_ptr<const LateOutcome> end;
-};
-
-/// Unlike the rest of a host's memory, this is not undone when a step is postponed.
-struct Postponements {
-  std::optional<LateHandler> of_write{};
-  std::optional<LateHandler> of_read{};
-  /// This limits the handlers of a write that is repeated; 0 means no limit. After one
-  /// postponement, the step runs its handlers up to the late one. After a second, it runs only its
-  /// first handler, because no earlier handler can then change that one's input and make it late
-  /// again.
-  int handlers_max = 0;
+  /// The elapsed time at which that search begins again, for events that were Suspended.
+  std::optional<base::Duration> reviews_at{};
+  std::uint64_t wakes = 0;  ///< counts the steps of the timer
 };
 
 class Host final : public agent::Agent, public table::Keyed {
@@ -61,12 +49,17 @@ class Host final : public agent::Agent, public table::Keyed {
   bool needs_store() const override { return true; }
   void step(const agent::Event& event, agent::Effects& effects) override;
   void imported(std::string_view page, base::Duration shift, agent::Effects& effects) override;
-  bool is_waiting() const override;
-  bool is_unavailable() const override { return state_.application->is_unavailable(); }
+  bool is_waiting() const override { return runs_.is_waiting(); }
+  bool is_unavailable() const override { return runs_.is_unavailable(); }
+
+  const std::shared_ptr<Application>& application() const { return state_.application; }
+  /// Call it before the first step. Otherwise the host runs the handlers on its own thread.
+  void use(std::shared_ptr<HandlerRunner> runner) { runs_.use(std::move(runner)); }
 
  private:
   HostState state_;
-  Postponements postponements_;
+  HandlerRuns runs_;
+  LookAhead look_ahead_;
 };
 
 }  // namespace ovid::entities

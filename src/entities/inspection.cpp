@@ -210,6 +210,7 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!visit.key.empty() && !schema.type_named(visit.type) &&
       !has_records_of(step.records.table(), visit.type))
     return std::get<Reply>(event_of({{visit.type, visit.key}}, schema));
+  if (visit.action == Action::Retry) step.runs.reset_breakers();
   return {Status::Ok, cluster::encode(Visitor(step, visit).run())};
 }
 

@@ -1,6 +1,7 @@
 #include "entities/kind.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -75,6 +76,25 @@ app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> app
   };
   kind.application = std::move(application);
   return kind;
+}
+
+cluster::FindKind with_runners(cluster::FindKind find_kind, FindRunner find_runner) {
+  return [known = std::make_shared<std::map<std::string, cluster::Kind>>(),
+          find_kind = std::move(find_kind),
+          find_runner = std::move(find_runner)](const std::string& type) -> const cluster::Kind* {
+    if (const auto found = known->find(type); found != known->end()) return &found->second;
+    const cluster::Kind* original = find_kind(type);
+    if (!original) return nullptr;
+    cluster::Kind& kind = known->emplace(type, *original).first->second;
+    kind.make = [make = original->make, type, find_runner](const std::string& name,
+                                                           const config::Attributes& attributes) {
+      std::unique_ptr<agent::Agent> agent = make(name, attributes);
+      if (auto* host = dynamic_cast<Host*>(agent.get()))
+        host->use(find_runner(name, type, host->application()));
+      return agent;
+    };
+    return &kind;
+  };
 }
 
 }  // namespace ovid::entities

@@ -1,12 +1,14 @@
 #pragma once
 
-// The attributes of an application. Each limits what one shard holds.
+// The attributes of an application. Most limit what one shard holds.
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "cluster/layout/planner.hpp"
 #include "entities/records.hpp"
 #include "ovid/config/agent_type.hpp"
 
@@ -18,6 +20,7 @@ struct Limits {
   static constexpr const char* kParked = "parked_capacity";
   static constexpr const char* kReplies = "idempotency_capacity";
   static constexpr const char* kReplyLifetime = "idempotency_seconds";
+  static constexpr const char* kHandlerTime = cluster::kHandlerTimeAttribute;
 
   static std::vector<config::AttributeRule> rules() {
     std::vector<config::AttributeRule> all;
@@ -28,6 +31,9 @@ struct Limits {
                      .min = 1,
                      .max = std::int64_t{1} << 40});
     all.back().max = std::int64_t{86400} * 365;
+    all.push_back(all.back());
+    all.back().name = kHandlerTime;
+    all.back().max = 3600;
     return all;
   }
 
@@ -41,6 +47,8 @@ struct Limits {
     read(kReplies, replies);
     if (attributes.has(kReplyLifetime))
       reply_lifetime = std::chrono::seconds(attributes.number(kReplyLifetime));
+    if (attributes.has(kHandlerTime))
+      handler_deadline = std::chrono::seconds(attributes.number(kHandlerTime));
   }
 
   static std::size_t reply_bytes(const table::Table& table) {
@@ -67,6 +75,7 @@ struct Limits {
   std::size_t parked = std::size_t{16} << 20;
   std::size_t replies = std::size_t{256} << 20;
   base::Duration reply_lifetime = std::chrono::hours(1);
+  std::optional<base::Duration> handler_deadline;  ///< The default depends on the language.
 };
 
 }  // namespace ovid::entities

@@ -104,6 +104,9 @@ struct TaskProgress {
 
 /// An event whose handler has failed, or a send that waits behind such a one.
 struct Parked {
+  /// No code has this number, so every search for parked events tries such an event again.
+  static constexpr std::uint64_t kNotRun = 1;
+
   Message message{};
   std::uint64_t code = 0;  ///< the HostState::code that has failed on it; 0 if it may run
   std::string error{};     ///< empty if it has never run

@@ -41,50 +41,52 @@ class ShardStep::StepEnvironment final : public Environment {
   const Partition partition_;
 };
 
-ShardStep::ShardStep(HostState& host_state, Postponements& postponements,
-                     agent::Effects& step_effects)
+ShardStep::ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Effects& step_effects)
     : host(host_state),
+      runs(handler_runs),
       effects(step_effects),
       access(dynamic_cast<table::Access&>(step_effects)),
       records(step_effects, access),
-      postponements_(postponements) {}
+      wakes_at(host.wakes_at) {}
 
-Outcome ShardStep::run(const Event& event) {
+std::optional<Outcome> ShardStep::run(const Event& event) {
   const Partition partition = partition_of(event.entity.key);
   base::check(serves(partition), "a handler runs only in the shard that serves its entity");
-  ++handlers_;
+  base::check(!is_interrupted(), "an interrupted step runs no further handler");
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
-  const auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
   StepEnvironment environment(*this, partition);
-  if (const auto late = take_late(event, state, environment)) {
-    if (late->used_time) environment.now();
-    return checked_outcome(*late->outcome, event, host.application->schema());
+  Handled handled =
+      runs.handle(event, records.get<StoredState>(prefix_of(Space::Entity, event.entity)),
+                  environment, access.is_read());
+  auto* const suspended = std::get_if<Suspended>(&handled);
+  is_suspended_ = suspended != nullptr;
+  if (suspended) handled = Outcome{Outcome::End::Failed, std::move(suspended->why)};
+  if (auto* outcome = std::get_if<Outcome>(&handled)) {
+    ++handlers_;
+    return std::move(*outcome);
   }
-  if (access.is_read() && host.application->is_busy()) throw Postponed{};
-  try {
-    return run_handler(*host.application, event, state ? &*state : nullptr, environment);
-  } catch (const Postponed& postponed) {
-    base::check(postponed.late != nullptr, "a postponed handler has been started");
-    (access.is_read() ? postponements_.of_read : postponements_.of_write) =
-        LateHandler{event, state, environment.peek_time(), postponed.late};
-    if (!access.is_read())
-      postponements_.handlers_max = postponements_.handlers_max == 0 ? handlers_ : 1;
-    throw;
-  }
+  if (handlers_ > 0) effects.count_state("step ended before a late handler");
+  interruption_ = std::move(handled);
+  return std::nullopt;
 }
 
-std::shared_ptr<const LateOutcome> ShardStep::take_late(const Event& event,
-                                                        const std::optional<StoredState>& state,
-                                                        Environment& environment) {
-  const auto fits = [&](const std::optional<LateHandler>& late) {
-    return late && late->end->outcome && late->event == event && late->state == state &&
-           (!late->end->used_time || late->time == environment.peek_time());
-  };
-  std::optional<LateHandler>& write = postponements_.of_write;
-  if (!access.is_read() && fits(write)) return std::exchange(write, std::nullopt)->end;
-  std::optional<LateHandler>& read = postponements_.of_read;
-  return fits(read) ? std::exchange(read, std::nullopt)->end : nullptr;
+void ShardStep::run_ahead(Event event) {
+  auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
+  const agent::StepTime time = StepEnvironment(*this, partition_of(event.entity.key)).peek_time();
+  effects.count_state("handler started ahead of its step");
+  runs.run_ahead({std::move(event), std::move(state), time});
+}
+
+void ShardStep::discard() {
+  access.discard_effects();
+  records = Transaction(effects, access);
+  wakes_at = host.wakes_at;
+}
+
+void ShardStep::commit() {
+  records.commit();
+  host.wakes_at = wakes_at;
 }
 
 bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,
@@ -193,11 +195,12 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity) {
     park(message, nullptr);
     return true;
   }
-  const Outcome outcome = run(message.event);
-  if (outcome.end == Outcome::End::Returned) return apply(message, outcome, capacity);
+  const std::optional<Outcome> outcome = run(message.event);
+  if (!outcome) return false;
+  if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
   if (!may_park()) return false;
-  report_failure(message, outcome);
-  park(message, &outcome);
+  report_failure(message, *outcome);
+  park(message, &*outcome);
   return true;
 }
 
@@ -205,33 +208,42 @@ void ShardStep::park(const Message& message, const Outcome* failure) {
   const std::uint64_t sequence = records.take_sequences(partition_of(message.event.entity.key), 1);
   Parked parked{.message = message, .unix_time = records.unix_time()};
   if (failure) {
-    parked.code = host.code;
-    parked.error = error_of(*failure);
+    record_failure(parked, *failure);
   }
   records.put(with_sequence(queue_of(message), sequence), parked);
   wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
 }
 
-void ShardStep::retry(const std::string& key, Parked parked) {
-  const Outcome outcome = run(parked.message.event);
-  if (outcome.end == Outcome::End::Returned) {
+void ShardStep::record_failure(Parked& parked, const Outcome& failure) {
+  parked.code = is_suspended_ ? Parked::kNotRun : host.code;
+  parked.error = error_of(failure);
+  if (is_suspended_ && !host.reviews_at) host.reviews_at = effects.step_time().elapsed + kSleepMax;
+}
+
+bool ShardStep::retry(const std::string& key, Parked parked) {
+  const std::optional<Outcome> outcome = run(parked.message.event);
+  if (!outcome) return true;
+  if (outcome->end == Outcome::End::Returned) {
     effects.count_state("parked event succeeded");
     records.erase(key);
-    apply(parked.message, outcome, Capacity::Waived);
-    return;
+    apply(parked.message, *outcome, Capacity::Waived);
+    return true;
   }
-  report_failure(parked.message, outcome);
-  parked.code = host.code;
-  parked.error = error_of(outcome);
-  records.put(key, parked);
+  const bool is_news = !is_suspended_ || parked.code != Parked::kNotRun;
+  record_failure(parked, *outcome);
+  if (is_news) {
+    report_failure(parked.message, *outcome);
+    records.put(key, parked);
+  }
+  return false;
 }
 
 void ShardStep::wake_within(base::Duration delay) {
   // If the timer's deadline is unknown, it fires now, so that no earlier deadline is missed.
-  delay = host.wakes_at ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
+  delay = wakes_at ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
   const base::Duration at = effects.step_time().elapsed + delay;
-  if (host.wakes_at && *host.wakes_at <= at) return;
-  host.wakes_at = at;
+  if (wakes_at && *wakes_at <= at) return;
+  wakes_at = at;
   effects.timer(kWakeTimer, delay, delay);
 }
 
@@ -240,9 +252,16 @@ void ShardStep::review_parked() {
   wake_within({});
 }
 
+bool ShardStep::is_backlogged() const {
+  return access.is_backlogged() || host.limits.is_backlogged(records.table());
+}
+
 bool ShardStep::is_exhausted() const {
-  return handlers_ >= kHandlersPerStepMax || records.written_bytes() >= kStepBytesMax ||
-         (handlers_ > 0 && (handlers_ == postponements_.handlers_max || access.is_overdue()));
+  // After one late handler, the next is probably late too. It then runs only once if it is the
+  // first of its step, which keeps its time.
+  return is_interrupted() || handlers_ >= kHandlersPerStepMax ||
+         records.written_bytes() >= kStepBytesMax ||
+         (handlers_ > 0 && (runs.is_repetition() || access.is_overdue()));
 }
 
 void ShardStep::report_failure(const Message& message, const Outcome& outcome,

@@ -2,12 +2,16 @@
 
 // One step of a host: it runs handlers, and turns their outcomes into records. A handler's state,
 // sends, timers and tasks all become changes to the table, and so commit together.
+//
+// A handler whose outcome is not at hand *interrupts* the step. If an earlier handler of the step
+// has finished, the step ends there, and leaves that event to a later one. Otherwise the step is
+// *stalled*, and the host postpones or discards all of it.
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "entities/host.hpp"
 #include "entities/observation.hpp"
@@ -22,20 +26,35 @@ inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
 /// Borrows its arguments, and lives for one step.
 class ShardStep {
  public:
-  ShardStep(HostState& host_state, Postponements& postponements, agent::Effects& step_effects);
+  ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Effects& step_effects);
 
-  /// Runs the handler of an event, and changes nothing. Throws Postponed and Unavailable.
-  Outcome run(const Event& event);
+  /// Runs the handler of an event, and changes nothing. Returns nullopt if it interrupts the step.
+  std::optional<Outcome> run(const Event& event);
+  /// Starts the handler of an event that a later step is likely to run.
+  void run_ahead(Event event);
+  bool is_interrupted() const { return interruption_.has_value(); }
+  /// Returns null unless the step is stalled for this reason, which is Pending or Unavailable.
+  template <typename Reason>
+  const Reason* stall() const {
+    return interruption_ && handlers_ == 0 ? std::get_if<Reason>(&*interruption_) : nullptr;
+  }
+  /// Undoes all that the step has done.
+  void discard();
+  /// Hands the changes to the group.
+  void commit();
+
   enum class Capacity : std::uint8_t { Applies, Waived };
   /// Performs the outcome of a handler that has returned. Returns false, and changes nothing, if
   /// the shard is full and would grow.
   bool apply(const Message& message, const Outcome& outcome, Capacity capacity,
              const std::string& idempotency_key = {});
   /// Runs and applies an event that nobody waits for, or parks it if that fails or its queue is not
-  /// empty. Returns false, and changes nothing, if a limit forbids that.
+  /// empty. Returns false, and changes nothing, if a limit forbids that, or if it interrupts the
+  /// step.
   bool dispatch(const Message& message, Capacity capacity);
-  /// Runs the parked event with this key, which is the first of its queue.
-  void retry(const std::string& key, Parked parked);
+  /// Runs the parked event with this key, which is the first of its queue. Returns false if it has
+  /// failed again. Changes nothing if it interrupts the step.
+  bool retry(const std::string& key, Parked parked);
   /// Removes the pending timer with this key, if there is one.
   void remove_timer(const std::string& key);
   void set_timer(const std::string& key, base::Duration delay);
@@ -45,6 +64,7 @@ class ShardStep {
   /// Starts the search for parked events that can run from the beginning.
   void review_parked();
   bool serves(Partition partition) const { return access.serves(slot_of(partition)); }
+  bool is_backlogged() const;
   /// Returns whether the step should leave further handlers to the next one.
   bool is_exhausted() const;
   /// Tells observers, and the log, of a handler that has not returned.
@@ -55,17 +75,15 @@ class ShardStep {
   std::string describe(const Event& event) const;
 
   HostState& host;
+  HandlerRuns& runs;
   agent::Effects& effects;
   table::Access& access;
   Transaction records;
+  std::optional<base::Duration> wakes_at;  ///< becomes that of `host` when the step commits
 
  private:
   class StepEnvironment;
 
-  /// Returns the outcome of a late handler that had the same inputs, or else null.
-  std::shared_ptr<const LateOutcome> take_late(const Event& event,
-                                               const std::optional<StoredState>& state,
-                                               Environment& environment);
   /// Returns the first sequence number that the sends and tasks have got.
   std::uint64_t write(const EntityId& entity, const Outcome& outcome);
   void write_send(const EntityId& from, const Send& send, std::uint64_t sequence);
@@ -73,10 +91,12 @@ class ShardStep {
   void write_timer(const EntityId& entity, const TimerChange& timer);
   void remove_entity(const EntityId& entity);
   void park(const Message& message, const Outcome* failure);
+  void record_failure(Parked& parked, const Outcome& failure);
   void write_log(const Event& event, const Outcome& outcome);
 
-  Postponements& postponements_;
-  int handlers_ = 0;
+  int handlers_ = 0;           // that have finished
+  bool is_suspended_ = false;  // The current handler has failed without being run.
+  std::optional<Handled> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
 };
 

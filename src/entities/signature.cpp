@@ -205,4 +205,18 @@ std::string Signature::bind(std::string& arguments) const {
   return {};
 }
 
+Signatures::Signatures(const Schema& schema) {
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      if (method.access != Schema::Access::Internal)
+        by_type_[type.stored_name].try_emplace(method.stored_name, type, method);
+}
+
+std::string Signatures::bind(Event& event) const {
+  const auto type = by_type_.find(event.entity.type);
+  if (!event.has_caller() || type == by_type_.end()) return {};
+  const auto method = type->second.find(event.method);
+  return method == type->second.end() ? "" : method->second.bind(event.arguments);
+}
+
 }  // namespace ovid::entities

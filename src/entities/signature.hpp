@@ -2,6 +2,7 @@
 
 // Checks a client's arguments against the JSON Schemas of a method, for all languages alike.
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,6 +28,23 @@ class Signature {
 
   std::string label_;
   std::shared_ptr<const std::vector<Parameter>> parameters_;
+};
+
+/// The signatures of all public methods and queries of an application.
+class Signatures {
+ public:
+  Signatures() = default;
+  explicit Signatures(const Schema& schema);
+
+  /// Takes stored names.
+  const Signature& at(const std::string& type, const std::string& method) const {
+    return by_type_.at(type).at(method);
+  }
+  /// Calls Signature::bind for the event of a client, and leaves any other event as it is.
+  std::string bind(Event& event) const;
+
+ private:
+  std::map<std::string, std::map<std::string, Signature>> by_type_;
 };
 
 }  // namespace ovid::entities

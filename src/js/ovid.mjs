@@ -873,7 +873,8 @@ async function work(file, definition) {
   const greet = () => {
     try {
       application = new Application(definition);
-      return { protocol: PROTOCOL, code_hash: hashOf(file), ...application.describe() };
+      const description = application.describe();
+      return { protocol: PROTOCOL, code_hash: hashOf(file), pipelining: true, ...description };
     } catch (error) {
       return { protocol: PROTOCOL, ...failure(error) };
     }

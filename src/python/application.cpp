@@ -1,6 +1,7 @@
 #include "python/application.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -65,6 +66,14 @@ entities::Schema schema_from(const py::object& application) {
   return schema;
 }
 
+entities::WorkerProgram worker_from(const py::object& application) {
+  return {.command = application.attr("worker_command")().cast<std::vector<std::string>>(),
+          .sources = application.attr("worker_sources")().cast<std::string>(),
+          .start_timeout = std::chrono::seconds(60),
+          .handler_deadline = std::chrono::seconds(30),
+          .checks_json = true};
+}
+
 /// Reads an ovid._application.Outcome.
 entities::Outcome outcome_from(const py::object& given) {
   using Next = std::optional<std::pair<std::string, std::string>>;
@@ -109,6 +118,7 @@ class PythonApplication final : public entities::Application {
         handle_(hold(application.attr("handle"))),
         ask_(hold(py::cpp_function(ask_environment))),
         schema_(schema_from(application)),
+        worker_(worker_from(application)),
         label_("python:" + application.attr("path").cast<std::string>()),
         watchdog_(watchdog) {}
 
@@ -146,16 +156,14 @@ class PythonApplication final : public entities::Application {
             result[1].cast<std::string>()};
   }
 
-  std::vector<std::string> worker_command() const override {
-    const Gil gil;
-    return application_->attr("worker_command")().cast<std::vector<std::string>>();
-  }
+  entities::WorkerProgram worker() const override { return worker_; }
 
  private:
   const Reference application_;
   const Reference handle_;
   const Reference ask_;
   const entities::Schema schema_;
+  const entities::WorkerProgram worker_;
   const std::string label_;
   Watchdog& watchdog_;
 };

@@ -1,9 +1,12 @@
 workers_files = files(
-  'handler_worker.cpp',
+  'box_workers.cpp',
+  'direct_worker.cpp',
+  'supervision/handler_worker.cpp',
+  'supervision/lifecycle.cpp',
+  'supervision/request_queue.cpp',
+  'supervision/restarts.cpp',
   'task_worker.cpp',
-  'task_workers.cpp',
   'worker_application.cpp',
-  'worker_keeper.cpp',
   'worker_messages.cpp',
   'worker_process.cpp',
 )

@@ -13,18 +13,20 @@
 #include <vector>
 
 #include "entities/task_queue.hpp"
-#include "workers/worker_keeper.hpp"
+#include "workers/supervision/restarts.hpp"
+#include "workers/worker_process.hpp"
 
 namespace ovid::workers {
 
-class TaskWorker final : public WorkerKeeper, public entities::TaskRunner {
+/// Used on one thread. It borrows the epoll set, which tells when to call work().
+class TaskWorker final : public entities::TaskRunner {
  public:
-  TaskWorker(WorkerProcess::Setup setup, net::Epoll& epoll)
-      : WorkerKeeper(std::move(setup), &epoll) {}
+  TaskWorker(WorkerProcess::Setup setup, net::Epoll& epoll);
 
   void start(const entities::TaskAttempt& attempt, OnResult on_result) override;
-  void work(base::Time now) override;
-  base::Time deadline() const override;
+  void work(base::Time now);
+  base::Time deadline() const;
+  const Restarts& restarts() const { return restarts_; }
 
  private:
   struct Attempt {
@@ -37,11 +39,15 @@ class TaskWorker final : public WorkerKeeper, public entities::TaskRunner {
     std::optional<base::Time> pinged{};  // while it has not replied
   };
 
+  bool is_ready() const { return current_ && current_->process->lifecycle().is_ready(); }
   void dispatch(base::Time now);
   void send(const entities::TaskAttempt& attempt, Attempt open);
   void review(Worker& worker, base::Time now);
   void retire(const std::string& why);
 
+  const WorkerProcess::Setup setup_;
+  net::Epoll& epoll_;
+  Restarts restarts_;
   std::list<Worker> workers_;
   Worker* current_ = nullptr;                                       // The others are retired.
   std::vector<std::pair<entities::TaskAttempt, Attempt>> waiting_;  // for a worker that is ready

@@ -19,14 +19,14 @@
 #include "entities/kind.hpp"
 #include "exec/child.hpp"
 #include "os/files.hpp"
-#include "workers/handler_worker.hpp"
+#include "workers/direct_worker.hpp"
 #include "workers/worker_messages.hpp"
 
 namespace ovid::workers {
 namespace {
 
-/// A box waits this long for a handler before it postpones the step.
-constexpr std::chrono::milliseconds kHandlerWaitMax{5};
+/// A first worker that exits by itself is started so often before its program counts as broken.
+constexpr std::uint32_t kCrashedFirstStartsMax = 2;
 /// Each draw repeats the request.
 constexpr std::size_t kDecidedDrawsMax = 4096;
 /// A box stands still while it loads a program, so it spends at most this share on failing loads.
@@ -36,13 +36,23 @@ std::string worker_trouble(const std::string& name, const std::string& predicate
   return fmt::format("the program {} {}", name, predicate);
 }
 
-/// Returns what a client is told. The obstacle itself may have paths and the program's output.
-std::string unavailability_text(const HandlerWorker& worker, const std::filesystem::path& program) {
-  std::error_code error;
-  const char* cause = worker.has_found_other_code() ? "has changed" : "cannot start";
-  if (!exists(program, error) && !error) cause = "is missing";
-  return fmt::format("the application's worker is unavailable: {}; see `ovid status`",
-                     worker_trouble(program.filename(), cause));
+/// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
+std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
+                                            const WorkerProcess::Setup& setup) {
+  for (std::uint32_t starts = 1;; ++starts) {
+    auto process = std::make_unique<WorkerProcess>(setup, nullptr, net::now());
+    const Lifecycle& lifecycle = process->lifecycle();
+    while (!lifecycle.has_greeted() && !lifecycle.ending()) {
+      const base::Time now = net::now();
+      process->wait(std::max(process->deadline(), now) - now);
+      process->work(net::now());
+    }
+    if (lifecycle.has_greeted()) return process;
+    const auto& [cause, why] = *lifecycle.ending();
+    if (!(cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) &&
+        !(cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
+      throw base::CannotStart(worker_trouble(name, why));
+  }
 }
 
 /// Throws base::CannotStart.
@@ -87,34 +97,25 @@ bool is_node_script(const std::filesystem::path& program) {
 
 struct WorkerApplication::OwnChild {
   const pid_t parent = getpid();
-  std::optional<HandlerWorker> worker{};
+  std::optional<DirectWorker> worker{};
 };
 
 WorkerApplication::WorkerApplication(std::string name, std::vector<std::string> command)
-    : name_(std::move(name)), command_(std::move(command)) {
-  const WorkerProcess::Setup setup{.command = command_,
+    : name_(std::move(name)), program_{.command = std::move(command)} {
+  const WorkerProcess::Setup setup{.program = program_,
                                    .role = WorkerProcess::Role::Handlers,
                                    .log = [](base::Severity, std::string_view) {}};
-  WorkerProcess process(setup, nullptr, net::now());
-  while (!process.has_greeted() && !process.end()) {
-    const base::Time now = net::now();
-    process.wait(std::max(process.deadline(), now) - now);
-    process.work(net::now());
-  }
-  if (!process.has_greeted()) throw base::CannotStart(worker_trouble(name_, *process.end()));
-  hello_ = process.hello();
-  code_version_ = process.code_version();
-  code_hash_ = process.code_hash();
+  const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup);
+  hello_ = process->hello();
+  code_version_ = process->code().version;
+  code_hash_ = process->code().hash;
   try {
     schema_ = schema_in(hello_);
   } catch (const std::exception& error) {
     throw base::CannotStart(
         worker_trouble(name_, fmt::format("has an invalid description: {}", error.what())));
   }
-  for (const entities::Schema::Type& type : schema_.types)
-    for (const entities::Schema::Method& method : type.methods)
-      if (method.access != entities::Schema::Access::Internal)
-        signatures_[type.stored_name].try_emplace(method.stored_name, type, method);
+  signatures_ = entities::Signatures(schema_);
 }
 
 WorkerApplication::~WorkerApplication() {
@@ -135,19 +136,16 @@ void WorkerApplication::end_child(Child child) {
 }
 
 nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child) {
-  std::optional<HandlerWorker>& worker = own_child(child).worker;
+  std::optional<DirectWorker>& worker = own_child(child).worker;
   const auto log = [child](base::Severity severity, std::string_view line) {
     // The caller learns of everything but the worker's own output from the reply.
     if (severity == base::Severity::Info && child == Child::First)
       std::fputs((std::string(line) + '\n').c_str(), stderr);
   };
   if (!worker)
-    worker.emplace(WorkerProcess::Setup{command_, WorkerProcess::Role::Handlers, code_version_,
-                                        code_hash_, log},
-                   nullptr);
-  nlohmann::json reply;
-  worker->submit(request, [&reply](nlohmann::json& answer) { reply = std::move(answer); });
-  worker->wait(base::kNever);
+    worker.emplace(WorkerProcess::Setup{program_, WorkerProcess::Role::Handlers,
+                                        WorkerProcess::Code{code_version_, code_hash_}, log});
+  nlohmann::json reply = worker->ask(request);
   if (!reply.is_null()) return reply;
   const std::string why = worker_trouble(name_, worker->obstacle());
   worker.reset();
@@ -183,47 +181,18 @@ entities::Outcome WorkerApplication::handle(const entities::Event& event,
 entities::Outcome WorkerApplication::handle_in(Child child, const entities::Event& event,
                                                const entities::StoredState* state,
                                                entities::Environment& environment) {
-  nlohmann::json request = handle_request(event, state, environment.peek_time());
-  if (event.has_caller())
-    if (const auto type = signatures_.find(event.entity.type); type != signatures_.end())
-      if (const auto method = type->second.find(event.method); method != type->second.end())
-        if (std::string why = method->second.bind(request["arguments"].get_ref<std::string&>());
-            !why.empty())
-          return {entities::Outcome::End::Invalid, std::move(why)};
+  entities::HandlerInput input{event, state ? std::optional(*state) : std::nullopt,
+                               environment.peek_time()};
+  if (std::string why = signatures_.bind(input.event); !why.empty())
+    return {entities::Outcome::End::Invalid, std::move(why)};
+  std::string line;
+  write_handle_request(line, input);
+  nlohmann::json request = nlohmann::json::parse(line);
   if (child == Child::Second) request["repeats"] = true;
-  if (find_in_box_) return handle_in_box(std::move(request), event.cause, environment);
   const nlohmann::json reply = ask(
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
   if (has_used_time(reply)) environment.now();
   return outcome_in(reply, event.cause);
-}
-
-entities::Outcome WorkerApplication::handle_in_box(nlohmann::json request,
-                                                   entities::Event::Cause cause,
-                                                   entities::Environment& environment) {
-  HandlerWorker& worker = find_in_box_(*this);
-  if (!worker.obstacle().empty())
-    throw entities::Unavailable{unavailability_text(worker, command_.back())};
-  const auto late = std::make_shared<entities::LateOutcome>();
-  const bool begins = worker.is_idle();
-  worker.submit(std::move(request), [late, cause](const nlohmann::json& reply) {
-    late->is_known = true;
-    if (reply.is_null()) return;
-    late->outcome = outcome_in(reply, cause);
-    late->used_time = has_used_time(reply);
-  });
-  if (begins) worker.wait(net::now() + kHandlerWaitMax);
-  if (!late->outcome) throw entities::Postponed{late};
-  if (late->used_time) environment.now();
-  return *std::move(late->outcome);
-}
-
-bool WorkerApplication::is_busy() const {
-  return find_in_box_ && find_in_box_(*this).is_busy();
-}
-
-bool WorkerApplication::is_unavailable() const {
-  return find_in_box_ && !find_in_box_(*this).obstacle().empty();
 }
 
 std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
@@ -256,7 +225,7 @@ void WorkerLoader::search_beside(const std::string& file) {
 }
 
 const app::AgentKind& WorkerLoader::load(const std::string& type) {
-  if (const auto known = loaded_.find(type); known != loaded_.end()) return known->second.kind;
+  if (const auto known = loaded_.find(type); known != loaded_.end()) return known->second;
   const base::Time began = net::now();
   if (const auto failed = failures_.find(type);
       failed != failures_.end() && began < failed->second.retry_at)
@@ -266,10 +235,9 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   try {
     const auto code = std::make_shared<WorkerApplication>(
         name, worker_command_for(name, (directory_ / name).lexically_normal()));
-    code->run_in_box(find_in_box_);
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
-    return loaded_.emplace(type, Loaded{std::move(kind), code}).first->second.kind;
+    return loaded_.emplace(type, std::move(kind)).first->second;
   } catch (const std::runtime_error& error) {
     failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
     throw base::CannotStart(error.what());
@@ -278,7 +246,7 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
 
 std::map<std::string, std::string> WorkerLoader::application_files(const std::string& type) const {
   constexpr std::size_t kProgramBytesMax = std::size_t{1} << 30;
-  const std::filesystem::path program = loaded_.at(type).application->name();
+  const std::filesystem::path program = type.substr(std::string_view(kWorkerPrefix).size());
   std::map<std::string, std::string> files;
   std::vector<std::filesystem::path> wanted{program};
   // Node.js reads from this file whether a .js file is a module.
@@ -298,16 +266,6 @@ std::map<std::string, std::string> WorkerLoader::application_files(const std::st
   }
   if (!files.contains(program.lexically_normal())) files.clear();
   return files;
-}
-
-void WorkerLoader::run_in_box(FindHandlerWorker find) {
-  find_in_box_ = std::move(find);
-  for (const auto& [type, loaded] : loaded_) loaded.application->run_in_box(find_in_box_);
-}
-
-std::shared_ptr<WorkerApplication> WorkerLoader::application(const std::string& type) const {
-  const auto found = loaded_.find(type);
-  return found == loaded_.end() ? nullptr : found->second.application;
 }
 
 app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {

@@ -21,19 +21,14 @@
 
 namespace ovid::workers {
 
-class HandlerWorker;
-class WorkerApplication;
-
 inline constexpr const char* kWorkerPrefix = "worker:";
 
 /// Returns whether `node` runs this program, or the program of this type.
 bool is_node_script(const std::filesystem::path& program);
 
-/// Returns the worker that a box keeps for the handlers of an application.
-using FindHandlerWorker = std::function<HandlerWorker&(const WorkerApplication&)>;
-
-/// Outside a box, every call blocks. Any thread may call, also in a forked process: each starts its
-/// own children when it first needs them, and their output goes to standard error.
+/// Every call blocks, so a box runs the handlers in a worker of its own (box_workers.hpp). Any
+/// thread may call, also in a forked process: each starts its own children when it first needs
+/// them, and their output goes to standard error.
 class WorkerApplication final : public entities::Application {
  public:
   /// A thread's children are separate processes, which share no global variables. The second only
@@ -55,7 +50,7 @@ class WorkerApplication final : public entities::Application {
 
   /// Returns the reply to a request, which needs no id. If the request exceeds the deadline, or
   /// keeps ending its process, the reply is an `error` that says so. Throws base::CannotStart if
-  /// the program no longer starts. Not for a box.
+  /// the program no longer starts.
   nlohmann::json ask(const nlohmann::json& request, Child child = Child::First);
   /// The same, but it sets `choices`, and repeats the request until `choose`, which is like
   /// Environment::choose, has decided every draw.
@@ -71,13 +66,7 @@ class WorkerApplication final : public entities::Application {
 
   /// The next request to this child starts a new process.
   void end_child(Child child);
-  /// Takes the stored names of a type, and of one of its public methods or queries.
-  const entities::Signature& signature(const std::string& type, const std::string& method) const {
-    return signatures_.at(type).at(method);
-  }
-
-  /// While `find` is not empty, handle() uses that worker, and waits for a few milliseconds only.
-  void run_in_box(FindHandlerWorker find) { find_in_box_ = std::move(find); }
+  const entities::Signatures& signatures() const { return signatures_; }
 
   const entities::Schema& schema() const override { return schema_; }
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
@@ -86,42 +75,30 @@ class WorkerApplication final : public entities::Application {
                              const entities::StoredState& state) override;
   entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override;
-  std::vector<std::string> worker_command() const override { return command_; }
-  bool can_be_late() const override { return true; }
-  bool is_busy() const override;
-  bool is_unavailable() const override;
+  entities::WorkerProgram worker() const override { return program_; }
 
  private:
   struct OwnChild;
 
-  entities::Outcome handle_in_box(nlohmann::json request, entities::Event::Cause cause,
-                                  entities::Environment& environment);
   OwnChild& own_child(Child child);
 
   const std::string name_;
-  const std::vector<std::string> command_;
+  const entities::WorkerProgram program_;
   nlohmann::json hello_;
   std::uint32_t code_version_ = 0;
   std::uint32_t code_hash_ = 0;
   entities::Schema schema_;
-  /// Of public methods and queries, by the stored names of the type and the method.
-  std::map<std::string, std::map<std::string, entities::Signature>> signatures_;
-  FindHandlerWorker find_in_box_;
+  entities::Signatures signatures_;
   std::mutex mutex_;                                                      // guards children_
   std::map<std::pair<long, Child>, std::unique_ptr<OwnChild>> children_;  // by thread id
 };
 
-/// A box finds its loader with dynamic_cast, so derive from this class instead of wrapping it.
 class WorkerLoader : public app::KindLoader {
  public:
   void search_beside(const std::string& file) override;
   const app::AgentKind& load(const std::string& type) override;
   /// Returns an executable, or a script with the modules that it imports by relative paths.
   std::map<std::string, std::string> application_files(const std::string& type) const override;
-  /// Calls WorkerApplication::run_in_box for all applications, including later ones.
-  void run_in_box(FindHandlerWorker find);
-  /// Returns null unless this type has been loaded.
-  std::shared_ptr<WorkerApplication> application(const std::string& type) const;
 
  protected:
   /// Called once for each new kind, in every command. May throw base::CannotStart.
@@ -129,19 +106,14 @@ class WorkerLoader : public app::KindLoader {
                       const std::shared_ptr<WorkerApplication>& /*code*/) {}
 
  private:
-  struct Loaded {
-    app::AgentKind kind;
-    std::shared_ptr<WorkerApplication> application;
-  };
   struct Failure {
     std::string why;
     base::Time retry_at;
   };
 
   std::filesystem::path directory_;
-  std::map<std::string, Loaded> loaded_;
+  std::map<std::string, app::AgentKind> loaded_;
   std::map<std::string, Failure> failures_;
-  FindHandlerWorker find_in_box_;
 };
 
 /// Returns the kind whose loader provides all "worker:" types.

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -44,12 +45,30 @@ std::string reply_text(const nlohmann::json& object, std::string_view name) {
 
 /// Returns a field that has JSON inside its string. Other text would make an entity unreadable.
 std::string reply_json(const nlohmann::json& object, std::string_view name,
-                       const std::string& fallback) {
+                       const std::string& fallback, bool is_checked = false) {
   constexpr int kTypeError = 302;
   std::string text = reply_field_or(object, name, fallback);
-  if (text == fallback || nlohmann::json::accept(text)) return text;
+  if (is_checked || text == fallback || nlohmann::json::accept(text)) return text;
   throw nlohmann::json::type_error::create(
       kTypeError, fmt::format("the field {} is not JSON: {}", name, base::shown(text)), nullptr);
+}
+
+void append_quoted(std::string& to, std::string_view text) {
+  const auto is_special = [](char byte) {
+    return byte == '"' || byte == '\\' || static_cast<unsigned char>(byte) < ' ';
+  };
+  to += '"';
+  for (const auto* plain = text.begin(); plain != text.end();) {
+    const auto* const special = std::find_if(plain, text.end(), is_special);
+    to.append(plain, special);
+    if (special == text.end()) break;
+    if (*special < ' ')
+      fmt::format_to(std::back_inserter(to), "\\u{:04x}", static_cast<int>(*special));
+    else
+      (to += '\\') += *special;
+    plain = special + 1;
+  }
+  to += '"';
 }
 
 double protocol_seconds(base::Duration duration) {
@@ -127,16 +146,17 @@ void describe_methods(entities::Schema::Type& type, const nlohmann::json& method
   }
 }
 
-std::optional<entities::Continuation> continuation_in(const nlohmann::json& next) {
+std::optional<entities::Continuation> continuation_in(const nlohmann::json& next, bool is_checked) {
   if (next.is_null()) return std::nullopt;
-  return entities::Continuation{reply_text(next, "method"), reply_json(next, "context", "[]")};
+  return entities::Continuation{reply_text(next, "method"),
+                                reply_json(next, "context", "[]", is_checked)};
 }
 
-void read_effects(const nlohmann::json& reply, entities::Outcome& outcome) {
-  const auto arguments = [](const nlohmann::json& effect) {
-    return reply_json(effect, "arguments", "[]");
+void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool is_checked) {
+  const auto arguments = [is_checked](const nlohmann::json& effect) {
+    return reply_json(effect, "arguments", "[]", is_checked);
   };
-  outcome.state = reply_json(reply, "state", "");
+  outcome.state = reply_json(reply, "state", "", is_checked);
   outcome.deletes = reply_field_or(reply, "deletes", false);
   for (const nlohmann::json& each : reply_field(reply, "sends"))
     outcome.sends.push_back({{reply_text(each, "entity_type"), reply_text(each, "entity_key")},
@@ -149,8 +169,8 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome) {
   }
   for (const nlohmann::json& each : reply_field(reply, "tasks"))
     outcome.tasks.push_back({reply_text(each, "name"), arguments(each),
-                             continuation_in(reply_field(each, "then")),
-                             continuation_in(reply_field(each, "otherwise"))});
+                             continuation_in(reply_field(each, "then"), is_checked),
+                             continuation_in(reply_field(each, "otherwise"), is_checked)});
 }
 
 std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
@@ -189,26 +209,28 @@ entities::Schema schema_in(const nlohmann::json& hello) {
   return schema;
 }
 
-nlohmann::json handle_request(const entities::Event& event, const entities::StoredState* state,
-                              agent::StepTime time) {
+void write_handle_request(std::string& to, const entities::HandlerInput& input) {
   constexpr std::array kCauses{"call", "query", "send", "timer", "result"};
-  // An initializer list would allocate an array for each pair.
-  nlohmann::json request;
-  request["type"] = "handle";
-  request["cause"] = kCauses.at(static_cast<std::size_t>(event.cause));
-  request["entity_type"] = event.entity.type;
-  request["entity_key"] = event.entity.key;
-  request["method"] = event.method;
-  request["arguments"] = event.arguments;
-  request["state"] = state ? nlohmann::json(state->json) : nlohmann::json();
-  request["state_version"] = state ? state->version : 0;
-  request["now"] = protocol_seconds(time.elapsed);
-  request["unix_time"] = protocol_seconds(time.unix_time);
-  request["choices"] = nlohmann::json::array();
-  return request;
+  // Building a tree would take longer than most handlers do.
+  const auto& [event, state, time] = input;
+  (to += R"({"type":"handle","cause":")") += kCauses.at(static_cast<std::size_t>(event.cause));
+  append_quoted(to += R"(","entity_type":)", event.entity.type);
+  append_quoted(to += R"(,"entity_key":)", event.entity.key);
+  append_quoted(to += R"(,"method":)", event.method);
+  append_quoted(to += R"(,"arguments":)", event.arguments);
+  to += R"(,"state":)";
+  if (state)
+    append_quoted(to, state->json);
+  else
+    to += "null";
+  fmt::format_to(std::back_inserter(to),
+                 R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"choices":[]}})",
+                 state ? state->version : 0, protocol_seconds(time.elapsed),
+                 protocol_seconds(time.unix_time));
 }
 
-entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause) try {
+entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
+                             bool is_checked) try {
   using End = entities::Outcome::End;
   constexpr std::array<std::pair<std::string_view, End>, 5> kEnds{{{"result", End::Returned},
                                                                    {"refusal", End::Refused},
@@ -221,8 +243,8 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
   entities::Outcome outcome{
       .end = end->second, .text = reply_text(reply, end->first), .log = log_in(reply)};
   if (outcome.end != End::Returned) return outcome;
-  read_effects(reply, outcome);
-  outcome.text = reply_json(reply, "result", "null");
+  read_effects(reply, outcome, is_checked);
+  outcome.text = reply_json(reply, "result", "null", is_checked);
   if (cause != entities::Event::Cause::Query && !outcome.deletes && outcome.state.empty())
     return {End::Failed, "the worker's reply has no state"};
   return outcome;

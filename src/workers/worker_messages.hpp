@@ -3,9 +3,11 @@
 // Converts between the values of entities and the messages of the worker protocol
 // (docs/internals/worker-protocol.md).
 
+#include <string>
+
 #include <nlohmann/json.hpp>
 
-#include "entities/application.hpp"
+#include "entities/handler_runner.hpp"
 
 namespace ovid::workers {
 
@@ -13,10 +15,13 @@ namespace ovid::workers {
 /// malformed.
 entities::Schema schema_in(const nlohmann::json& hello);
 
-nlohmann::json handle_request(const entities::Event& event, const entities::StoredState* state,
-                              agent::StepTime time);
-/// A malformed reply is a failure of the handler.
-entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause);
+/// Appends the request as a JSON object without an id, with no `choices` decided. Bytes that are
+/// not ASCII stay as they are.
+void write_handle_request(std::string& to, const entities::HandlerInput& input);
+/// A malformed reply is a failure of the handler. Unless `is_checked`, that includes malformed JSON
+/// within its strings.
+entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
+                             bool is_checked = false);
 bool has_used_time(const nlohmann::json& reply);
 
 /// `type` is "task" or "fake".

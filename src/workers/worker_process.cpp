@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <fstream>
+#include <iterator>
 #include <utility>
 
 #include <fcntl.h>
@@ -16,6 +18,7 @@
 #include "drivers/disk/folder.hpp"
 #include "drivers/net/now.hpp"
 #include "os/parent_death.hpp"
+#include "workers/worker_messages.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -27,22 +30,37 @@ constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kWorkerReadBytes = std::size_t{16} << 10;
 constexpr std::size_t kWorkerFirstOutputBytesMax = 1500;
 constexpr std::chrono::seconds kTaskWorkerStartTimeout{60};
-/// Commands and calls wait for a worker of handlers.
-constexpr std::chrono::seconds kHandlerWorkerStartTimeout{10};
 constexpr std::chrono::milliseconds kWorkerWriteRetryInterval{1};
 /// A process that the worker has forked may keep the socket open, and so hide the worker's exit.
 constexpr std::chrono::seconds kWorkerExitCheckInterval{1};
 constexpr std::chrono::milliseconds kKilledWorkerCheckInterval{10};
-/// A worker that exits may close its socket first, and a signal would then hide its exit status.
-constexpr std::chrono::seconds kWorkerExitTimeMax{1};
+
+/// Returns how many processes the kernel has killed for a lack of memory, also within a cgroup.
+std::uint64_t oom_kills() {
+  std::ifstream statistics("/proc/vmstat");
+  std::string name;
+  for (std::uint64_t count = 0; statistics >> name >> count;)
+    if (name == "oom_kill") return count;
+  return 0;
+}
+
+/// For a child before its exec. When memory runs out, the kernel then kills it instead of its box.
+void volunteer_for_oom_kill() {
+  constexpr std::string_view kFirstVictim = "1000";
+  const disk::Descriptor file(open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC));
+  [[maybe_unused]] const ssize_t written =
+      write(file.number(), kFirstVictim.data(), kFirstVictim.size());
+}
 
 }  // namespace
 
 WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time now)
-    : setup_(setup),
-      started_(now),
+    : Process(now,
+              setup.role == Role::Tasks ? kTaskWorkerStartTimeout : setup.program.start_timeout),
+      setup_(setup),
       replies_(kWorkerReplyBytesMax),
       printed_(kWorkerOutputLineBytesMax) {
+  oom_kills_.fill(oom_kills());
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
     disk::fail("create a socket");
@@ -66,89 +84,108 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
                  [&] {
                    app::keep_only_as_descriptor_3(its_socket.number());
                    app::unblock_all_signals();
-                   app::exec_program(setup.command.at(0), setup.command);
+                   volunteer_for_oom_kill();
+                   app::exec_program(setup.program.command.at(0), setup.program.command);
                  });
   app::kill_group_when_closed({parent_death_pipe_[0].number(), parent_death_pipe_[1].number()},
                               child_->pid());
-  request({{"type", "hello"},
-           {"protocol", kWorkerProtocol},
-           {"role", runs_tasks ? "tasks" : "handlers"}},
-          [this](nlohmann::json& hello) { greeted(hello); });
+  nlohmann::json hello{{"type", "hello"},
+                       {"protocol", kWorkerProtocol},
+                       {"role", runs_tasks ? "tasks" : "handlers"}};
+  if (!runs_tasks && !setup.program.sources.empty()) hello["sources"] = setup.program.sources;
+  request(hello, [this](nlohmann::json& reply) { greeted(reply); });
 }
 
-WorkerProcess::~WorkerProcess() {
-  kill({});
+WorkerProcess::Code WorkerProcess::code() const {
+  // For a kind, the hash 0 means that its code is part of Ovid's program.
+  return {hello_.at("code_version"), std::max(hello_.at("code_hash").get<std::uint32_t>(), 1U)};
 }
 
 void WorkerProcess::greeted(nlohmann::json& hello) {
-  const bool is_first = setup_.code_version == 0;
   if (const nlohmann::json& error = hello["error"]; !error.is_null())
-    return kill("cannot start: " + error.get<std::string>());
-  const int protocol = hello.at("protocol");
-  has_other_code_ = protocol != kWorkerProtocol;
-  if (has_other_code_)
-    return kill(fmt::format(
-        "speaks protocol {}, not {}; {}", protocol, kWorkerProtocol,
-        is_first ? "give it the library of this release, from `ovid new`" : "restart the box"));
-  code_version_ = hello.at("code_version");
-  // For a kind, the hash 0 means that its code is part of Ovid's program.
-  code_hash_ = std::max(hello.at("code_hash").get<std::uint32_t>(), 1U);
-  if (code_version_ == 0 || hello["code_version"] != code_version_)
-    return kill(fmt::format("has the code version {}; expected an integer from 1",
-                            hello["code_version"].dump()));
-  has_other_code_ =
-      !is_first && (code_version_ != setup_.code_version || code_hash_ != setup_.code_hash);
-  if (has_other_code_)
-    return kill(
-        fmt::format("has found other code (version {}, hash {:08x}) than its box runs (version {}, "
-                    "hash {:08x}); restart the box, or put its code back",
-                    code_version_, code_hash_, setup_.code_version, setup_.code_hash));
+    return reject("cannot start: " + error.get<std::string>());
   hello.erase("error");
   hello_ = std::move(hello);
-  has_greeted_ = true;
+  if (const int protocol = hello_.at("protocol"); protocol != kWorkerProtocol)
+    return kill(
+        {Lifecycle::Cause::OtherCode,
+         fmt::format("speaks protocol {}, not {}; {}", protocol, kWorkerProtocol,
+                     setup_.code ? "restart the box"
+                                 : "give it the library of this release, from `ovid new`")});
+  const Code found = code();
+  if (found.version == 0 || hello_["code_version"] != found.version)
+    return reject(fmt::format("has the code version {}; expected an integer from 1",
+                              hello_["code_version"].dump()));
+  if (setup_.code && found != setup_.code)
+    return kill(
+        {Lifecycle::Cause::OtherCode,
+         fmt::format("has found other code (version {}, hash {:08x}) than its box runs (version "
+                     "{}, hash {:08x}); restart the box, or put its code back",
+                     found.version, found.hash, setup_.code->version, setup_.code->hash)});
+  const auto pipelining = hello_.find("pipelining");
+  is_pipelined_ = pipelining != hello_.end() && *pipelining == true;
+  state().greet();
 }
 
 void WorkerProcess::request(const nlohmann::json& request, OnReply on_reply) {
-  open_.emplace(++last_id_, std::move(on_reply));
-  std::string line = request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  line.pop_back();
-  unsent_.push_back(std::move(line) + fmt::format(",\"id\":{}}}\n", last_id_));
+  unsent_ += request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  end_request(std::move(on_reply));
   write_requests();
 }
 
-void WorkerProcess::kill(const std::string& why) {
-  if (std::exchange(is_signalled_, true)) return;
-  is_killed_ = true;
-  kill_reason_ = why;
+void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_finished) {
+  write_handle_request(unsent_, input);
+  end_request([cause = input.event.cause, is_checked = setup_.program.checks_json,
+               on_finished = std::move(on_finished)](const nlohmann::json& reply) {
+    on_finished({outcome_in(reply, cause, is_checked), has_used_time(reply)});
+  });
+  next_write_ = {};
+}
+
+void WorkerProcess::end_request(OnReply on_reply) {
+  open_.emplace_hint(open_.end(), ++last_id_, std::move(on_reply));
+  unsent_.pop_back();
+  fmt::format_to(std::back_inserter(unsent_), ",\"id\":{}}}\n", last_id_);
+}
+
+void WorkerProcess::kill(Lifecycle::Ending reason) {
+  state().kill(std::move(reason));
+  send_kill();
+  next_work_ = {};
+}
+
+void WorkerProcess::send_kill() const {
   child_->send_signal(SIGKILL);
   ::kill(-child_->pid(), SIGKILL);
-  deadline_ = {};
+}
+
+base::Time WorkerProcess::deadline() const {
+  return std::min({next_work_, next_write_, lifecycle().deadline()});
 }
 
 void WorkerProcess::work(base::Time now) {
-  if (end_) return;
+  if (lifecycle().ending()) return;
   const bool has_output = read_output();
   const bool has_replies = read_replies();
-  const auto timeout =
-      setup_.role == Role::Tasks ? kTaskWorkerStartTimeout : kHandlerWorkerStartTimeout;
-  if (!has_greeted_ && now >= started_ + timeout)
-    kill(fmt::format("has not started within {} s: it does not answer `hello` on descriptor 3",
-                     timeout.count()));
-  if (is_killed_ || now >= exit_check_) check_exit(now);
-  deadline_ = has_replies || has_output ? base::Time{} : exit_check_;
+  // Unread replies belong to requests that have not caused the exit.
+  const bool is_due = (now >= exit_check_ && !has_replies) || now >= lifecycle().deadline();
+  if (is_due || !lifecycle().is_open()) check_exit(now);
+  next_work_ = has_replies || has_output ? base::Time{} : exit_check_;
   write_requests();
 }
 
 void WorkerProcess::check_exit(base::Time now) {
-  if (setup_.role == Role::Handlers && !is_killed_ && !open_.empty() && child_->is_stopped()) {
-    was_interrupted_ = true;
-    kill("was stopped by a signal");
-  }
-  exit_check_ = now + (is_killed_ ? kKilledWorkerCheckInterval : kWorkerExitCheckInterval);
+  if (setup_.role == Role::Handlers && lifecycle().is_open() && !open_.empty() &&
+      child_->is_stopped())
+    kill({Lifecycle::Cause::Interruption, "was stopped by a signal"});
   const auto exit = child_->wait_for({});
-  if (!exit && now >= kill_at_) kill("has closed its socket");
+  // A process that the kernel has killed may take a while to go, so the older count is compared.
+  if (!exit && lifecycle().is_open()) oom_kills_ = {oom_kills_[1], oom_kills()};
+  if (!exit) state().tick(now);
+  if (exit || lifecycle().is_killed()) send_kill();
+  exit_check_ =
+      now + (lifecycle().is_open() ? kWorkerExitCheckInterval : kKilledWorkerCheckInterval);
   if (!exit) return;
-  kill({});
   // Its last lines explain a crash, and take at most the capacity of the pipe.
   for (int left = 4; left > 0 && read_output();) --left;
   const auto log_unfinished = [this](std::string_view line) {
@@ -156,68 +193,76 @@ void WorkerProcess::check_exit(base::Time now) {
     return true;
   };
   printed_.feed("\n", log_unfinished, [] {});
-  end_ = kill_reason_.empty() ? fmt::format("has ended ({})", exit->text) : kill_reason_;
-  for (const int signal : {SIGKILL, SIGTERM, SIGINT, SIGHUP})
-    was_interrupted_ |= kill_reason_.empty() && exit->signal == signal;
-  if (has_greeted_ || setup_.role == Role::Tasks) return;
-  if (kill_reason_.empty()) *end_ += " without answering `hello` of the worker protocol";
-  first_output_.erase(first_output_.find_last_not_of(" \r\n") + 1);
-  if (!first_output_.empty()) *end_ += "; it printed: " + base::on_one_line(first_output_);
+  std::string printed;
+  if (!lifecycle().has_greeted() && setup_.role == Role::Handlers) {
+    first_output_.erase(first_output_.find_last_not_of(" \r\n") + 1);
+    if (!first_output_.empty()) printed = "; it printed: " + base::on_one_line(first_output_);
+  }
+  state().exit(ending_of(*exit), printed);
 }
 
-void WorkerProcess::wait(base::Duration timeout) {
+Lifecycle::Ending WorkerProcess::ending_of(const app::ChildProcess::Exit& exit) const {
+  constexpr std::array kInterruptions{SIGKILL, SIGTERM, SIGINT, SIGHUP};
+  if (exit.signal == SIGKILL && oom_kills() > oom_kills_[0])
+    return {Lifecycle::Cause::Crash, fmt::format("has run out of memory ({})", exit.text)};
+  const bool is_silent = !lifecycle().has_greeted() && setup_.role == Role::Handlers;
+  return {std::ranges::count(kInterruptions, exit.signal) > 0 ? Lifecycle::Cause::Interruption
+                                                              : Lifecycle::Cause::Crash,
+          fmt::format("has ended ({}){}", exit.text,
+                      is_silent ? " without answering `hello` of the worker protocol" : "")};
+}
+
+bool WorkerProcess::wait(base::Duration timeout) {
+  write_requests();
   const auto wanted = static_cast<short>(unsent_.empty() ? POLLIN : POLLIN | POLLOUT);
   std::array<pollfd, 2> ends{
-      {{is_killed_ ? -1 : socket_.number(), wanted, 0}, {output_.number(), POLLIN, 0}}};
-  poll(ends.data(), ends.size(),
-       static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(timeout).count()));
+      {{lifecycle().is_open() ? socket_.number() : -1, wanted, 0}, {output_.number(), POLLIN, 0}}};
+  const int ready =
+      poll(ends.data(), ends.size(),
+           static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(timeout).count()));
   // Whatever this leaves unread, the epoll set still reports.
   if (ends[1].revents != 0) read_output();
   if ((ends[0].revents & ~POLLOUT) != 0) read_replies();
-  write_requests();
+  return ready > 0;
 }
 
 void WorkerProcess::write_requests() {
-  while (!unsent_.empty() && !is_killed_) {
-    std::string& line = unsent_.front();
-    const ssize_t count = send(socket_.number(), line.data(), line.size(), MSG_NOSIGNAL);
-    if (count < 0) {  // Either the socket is full, or the next read finds it closed.
-      if (setup_.role == Role::Handlers)
-        deadline_ = std::min(deadline_, net::now() + kWorkerWriteRetryInterval);
-      return;
-    }
-    if (line.erase(0, static_cast<std::size_t>(count)).empty()) unsent_.pop_front();
-  }
+  next_write_ = base::kNever;
+  if (unsent_.empty() || !lifecycle().is_open()) return;
+  const ssize_t count = send(socket_.number(), unsent_.data(), unsent_.size(), MSG_NOSIGNAL);
+  // Otherwise the socket is full, or the next read finds it closed.
+  if (count > 0) unsent_.erase(0, static_cast<std::size_t>(count));
+  if (!unsent_.empty() && setup_.role == Role::Handlers)
+    next_write_ = net::now() + kWorkerWriteRetryInterval;
 }
 
 bool WorkerProcess::read_replies() {
-  if (is_killed_) return false;
+  if (!lifecycle().is_open()) return false;
   std::array<char, kWorkerReadBytes> bytes;
   const ssize_t count = ::read(socket_.number(), bytes.data(), bytes.size());
   if (count <= 0) {
     if (count < 0 && errno == EAGAIN) return false;
-    is_killed_ = true;
-    kill_at_ = net::now() + kWorkerExitTimeMax;
-    deadline_ = {};
+    state().close(net::now());
+    next_work_ = {};
     return false;
   }
   replies_.feed(
       {bytes.data(), static_cast<std::size_t>(count)},
       [this](std::string_view line) {
-        receive(line);
-        return !is_killed_;
+        if (lifecycle().is_open()) receive(line);
+        return lifecycle().is_open();
       },
-      [this] { kill(fmt::format("has sent a line of over {} bytes", kWorkerReplyBytesMax)); });
+      [this] { reject(fmt::format("has sent a line of over {} bytes", kWorkerReplyBytesMax)); });
   return true;
 }
 
 void WorkerProcess::receive(std::string_view line) try {
   auto reply = nlohmann::json::parse(line);
   const auto answered = open_.extract(reply.at("id").get<std::uint64_t>());
-  if (answered.empty()) return kill("has replied to no open request: " + base::shown(line));
+  if (answered.empty()) return reject("has replied to no open request: " + base::shown(line));
   answered.mapped()(reply);
 } catch (const nlohmann::json::exception&) {
-  kill("has sent a malformed reply: " + base::shown(line));
+  reject("has sent a malformed reply: " + base::shown(line));
 }
 
 bool WorkerProcess::read_output() {
@@ -225,7 +270,7 @@ bool WorkerProcess::read_output() {
   const ssize_t count = ::read(output_.number(), bytes.data(), bytes.size());
   if (count == 0) output_ = {};  // Otherwise wait() would never block again.
   if (count <= 0) return false;
-  if (!has_greeted_) {
+  if (!lifecycle().has_greeted()) {
     first_output_.append(bytes.data(), static_cast<std::size_t>(count));
     first_output_.erase(
         0, std::max(first_output_.size(), kWorkerFirstOutputBytesMax) - kWorkerFirstOutputBytesMax);

@@ -285,6 +285,12 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
       found.push_back(
           fmt::format("{} is an application, which needs level {}; run `ovid upgrade` first", name,
                       kKeyedLevel));
+  for (const auto& [name, agent] : change.target.agents)
+    if (agent.logging == Logging::Keyed && agent.attributes.has(kHandlerTimeAttribute) &&
+        layout.level < kHandlerTimeLevel)
+      found.push_back(
+          fmt::format("{} has the attribute {}, which needs level {}; run `ovid upgrade` first",
+                      name, kHandlerTimeAttribute, kHandlerTimeLevel));
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));

@@ -11,6 +11,10 @@
 
 namespace ovid::cluster {
 
+/// An attribute of applications, which a box knows from this level on.
+inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
+inline constexpr Level kHandlerTimeLevel = 5;
+
 inline constexpr const char* kChangeRunning =
     "another change is running; wait for it, or stop it with `ovid apply --abort`";
 

@@ -66,7 +66,6 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
                            entities::Environment& environment) override {
     return steps_.handle(event, state, environment);
   }
-  bool can_be_late() const override { return code_->can_be_late(); }
 
   void end_run() override { steps_.repeat_sample(); }
   void set_traceback(const std::string& text) override { report_.set_traceback(text); }
@@ -190,7 +189,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       shown["sender_type"] = item.sender.type;
       shown["sender_key"] = item.sender.key;
     } else if (item.kind == List::Call) {
-      code_->signature(item.entity.type, item.name).bind(arguments);
+      code_->signatures().at(item.entity.type, item.name).bind(arguments);
       const entities::Reply reply = entities::parse_reply(item.reply).value();
       shown[reply.status == entities::Status::Ok ? "result" : "refusal"] = reply.text;
     }

@@ -226,7 +226,7 @@ func (p *program) hello(id uint64) object {
 	}
 	return object{"id": id, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
-		"workload": p.Workload != nil}
+		"workload": p.Workload != nil, "pipelining": true}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.

@@ -16,7 +16,6 @@
 #include "entities/trace.hpp"
 #include "entities/workload.hpp"
 #include "harness/faults/fake_tasks.hpp"
-#include "harness/faults/late_handlers.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/applications.hpp"
@@ -88,11 +87,9 @@ cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
   simulated.bypasses_channels = run.scenario.is_unreliable;
   if (kind.application)
     simulated.make =
-        app::cluster_kind(
-            entities::kind_of(kind.type.name,
-                              with_late_handlers(run, *kind.application,
-                                                 std::make_shared<RunTwice>(run, kind.application)),
-                              simulated.version, kind.code_hash))
+        app::cluster_kind(entities::kind_of(kind.type.name,
+                                            std::make_shared<RunTwice>(run, kind.application),
+                                            simulated.version, kind.code_hash))
             .make;
   return simulated;
 }

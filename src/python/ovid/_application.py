@@ -1,4 +1,4 @@
-"""The entity classes and tasks of a module, as application.cpp and the task worker use them."""
+"""The entity classes and tasks of a module, as application.cpp and the workers use them."""
 import functools
 import os
 import sys
@@ -10,6 +10,7 @@ from ._entity import Entity, NotYet
 from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
 from ._errors import explain
+from ._import_record import ImportRecord
 from ._json_form import to_json
 from ._kind import Kind, LoadError, import_module, names_agent
 from ._native import Access, End, Question, TaskEnd
@@ -50,6 +51,7 @@ class Application:
 
     def __init__(self, path: str, directory: str) -> None:
         self.path, self.directory = path, directory
+        self._import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
         self.classes: list[type[Entity]] = list(dict.fromkeys(
@@ -93,6 +95,9 @@ class Application:
     def worker_command(self) -> list[bytes]:
         return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.directory,
                                       self.path]))
+
+    def worker_sources(self) -> str:
+        return self._import_record.pack(self.sources)
 
     def _old(self, version: int) -> int | None:
         return version if 0 < version < self.version else None

@@ -6,8 +6,17 @@ import sys
 import types
 import zlib
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 VERSION_MAX = 2**32 - 1
+
+
+class Source(NamedTuple):
+    path: pathlib.Path
+    code: bytes
+
+
+pinned: dict[str, Source] = {}  # by module; if a worker has any, it reads no source from a file
 
 
 def version_of(code: type | types.ModuleType) -> int:
@@ -29,7 +38,15 @@ def _imports(source: bytes, package: str) -> Iterator[str]:
             yield from (f"{module}.{each.name}" for each in node.names)
 
 
-def _read_modules(name: str, file: pathlib.Path, sources: dict[str, bytes]) -> None:
+def _read(name: str, path: pathlib.Path) -> bytes:
+    if not pinned:
+        return path.read_bytes()
+    if name not in pinned or pinned[name].path != path:
+        raise FileNotFoundError(path)
+    return pinned[name].code
+
+
+def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> None:
     """Adds the module and what it imports from its own directory tree.
 
     It goes by the files, because `sys.modules` depends on what else the process has done.
@@ -46,16 +63,16 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, bytes]) -> N
         base = root.joinpath(*each.split("."))
         for path, package in (base / "__init__.py", each), (base.with_suffix(".py"), parent):
             try:
-                sources[each] = path.read_bytes()
-                wanted += _imports(sources[each], package)
+                sources[each] = Source(path, _read(each, path))
+                wanted += _imports(sources[each].code, package)
                 break
             except (OSError, SyntaxError, ValueError, ImportError):
                 pass  # not a module, or one that would fail if it were ever imported
 
 
-def sources_of(modules: Iterable[str]) -> dict[str, bytes]:
+def sources_of(modules: Iterable[str]) -> dict[str, Source]:
     """Returns the source of these imported modules, and of what they import from their trees."""
-    sources: dict[str, bytes] = {}
+    sources: dict[str, Source] = {}
     for name in modules:
         file = getattr(sys.modules.get(name), "__file__", None)
         if file and name.partition(".")[0] not in sys.stdlib_module_names:
@@ -63,16 +80,17 @@ def sources_of(modules: Iterable[str]) -> dict[str, bytes]:
     return sources
 
 
-def files_below(directory: str, sources: dict[str, bytes]) -> dict[str, bytes]:
+def files_below(directory: str, sources: dict[str, Source]) -> dict[str, bytes]:
     """Returns those of these modules that are imported from the directory, by relative path."""
-    return {path: source for name, source in sources.items()
+    return {path: source.code for name, source in sources.items()
             for path in (name.replace(".", "/") + end for end in ("/__init__.py", ".py"))
-            if (file := pathlib.Path(directory, path)).is_file() and file.read_bytes() == source}
+            if (file := pathlib.Path(directory, path)).is_file()
+            and file.read_bytes() == source.code}
 
 
-def hash_of(sources: dict[str, bytes]) -> int:
+def hash_of(sources: dict[str, Source]) -> int:
     """Returns a hash that is never 0."""
-    return zlib.crc32(b"\0".join(source for _, source in sorted(sources.items()))) or 1
+    return zlib.crc32(b"\0".join(sources[name].code for name in sorted(sources))) or 1
 
 
 def code_hash_of(cls: type) -> int:

@@ -9,7 +9,7 @@ from ._peer import Directory
 
 # The first element of an effect, as in hosted_agent.cpp.
 SEND, SET_TIMER, CANCEL_TIMER, APPEND, CHECKPOINT, LOG, COUNT, FAIL = range(8)
-_SEVERITIES = {"debug": 1, "info": 2, "warning": 3, "error": 4}  # as in base::Severity
+SEVERITIES = {"debug": 1, "info": 2, "warning": 3, "error": 4}  # as in base::Severity
 Effect = tuple[Any, ...]
 Time = tuple[int, int]  # elapsed and Unix time, in nanoseconds
 
@@ -98,9 +98,9 @@ class Generator(random.Random):
 
 
 def severity_of(level: str) -> int:
-    if level not in _SEVERITIES:
-        raise ValueError(f"unknown level {level!r}; expected one of {', '.join(_SEVERITIES)}")
-    return _SEVERITIES[level]
+    if level not in SEVERITIES:
+        raise ValueError(f"unknown level {level!r}; expected one of {', '.join(SEVERITIES)}")
+    return SEVERITIES[level]
 
 
 def encode_at_most(value: object, bytes_max: int) -> bytes:

@@ -80,19 +80,19 @@ cluster::ClockValues read_system_clocks() {
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    workers::TaskWorkers& workers, cluster::TraceSink* trace) {
+                                    workers::BoxWorkers& workers, cluster::TraceSink* trace) {
   const BoxOptions& box = options.box;
   auto owned = cluster::make_supervisor(
       {.box = box.name(),
        .spec = spec_of(box.grid, box.kinds),
-       .find_kind = kind_finder(box.kinds),
+       .find_kind = workers.with_handler_workers(kind_finder(box.kinds)),
        .open_death_record = [directory = options.data + "/" +
                                          box.name()] { return map_death_record(directory); },
        .read_clocks = read_system_clocks,
        .trace = trace,
        .program = program_hash(),
        .release = ovid_version(),
-       .make_relay = std::bind_front(&workers::TaskWorkers::make_relay, &workers)});
+       .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers)});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

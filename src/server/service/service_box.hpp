@@ -21,7 +21,7 @@
 #include "server/service/member_discovery.hpp"
 #include "server/service/probe_socket.hpp"
 #include "server/service/readiness.hpp"
-#include "workers/task_workers.hpp"
+#include "workers/box_workers.hpp"
 
 namespace ovid::app {
 
@@ -32,7 +32,7 @@ struct InvalidSecret : base::CannotStart {
 
 /// Appends the supervisor to the agents of a node. It borrows the workers.
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    workers::TaskWorkers& workers,
+                                    workers::BoxWorkers& workers,
                                     cluster::TraceSink* trace = nullptr);
 
 /// What a box knows of its grid when its node starts.
@@ -56,7 +56,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
     observe::Stream& stream;
     Log& log;
     Readiness& readiness;
-    workers::TaskWorkers& workers;
+    workers::BoxWorkers& workers;
   };
 
   /// Opens the gateways, or throws base::CannotStart.

@@ -78,8 +78,6 @@ class Bank final : public entities::Application {
   std::string decoding_error(const entities::EntityId&, const entities::StoredState&) override {
     return {};
   }
-  std::vector<std::string> worker_command() const override { return {}; }
-  bool can_be_late() const override { return true; }
 
  private:
   using Access = entities::Schema::Access;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "../entities/scripted_runner.hpp"
 #include "probe.hpp"
 #include "scenario.hpp"
 
@@ -26,19 +27,10 @@ class LateCounter final : public entities::Application {
     if (event.method != "get")
       outcome.text = outcome.state = std::to_string(std::stoi(outcome.text) + 1);
     if (event.method == "arm") outcome.timers = {{"ring", "[]", std::chrono::seconds(1)}};
-    const bool uses_time = event.method == "clock";
-    if (uses_time)
-      outcome.text = std::to_string(environment.peek_time().elapsed / std::chrono::milliseconds(1));
-    if (std::exchange(is_next_late, false)) {
-      late_ = std::make_shared<entities::LateOutcome>();
-      end_ = {true, outcome, uses_time};
-      throw entities::Postponed{late_};
-    }
-    if (uses_time) environment.now();
+    if (event.method == "clock")
+      outcome.text = std::to_string(environment.now() / std::chrono::milliseconds(1));
     return outcome;
   }
-  bool is_busy() const override { return late_ != nullptr; }
-  void finish() { *std::exchange(late_, nullptr) = end_; }
 
   const entities::Schema& schema() const override { return schema_; }
   std::string decoding_error(const entities::EntityId&, const entities::StoredState&) override {
@@ -47,16 +39,12 @@ class LateCounter final : public entities::Application {
   entities::TaskResult fake(const entities::TaskAttempt&, entities::Environment&) override {
     return {};
   }
-  std::vector<std::string> worker_command() const override { return {}; }
 
-  bool is_next_late = false;
   int runs = 0;
 
  private:
   using Access = entities::Schema::Access;
 
-  std::shared_ptr<entities::LateOutcome> late_;
-  entities::LateOutcome end_;
   const entities::Schema schema_{{{"Counter",
                                    "Counter",
                                    {{"add", "add", Access::Public},
@@ -68,7 +56,9 @@ class LateCounter final : public entities::Application {
 
 struct LateGrid : ProbeGrid {
   LateGrid() : ProbeGrid("probe", false, "") {
-    kinds = app::kind_finder({entities::kind_of("counter", code, 1, 1)});
+    runner->is_slow = [this](const entities::Event&) { return std::exchange(is_next_late, false); };
+    kinds = entities::with_runners(app::kind_finder({entities::kind_of("counter", code, 1, 1)}),
+                                   [shared = runner](const auto&...) { return shared; });
     spec.agents["x"].type = "counter";
     spec.agents["x"].logging = cluster::Logging::Keyed;
     start("abc");
@@ -76,13 +66,16 @@ struct LateGrid : ProbeGrid {
   }
   /// Returns once the handler of the call is running.
   Pending begin_late(char at, const std::string& method) {
-    code->is_next_late = true;
+    is_next_late = true;
     Pending call = begin(at, "Counter/k/" + method);
-    until([this] { return code->is_busy(); });
+    until([this] { return runner->is_late(); });
     return call;
   }
 
   const std::shared_ptr<LateCounter> code = std::make_shared<LateCounter>();
+  const std::shared_ptr<entities::ScriptedRunner> runner =
+      std::make_shared<entities::ScriptedRunner>(code);
+  bool is_next_late = false;
 };
 
 OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
@@ -92,7 +85,7 @@ OVID_SCENARIO(calls_wait_in_order_behind_a_late_handler) {
   grid.run(500);
   const auto read = grid.begin('c', "Counter/k/get");
   grid.run(3500);
-  grid.code->finish();
+  grid.runner->finish();
   same(grid.await(late), "ok 1");
   same(grid.await(write), "ok 2");
   same(grid.await(read), "ok 2");
@@ -107,7 +100,7 @@ OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
   same(grid.await(abandoned), "unknown: x did not reply in time");
   const auto awaited = grid.begin('b', "Counter/k/add");
   grid.run(1000);
-  grid.code->finish();
+  grid.runner->finish();
   same(grid.await(awaited), "ok 2");
 }
 
@@ -117,7 +110,7 @@ OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
   const auto late = grid.begin('b', "Counter/k/clock");
   const auto next = grid.begin_late('b', "clock");  // The entry has both calls.
   grid.run(3000);
-  grid.code->finish();
+  grid.runner->finish();
   const std::int64_t seen = std::stoll(grid.await(late).substr(3));
   // The readings of the followers' clocks may be 200 ms old.
   require(std::stoll(grid.await(next).substr(3)) >= seen + 2800, "the next call got an old time");
@@ -130,10 +123,10 @@ OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
   grid.run(200);
   grid.kill("a");
   same(grid.await(late), "ok 1");
-  grid.code->finish();
+  grid.runner->finish();
   grid.start("a");
-  grid.code->is_next_late = true;
-  grid.until([&] { return grid.code->is_busy(); });
+  grid.is_next_late = true;
+  grid.until([&] { return grid.runner->is_late(); });
   grid.run(200);
   for (const char box : {'a', 'b', 'c'})
     if (grid.status(box).leads) {
@@ -151,7 +144,7 @@ OVID_SCENARIO(a_late_query_runs_once_also_while_its_application_is_paused) {
     grid.code->runs = 0;
     const auto late = grid.begin_late('b', "get");
     grid.run(3500);
-    grid.code->finish();
+    grid.runner->finish();
     same(grid.await(late), "ok 0");
     require(grid.code->runs == 1, "the query has run again");
   };

@@ -1,6 +1,7 @@
 unit_entities = files(
   'call_test.cpp',
   'check/determinism_test.cpp',
+  'handler_runs_test.cpp',
   'host_test.cpp',
   'images_test.cpp',
   'relay_test.cpp',

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,7 +36,6 @@ class ScriptedApplication final : public Application {
   }
   std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
   TaskResult fake(const TaskAttempt&, Environment&) override { return {}; }
-  std::vector<std::string> worker_command() const override { return {}; }
 
   /// Makes the public method `act` change its outcome so.
   void on_act(const std::function<void(Outcome&)>& change) {
@@ -106,6 +106,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   bool is_observed() const override { return false; }
   bool is_backlogged() const override { return hears_of_backlog; }
   bool is_overdue() const override { return false; }
+  std::span<const std::string_view> upcoming_requests() const override { return upcoming; }
   agent::StepTime peek_time() const override {
     return {std::chrono::hours(1000) + elapsed, elapsed};
   }
@@ -126,6 +127,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   base::Duration elapsed{};
   std::optional<base::Duration> wakes_at;
   std::size_t written_bytes = 0;
+  std::span<const std::string_view> upcoming;
   bool hears_of_backlog = false;
   agent::Level log_level = cluster::kLevels.max;
 

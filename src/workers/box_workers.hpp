@@ -1,8 +1,8 @@
 #pragma once
 
-// The workers of a box: one for the tasks of each application that may be placed there, and one for
-// the handlers of each such program. They start with the box, so that they load the same files,
-// even if the box leads no shard for days.
+// The workers of a box: one for the handlers and one for the tasks of each application that may be
+// placed there. They start with the box, so that they load the same files, even if the box leads no
+// shard for days.
 
 #include <functional>
 #include <map>
@@ -12,8 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/layout/layout.hpp"
-#include "cluster/layout/relay.hpp"
+#include "cluster/layout/settings.hpp"
 #include "drivers/net/epoll.hpp"
 #include "drivers/net/source.hpp"
 #include "ovid/app/agent_kinds.hpp"
@@ -23,22 +22,19 @@ namespace ovid::workers {
 
 class HandlerWorker;
 class TaskWorker;
-class WorkerApplication;
-class WorkerLoader;
 
-/// Used on the loop's thread. It borrows the kinds, and outlives the relays that it makes.
-class TaskWorkers final : public net::Source {
+/// Used on the loop's thread. It borrows the kinds, and outlives the hosts and relays that use it.
+class BoxWorkers final : public net::Source {
  public:
   using Log = std::function<void(base::Severity, const std::string&)>;
 
-  TaskWorkers(const app::AgentKinds& kinds, Log log);
-  TaskWorkers(const TaskWorkers&) = delete;
-  TaskWorkers& operator=(const TaskWorkers&) = delete;
-  ~TaskWorkers() override;
+  BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
 
+  /// Returns the same kinds, except that applications run their handlers in these workers.
+  cluster::FindKind with_handler_workers(cluster::FindKind find);
   /// For cluster::Settings::make_relay.
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
-  /// Starts the workers that this box needs, and ends those that no relay uses any more.
+  /// Starts the workers that this box needs, and ends those that nothing uses any more.
   void follow(const cluster::Spec& spec, const std::string& box);
   /// Starts no further attempt of a task. For a box that shuts down.
   void stop() { is_stopped_ = true; }
@@ -53,19 +49,18 @@ class TaskWorkers final : public net::Source {
 
   Wait wait(bool accepts_input) override;
   void read(const Turn& turn) override;
-  /// Returns the worker, which is created if necessary. Its first work() starts a process.
-  std::shared_ptr<TaskWorker> worker_for(const Key& key, const app::AgentKind& kind);
-  HandlerWorker& handlers_of(const WorkerApplication& application);
+  /// These two create the worker if necessary. Its first work() starts a process.
+  std::shared_ptr<HandlerWorker> handler_worker(const Key& key);
+  std::shared_ptr<TaskWorker> task_worker(const Key& key);
   /// Calls `visit` with each worker that still works.
   template <typename Visit>
   void for_each_worker(const Visit& visit);
 
   const app::AgentKinds& kinds_;
   const Log log_;
-  WorkerLoader* const loader_;  // may be null
   net::Epoll epoll_;
-  std::map<std::string, std::unique_ptr<HandlerWorker>> handlers_;  // by program
-  std::map<Key, std::shared_ptr<TaskWorker>> workers_;
+  std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
+  std::map<Key, std::shared_ptr<TaskWorker>> tasks_;
   bool is_booting_ = true;  // until its first workers have started
   bool is_stopped_ = false;
 };

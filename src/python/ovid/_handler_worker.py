@@ -1,0 +1,91 @@
+"""Answers the `handle` requests of a box, in the process that _worker.py serves."""
+import json
+import random
+import threading
+import time
+from json.encoder import encode_basestring_ascii as _quoted
+from typing import Any
+
+from ._application import Application, Outcome
+from ._errors import handler_stack, write
+from ._native import End, Question
+from ._step import SEVERITIES
+
+_LINE_BYTES_MAX = 64 * 2**20
+_SLOW_SECONDS = 2
+_FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
+                 End.INVALID: "invalid", End.FAILED: "error"}
+_NAME_OF_SEVERITY = {number: name for name, number in SEVERITIES.items()}
+
+
+def _continuation(given: tuple[str, str] | None) -> dict[str, str] | None:
+    return {"method": given[0], "context": given[1]} if given else None
+
+
+def _fields(outcome: Outcome) -> dict[str, Any]:
+    text = outcome.text
+    return {
+        _FIELD_OF_END[outcome.end]: text if isinstance(text, str) else text.decode(),
+        "state": outcome.state,
+        "deletes": outcome.deletes,
+        "sends": [{"entity_type": kind, "entity_key": key, "method": method, "arguments": arguments}
+                  for kind, key, method, arguments in outcome.sends],
+        "timers": [{"method": method, "arguments": arguments,
+                    "delay": None if delay is None else delay / 1e9}
+                   for method, arguments, delay in outcome.timers],
+        "tasks": [{"name": name, "arguments": arguments, "then": _continuation(then),
+                   "otherwise": _continuation(otherwise)}
+                  for name, arguments, then, otherwise in outcome.tasks],
+        "log": [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
+                for severity, line in outcome.log]}
+
+
+class HandlerWorker:
+    def __init__(self, application: Application) -> None:
+        self._application = application
+        self._random = random.Random()
+        self._request: dict[str, Any] = {}  # empty between handlers
+        self._used_time = False
+
+    def answer(self, request: dict[str, Any]) -> bytes:
+        """Runs the handler, and returns the line of the reply."""
+        self._request, self._used_time = request, False
+        outcome = self._application.handle(
+            request["entity_type"], request["entity_key"], request["method"],
+            request["arguments"].encode(errors="surrogateescape"), request["state"],
+            request["state_version"], self._ask)
+        self._request = {}
+        _, text, state, deletes, sends, timers, tasks, log = outcome
+        # Only a result is a str. json.dumps would take longer than most handlers do.
+        if isinstance(text, str) and not (deletes or sends or timers or tasks or log):
+            used_time = ',"used_time":true' if self._used_time else ""
+            line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
+                    f'{used_time}}}')
+        else:
+            line = json.dumps({"id": request["id"], "used_time": self._used_time,
+                               **_fields(outcome)})
+        if len(line) > _LINE_BYTES_MAX:
+            line = json.dumps({"id": request["id"], "used_time": self._used_time, "error": (
+                f"its state, result, effects and log have {len(line)} bytes, far over the limits")})
+        return f"{line}\n".encode()
+
+    def _ask(self, question: Question, count: int) -> int:
+        if question == Question.CHOOSE:
+            return self._random.randrange(count)
+        self._used_time = True
+        seconds: float = self._request["now" if question == Question.NOW else "unix_time"]
+        return round(seconds * 1e9)
+
+    def watch(self) -> None:
+        """Starts a thread that prints where a slow handler is, since the box can only kill it."""
+        threading.Thread(target=self._print_slow_handlers, name="watchdog", daemon=True).start()
+
+    def _print_slow_handlers(self) -> None:
+        printed = None
+        while True:
+            request = self._request
+            time.sleep(_SLOW_SECONDS)
+            if request and request is self._request and request is not printed:
+                printed = request
+                write(2, "{entity_type}/{entity_key}/{method}".format_map(request)
+                      + f" has been running for over {_SLOW_SECONDS} s, at:\n{handler_stack()}")

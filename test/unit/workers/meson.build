@@ -1,0 +1,4 @@
+unit_entities += files(
+  'handler_worker_test.cpp',
+  'lifecycle_test.cpp',
+)
