@@ -93,8 +93,9 @@ class Bank(Service):
     def kill_workers(self, _):
         for box in BOXES:
             pid = self.processes[box].pid
-            [worker] = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-            os.kill(int(worker), signal.SIGKILL)
+            handlers, tasks = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+            for worker in handlers, tasks:
+                os.kill(int(worker), signal.SIGKILL)
 
     def kill_all(self, _):
         self.kill(*BOXES)

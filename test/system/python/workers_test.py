@@ -41,7 +41,8 @@ class Chores(Service):
         return int(self.evaluate("os.getpid()"))
 
     def workers(self):
-        return processes_with(f"{self.directory}\0chores\0")
+        """Leaves out the worker of the handlers, which starts first."""
+        return sorted(processes_with(f"{self.directory}\0chores\0"))[1:]
 
     def serves(self, key):
         try:

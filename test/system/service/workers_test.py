@@ -154,7 +154,9 @@ class Boxes(unittest.TestCase):
         service.await_log("waiting for", box=leader)
         self.assertEqual(service.call("kv", "put key 1"), "ok")
         self.assert_fails(hanging.result(), "exceeded the deadline of 10 s", leader)
-        self.assertEqual(run("count"), (200, 2))
+        self.assert_fails(run("count"), "on this entity, and is not run again for", leader)
+        self.assertEqual(run("count", "other"), (200, 1))
+        self.assertEqual(call("/Probe/k/read?expression=count"), (200, 1))
 
     def test_no_child_outlives_its_box(self):
         """A wrapper starts each worker without `exec`, and each worker forks and then hangs."""
@@ -243,6 +245,14 @@ class Commands(unittest.TestCase):
         service.program.write_text("#!/bin/sh\necho 'usage: probe FILE'\nexit 2\n")
         self.assert_refused("the program probe has ended (exit status 2)",
                             "it printed: usage: probe FILE")
+
+    def test_the_first_worker_may_die(self):
+        for marker, end in ("exited", "os._exit(1)"), ("killed", "os.kill(os.getpid(), 9)"):
+            self.service.install("serve(socket.socket(fileno=3))",
+                                 f"os.path.exists('{marker}') or (os.mkdir('{marker}'), {end}); "
+                                 "serve(socket.socket(fileno=3))")
+            self.service.check("check", self.service.file)
+            self.assertTrue((self.service.directory / marker).exists())
 
     def test_a_script_needs_node(self):
         self.service = self.enterContext(Program(program="probe.mjs").install())
