@@ -1,6 +1,7 @@
 entities_files = files(
   'application.cpp',
   'call.cpp',
+  'call_meter.cpp',
   'check/application_state.cpp',
   'check/determinism.cpp',
   'handler_runs.cpp',

@@ -49,6 +49,13 @@ std::optional<Validity::Time> Gateways::certificate_expiry() const {
   return first;
 }
 
+std::map<std::string, entities::ReplyCounts> Gateways::http_replies() const {
+  std::map<std::string, entities::ReplyCounts> open;
+  for (const auto& [name, running] : running_)
+    if (running.gateway.protocol == "http") open.emplace(name, http_replies_.at(name));
+  return open;
+}
+
 void Gateways::shut_down() {
   for (const auto& [name, running] : running_) running.source->shut_down();
 }
@@ -176,7 +183,7 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const ne
 }
 
 std::unique_ptr<StreamServer> Gateways::server_for(const config::Gateway& gateway,
-                                                   const Secrets& secrets) const {
+                                                   const Secrets& secrets) {
   const config::Endpoint& own = gateway.listen.at(settings_.box);
   if (gateway.protocol == "http")
     return std::make_unique<http::Server>(
@@ -186,7 +193,9 @@ std::unique_ptr<StreamServer> Gateways::server_for(const config::Gateway& gatewa
             .agent = gateway.to,
             .code = std::bind_front(settings_.code, gateway.to),
             .access = {secrets.passwords, {own.host, settings_.host}},
-            .unix_time = [] { return std::chrono::system_clock::now().time_since_epoch(); }});
+            .unix_time = [] { return std::chrono::system_clock::now().time_since_epoch(); },
+            .meter = std::bind_front(settings_.meter, gateway.to),
+            .replies = &http_replies_[gateway.name]});
   return std::make_unique<RespServer>(
       settings_.calls, RespServer::Settings{.box = settings_.box,
                                             .agent = gateway.to,

@@ -39,6 +39,8 @@ class Gateways {
     /// Returns this box's code of the application with that name.
     std::function<http::Code(const std::string&)> code;
     std::string host;  ///< of the box
+    /// Returns the meter of the application with that name, or null.
+    std::function<entities::CallMeter*(const std::string&)> meter;
   };
 
   explicit Gateways(Settings settings);
@@ -56,6 +58,8 @@ class Gateways {
   std::vector<std::string> certificate_warnings() const;
   /// When the first of those certificates expires; nullopt without TLS.
   std::optional<Validity::Time> certificate_expiry() const;
+  /// Returns the replies of the open HTTP gateways, by name.
+  std::map<std::string, entities::ReplyCounts> http_replies() const;
   /// Whether every gateway listens, if only with its previous settings.
   bool all_open() const { return running_.size() == wanted_.size(); }
   /// As for one Gateway. Do not call configure() afterwards.
@@ -78,16 +82,16 @@ class Gateways {
   void refuse_invalid_replacement(const std::string& name, const Tls& tls) const;
   std::unique_ptr<Gateway> open(const config::Gateway& gateway, const net::Address& address,
                                 const Secrets& secrets);
-  std::unique_ptr<StreamServer> server_for(const config::Gateway& gateway,
-                                           const Secrets& secrets) const;
+  std::unique_ptr<StreamServer> server_for(const config::Gateway& gateway, const Secrets& secrets);
 
   const Settings settings_;
   const int connections_max_;  // an estimate for INFO; the loop's ClientLimit decides
   bool starting_ = true;
   net::Resolver resolver_;
-  std::map<std::string, net::Resolution> resolved_;  // since the previous configure()
-  std::map<std::string, config::Gateway> wanted_;    // by name
-  std::map<std::string, Running> running_;           // by name
+  std::map<std::string, net::Resolution> resolved_;            // since the previous configure()
+  std::map<std::string, config::Gateway> wanted_;              // by name
+  std::map<std::string, entities::ReplyCounts> http_replies_;  // These outlast a reopening.
+  std::map<std::string, Running> running_;                     // by name
 };
 
 }  // namespace ovid::gateways

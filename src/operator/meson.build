@@ -5,6 +5,7 @@ operator_files = files(
   'discovery.cpp',
   'health.cpp',
   'image_chunks.cpp',
+  'method_health.cpp',
   'operator_server.cpp',
   'requests.cpp',
   'restore.cpp',

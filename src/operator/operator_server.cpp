@@ -9,6 +9,8 @@
 
 #include <fmt/format.h>
 
+#include "entities/requests.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -116,6 +118,7 @@ std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
   rpc::Status::Reply reply{supervisor_.layout(), supervisor_.refreshed_reports(), box.problems,
                            box.warnings};
   for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
+  if (host_.traffic) reply.traffic = host_.traffic();
   return rpc::success<rpc::Status>(std::move(reply));
 }
 
@@ -130,13 +133,18 @@ std::string OperatorServer::execute(const rpc::Call& call, const Sender& sender)
   const std::chrono::milliseconds timeout(std::min(call.timeout_ms, rpc::Call::kTimeoutMsMax));
   const base::ClientId client = supervisor_.calls().connect(
       call.agent, std::bind_front(&OperatorServer::finish_call, this, number), timeout);
-  calls_[number] = {client, sender, host_.now()};
+  const bool is_metered = host_.meter && !call.text.starts_with(entities::kRequestMark);
+  calls_[number] = {
+      client, sender, host_.now(),
+      entities::MeteredCall(is_metered ? host_.meter(call.agent) : nullptr, call.text)};
   supervisor_.calls().call(client, call.text);
   return {};
 }
 
 void OperatorServer::finish_call(std::uint64_t number, cluster::Result result) {
   const auto call = calls_.extract(number);
+  call.mapped().metered.end(result);
+  call.mapped().metered.count();
   call.mapped().sender.respond(rpc::success<rpc::Call>(std::move(result)));
   supervisor_.calls().disconnect(call.mapped().client);
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "cluster/box/supervisor.hpp"
+#include "entities/call_meter.hpp"
 #include "operator/health.hpp"
 #include "operator/image_chunks.hpp"
 #include "operator/requests.hpp"
@@ -34,6 +35,9 @@ class OperatorServer {
     /// Why the boxes cannot run this service file; empty if they can.
     std::function<std::string(const std::string& file)> objection_to;
     std::size_t chunk_bytes = kImageChunkBytes;
+    /// If these are set, the calls of applications are counted, and the status has the figures.
+    std::function<entities::CallMeter*(const std::string& agent)> meter{};
+    std::function<entities::Traffic()> traffic{};
   };
   /// Whose key the sender holds.
   enum class Role : std::uint8_t { Operator, Observer, Box };
@@ -57,6 +61,7 @@ class OperatorServer {
     base::ClientId client{};
     Sender sender{};
     base::Time heard_at{};  // of its connection
+    entities::MeteredCall metered{};
   };
   struct Transfer {
     std::uint64_t attempt = 0;

@@ -15,6 +15,7 @@
 #include "cluster/layout/calls.hpp"
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/fence.hpp"
+#include "entities/call_figures.hpp"
 
 namespace ovid::app::rpc {
 
@@ -59,10 +60,11 @@ struct Status {
     Errors problems{};  ///< of the box itself, such as a gateway that cannot listen
     Errors warnings{};  ///< do not make it unhealthy
     std::map<cluster::GroupId, std::uint64_t> reads{};  ///< see GroupMetrics::reads
+    entities::Traffic traffic{};
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
-    static auto added(auto& self) { return std::tie(self.reads); }
+    static auto added(auto& self) { return std::tie(self.reads, self.traffic); }
   };
   static auto fields(auto&) { return std::tie(); }
 };

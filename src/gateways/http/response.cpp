@@ -1,16 +1,14 @@
 #include "gateways/http/response.hpp"
 
 #include <iterator>
-#include <map>
 #include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace ovid::gateways::http {
-namespace {
 
-std::string_view reason_phrase(int status) {
+const std::map<int, std::string_view>& reason_phrases() {
   static const std::map<int, std::string_view> kPhrases{{200, "OK"},
                                                         {202, "Accepted"},
                                                         {400, "Bad Request"},
@@ -30,10 +28,8 @@ std::string_view reason_phrase(int status) {
                                                         {501, "Not Implemented"},
                                                         {503, "Service Unavailable"},
                                                         {504, "Gateway Timeout"}};
-  return kPhrases.at(status);
+  return kPhrases;
 }
-
-}  // namespace
 
 Response response_for(const Problem& problem, std::string_view detail) {
   const std::string quoted =
@@ -83,7 +79,7 @@ void append_response(std::string& output, const Response& response, const Framin
   fmt::format_to(end,
                  "HTTP/1.1 {} {}\r\nContent-Type: application/{}\r\nContent-Length: {}\r\n"
                  "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n",
-                 response.status, reason_phrase(response.status),
+                 response.status, reason_phrases().at(response.status),
                  response.status == 200 ? "json" : "problem+json", response.body.size() + 1);
   if (!framing.date.empty()) fmt::format_to(end, "Date: {}\r\n", framing.date);
   if (!response.allow.empty()) fmt::format_to(end, "Allow: {}\r\n", response.allow);

@@ -3,6 +3,7 @@
 // The responses of the HTTP gateway. All but results and documents are problems (RFC 9457).
 
 #include <chrono>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -48,6 +49,9 @@ struct Response {
 
   bool operator==(const Response&) const = default;
 };
+
+/// Returns all statuses that the gateway uses.
+const std::map<int, std::string_view>& reason_phrases();
 
 /// `detail` may be any bytes.
 Response response_for(const Problem& problem, std::string_view detail);

@@ -148,6 +148,10 @@ Target::Target(const Request& request) {
   path.remove_prefix(authority.size());
 }
 
+bool is_call_path(std::string_view path) {
+  return path.starts_with('/') && std::ranges::count(path, '/') == 3;
+}
+
 std::optional<Response> denial_of(const Request& request, const Access& access) {
   const Target target(request);
   if (target.authority.find_first_of(" \t/@,") != std::string_view::npos)
@@ -178,7 +182,7 @@ std::optional<Response> rejection_unless_read(const Request& request) {
 std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code) {
   const entities::Schema& schema = *code.schema;
   const std::string_view path = Target(request).path;
-  if (!path.starts_with('/') || std::ranges::count(path, '/') != 3)
+  if (!is_call_path(path))
     return response_for(kNotFound, fmt::format("expected /TYPE/KEY/METHOD, {} or {}; write %2F for "
                                                "a slash in a key",
                                                kOpenApiPath, kHealthPath));

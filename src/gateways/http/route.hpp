@@ -29,6 +29,9 @@ struct Target {
   std::string_view query;
 };
 
+/// Returns whether the path has the form /TYPE/KEY/METHOD.
+bool is_call_path(std::string_view path);
+
 struct Access {
   std::vector<std::string>
       tokens{};  ///< Any of them is accepted. If it is empty, none is required.

@@ -15,6 +15,13 @@ constexpr base::Duration kPollSpacing = std::chrono::milliseconds(5);
 
 }  // namespace
 
+Server::Server(cluster::Calls& calls, Settings settings)
+    : calls_(calls), settings_(std::move(settings)) {
+  // The first increase of a counter is seen only if its zero was collected.
+  if (settings_.replies)
+    for (const auto& [status, phrase] : reason_phrases()) settings_.replies->try_emplace(status);
+}
+
 Server::~Server() {
   if (listener_) calls_.disconnect(*listener_);
 }
@@ -26,8 +33,7 @@ std::unique_ptr<StreamSession> Server::open(std::uint64_t id, std::function<void
 
 std::string Server::refuse_connection() {
   std::string bytes;
-  append_response(bytes, response_for(kNotExecuted, "the box has too many connections"),
-                  {.closes = true, .date = date()});
+  write(bytes, response_for(kNotExecuted, "the box has too many connections"), {.closes = true});
   return bytes;
 }
 
@@ -49,6 +55,27 @@ std::variant<Invocation, Response> Server::route(const Request& request) const {
     return Response{.body = openapi_document(*code.schema, settings_.agent, code.version,
                                              !settings_.access.tokens.empty())};
   return invocation_of(request, code);
+}
+
+entities::MeteredCall Server::begin_call(std::string_view text) const {
+  return {settings_.meter ? settings_.meter() : nullptr, text};
+}
+
+void Server::count_rejection(const Request& request, const Response& response) const {
+  using entities::CallOutcome;
+  const std::string_view path = Target(request).path;
+  if (!is_call_path(path)) return;
+  entities::MeteredCall call = begin_call(path.substr(1));
+  call.end(response.status == kNotFound.status      ? CallOutcome::NotFound
+           : response.status == kNotExecuted.status ? CallOutcome::NotExecuted
+                                                    : CallOutcome::Invalid);
+  call.count();
+}
+
+void Server::write(std::string& output, const Response& response, Framing framing) {
+  framing.date = date();
+  append_response(output, response, framing);
+  if (settings_.replies) ++(*settings_.replies)[response.status];
 }
 
 void Server::watch(const std::string& notice, std::uint64_t session) {

@@ -16,6 +16,7 @@
 
 #include "cluster/layout/calls.hpp"
 #include "core/base/timers.hpp"
+#include "entities/call_meter.hpp"
 #include "gateways/http/route.hpp"
 #include "gateways/protocol/stream_session.hpp"
 
@@ -35,11 +36,14 @@ class Server final : public StreamServer {
     /// A result may also depend on the time or on the code, whose changes have no notice. So a
     /// waiting query is read at least this often, or less often if very many wait.
     base::Duration poll_interval = std::chrono::seconds(1);
+    /// If it is set, it returns the meter of the application, or null while there is none.
+    std::function<entities::CallMeter*()> meter{};
+    /// If it is set, it counts the replies. It must outlive the server.
+    entities::ReplyCounts* replies = nullptr;
   };
 
   /// Borrows `calls`.
-  Server(cluster::Calls& calls, Settings settings)
-      : calls_(calls), settings_(std::move(settings)) {}
+  Server(cluster::Calls& calls, Settings settings);
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
   ~Server() override;
@@ -58,6 +62,10 @@ class Server final : public StreamServer {
 
   /// Returns the call that a complete request stands for, or else its response.
   std::variant<Invocation, Response> route(const Request& request) const;
+  entities::MeteredCall begin_call(std::string_view text) const;
+  /// Counts a request that route() has answered, if it was meant as a call.
+  void count_rejection(const Request& request, const Response& response) const;
+  void write(std::string& output, const Response& response, Framing framing);
   /// From now on the session is woken by this notice, and whenever one may have been lost.
   void watch(const std::string& notice, std::uint64_t session);
   void receive(const cluster::Notice& notice);

@@ -33,6 +33,7 @@ Session::Session(Server& server, std::uint64_t id, std::function<void()> on_outp
 }
 
 Session::~Session() {
+  metered_.count();
   server_.waiting_.erase({invocation_.notice, id_});
   server_.timers_.cancel(id_);
   server_.sessions_.erase(id_);
@@ -129,7 +130,10 @@ void Session::end_input() {
 
 void Session::begin_request() {
   auto routed = server_.route(parser_.request());
-  if (const auto* response = std::get_if<Response>(&routed)) return respond(*response);
+  if (const auto* response = std::get_if<Response>(&routed)) {
+    server_.count_rejection(parser_.request(), *response);
+    return respond(*response);
+  }
   parser_.reset();
   invocation_ = std::get<Invocation>(std::move(routed));
   wait_until_ = server_.now_ + invocation_.wait;
@@ -141,11 +145,13 @@ void Session::call() {
   base::check(state_ == State::Reading || invocation_.is_query, "only a query is repeated");
   state_ = State::Calling;
   is_woken_ = false;
+  metered_ = server_.begin_call(invocation_.text);
   caller_.call(invocation_.text);
 }
 
 void Session::complete(const cluster::Result& result) {
   base::check(state_ == State::Calling, "each call has one result");
+  metered_.end(result);
   Response response = response_for(result, invocation_.is_query);
   const bool has_failed = response.status == kNotExecuted.status;
   if (!invocation_.notice.empty() && (has_failed || response.status == kNotYet.status)) {
@@ -168,8 +174,8 @@ void Session::continue_waiting() {
 
 void Session::respond(const Response& response, bool is_in_sync) {
   framing_.closes |= !is_in_sync || is_draining_;
-  framing_.date = server_.date();
-  append_response(output_.bytes, response, framing_);
+  server_.write(output_.bytes, response, framing_);
+  metered_.count();
   state_ = std::exchange(framing_, {}).closes ? State::Closing : State::Reading;
   if (state_ == State::Closing) input_.consume(input_.view().size());
   is_starved_ = input_.view().empty();

@@ -89,7 +89,8 @@ class Session final : public StreamSession {
   base::Time wait_until_{};
   base::Time read_at_{};  // when the waiting query is read again
   bool is_woken_ = false;
-  Response latest_;  // of the waiting query
+  Response latest_;                // of the waiting query
+  entities::MeteredCall metered_;  // A query that waits counts once, as its last read.
 
   Caller caller_;
 };

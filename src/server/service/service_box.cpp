@@ -124,6 +124,7 @@ ServiceBox::ServiceBox(const Parts& parts)
       trim_due_(net::now() + kServiceTick),
       local_gateways_(name_, std::filesystem::path(parts.options.data) / name_,
                       parts.options.box.trust_local_keys),
+      meters_(parts.options.box.kinds, parts.supervisor),
       gateways_({.loop = parts.loop,
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
@@ -131,12 +132,23 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
                  .code = std::bind_front(code_of, std::cref(parts.options.box.kinds),
                                          std::cref(parts.supervisor)),
-                 .host = local_.boxes.at(parts.options.box.box).host}),
-      operators_(parts.supervisor, {local_.name, name_, net::now, [this] { return condition(); },
-                                    [this](const std::string& file) {
-                                      return file_objection(parse_applied({file}),
-                                                            parts_.supervisor.layout().level);
-                                    }}),
+                 .host = local_.boxes.at(parts.options.box.box).host,
+                 .meter = std::bind_front(&CallMeters::find, &meters_)}),
+      operators_(parts.supervisor,
+                 {.service = local_.name,
+                  .box = name_,
+                  .now = net::now,
+                  .condition = [this] { return condition(); },
+                  .objection_to =
+                      [this](const std::string& file) {
+                        return file_objection(parse_applied({file}),
+                                              parts_.supervisor.layout().level);
+                      },
+                  .meter = std::bind_front(&CallMeters::find, &meters_),
+                  .traffic =
+                      [this] {
+                        return entities::Traffic{meters_.figures(), gateways_.http_replies()};
+                      }}),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {
   applied_ = parse_applied(parts_.known.members.files);

@@ -17,6 +17,7 @@
 #include "operator/discovery.hpp"
 #include "operator/operator_server.hpp"
 #include "server/options/node_options.hpp"
+#include "server/service/call_meters.hpp"
 #include "server/service/gateway_settings.hpp"
 #include "server/service/member_discovery.hpp"
 #include "server/service/probe_socket.hpp"
@@ -111,6 +112,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   rpc::Errors gateway_errors_;
   rpc::Errors gateway_warnings_;
   LocalGatewaySettings local_gateways_;
+  CallMeters meters_;
   gateways::Gateways gateways_;
   OperatorServer operators_;
   Discovery discovery_;

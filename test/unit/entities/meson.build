@@ -1,4 +1,5 @@
 unit_entities = files(
+  'call_meter_test.cpp',
   'call_test.cpp',
   'check/determinism_test.cpp',
   'handler_runs_test.cpp',

@@ -47,7 +47,9 @@ class HttpClient {
                              return Code{&kShopSchema, 1, [this] { return is_outdated; }};
                            },
                        .access = {std::move(tokens), {"a.example.org"}},
-                       .poll_interval = seconds(10)}),
+                       .poll_interval = seconds(10),
+                       .meter = [this] { return &meter; },
+                       .replies = &replies}),
         session(server.open(1, [] {}, {})) {}
 
   /// These three return the status of the next response, or 0 if there is none.
@@ -71,6 +73,9 @@ class HttpClient {
 
   bool is_outdated = false;
   HeldCalls calls;
+  entities::CallMeter meter{
+      {kShopSchema, 1, [this] { return now; }, [] { return std::uint64_t{}; }}};
+  entities::ReplyCounts replies;
   Server server;
   std::unique_ptr<StreamSession> session;
   base::Time now{};
@@ -278,6 +283,33 @@ TEST_F(HttpSession, AWaitEndsAtItsDeadlineOrWithItsBox) {
   session->shut_down();
   EXPECT_EQ(pass({}), 503);
   EXPECT_TRUE(session->finished());
+}
+
+TEST_F(HttpSession, AWaitingQueryCountsOnceWithTheLatencyOfItsLastRead) {
+  send(http_get("/Order/17/result?wait=30"));
+  reply("not-yet ");
+  pass(seconds(10));
+  pass(seconds(2));
+  EXPECT_EQ(reply("ok 1"), 200);
+  const entities::CallCounts counts = meter.figures().methods.at("Order.result").counts;
+  EXPECT_EQ(counts.outcomes, (std::vector<std::uint64_t>{1, 0, 0, 0, 0, 0, 0, 0, 0}));
+  EXPECT_EQ(counts.latency, seconds(2));
+}
+
+TEST_F(HttpSession, EveryReplyAndEveryCallIsCounted) {
+  EXPECT_EQ(send(http_post("{")), 400);
+  EXPECT_EQ(send(http_get("/Order/17/expire")), 404);
+  EXPECT_EQ(send(http_get("/favicon.ico")), 404);
+  server.refuse_connection();
+  send(http_post("{}"));
+  session.reset();
+  EXPECT_EQ(replies.at(500), 0U);
+  std::erase_if(replies, [](const auto& each) { return each.second == 0; });
+  EXPECT_EQ(replies, (entities::ReplyCounts{{400, 1}, {404, 2}, {503, 1}}));
+  const auto methods = meter.figures().methods;
+  using Counts = std::vector<std::uint64_t>;
+  EXPECT_EQ(methods.at("Order.place").counts.outcomes, (Counts{0, 0, 0, 1, 0, 0, 0, 0, 1}));
+  EXPECT_EQ(methods.at("(unknown)").counts.outcomes, (Counts{0, 0, 0, 0, 1, 0, 0, 0, 0}));
 }
 
 TEST_F(HttpSession, ACallThatHasBegunIsAnsweredDuringAShutdown) {

@@ -1,0 +1,1 @@
+unit_entities += files('method_health_test.cpp')
