@@ -39,6 +39,30 @@ groups:
         annotations:
           summary: The agent of group {{ $labels.group }} is failing; see `ovid status`
 
+      # The gauge may flicker while some calls succeed. Errors can quote users' data, so they are no
+      # labels.
+      - alert: MethodFailing
+        expr: avg_over_time(ovid_method_failing[2m]) > 0.5
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.method }} of {{ $labels.agent }} keeps failing; `ovid status` has its latest
+            error
+
+      - alert: CallsUnserved
+        expr: >-
+          sum without (node, method, outcome)
+          (rate(ovid_calls_total{outcome=~"not_executed|unknown"}[2m]))
+          > 0.1 * sum without (node, method, outcome) (rate(ovid_calls_total[2m]))
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            More than a tenth of the calls of {{ $labels.agent }} are not executed, or time out
+
       - alert: DiskSlow
         expr: max without (group) (ovid_disk_state) == 1
         for: 1m

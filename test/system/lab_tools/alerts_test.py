@@ -75,6 +75,23 @@ class AlertsTest(unittest.TestCase):
             replicas = [series("ovid_agent_failing", values, node=box, group="x") for box in "ab"]
             self.assert_firing(grid() + replicas, *alerts)
 
+    def test_a_method_that_keeps_failing_is_reported(self):
+        for values, alerts in (("0x10", ()), ("1x4 0x5", ()), ("0x8 1 0", ()),
+                               ("0x4 1x5", ("MethodFailing",)),
+                               ("0x4 1 1 1 1 0 1", ("MethodFailing",))):
+            failing = series("ovid_method_failing", values, agent="shop", method="Order.place")
+            self.assert_firing(grid() + [failing], *alerts)
+
+    def test_calls_that_stay_unserved_are_reported_once_but_no_failover_or_bad_request(self):
+        for outcome, values, alerts in (("unknown", "0+20x10", ("CallsUnserved",)),
+                                        ("not_executed", "0+20x10", ("CallsUnserved",)),
+                                        ("unknown", "0+2x10", ()), ("unknown", "0x7 500x2", ()),
+                                        ("invalid", "0+500x10", ()), ("failed", "0+500x10", ())):
+            calls = [series("ovid_calls_total", counts, node=box, agent="shop", method="A.b",
+                            outcome=each)
+                     for box in "ab" for each, counts in (("ok", "0+100x10"), (outcome, values))]
+            self.assert_firing(grid() + calls, *alerts)
+
     def test_a_slow_or_blocked_disk_is_reported(self):
         for values, alerts in (("0x10", ()), ("0x4 1x5", ("DiskSlow",)),
                                ("0x4 2x5", ("DiskBlocked",))):

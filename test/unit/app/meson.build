@@ -8,3 +8,4 @@ unit_app += files(
   'seed_runs_test.cpp',
   'sim_command_test.cpp',
 )
+unit_entities += files('method_report_test.cpp')

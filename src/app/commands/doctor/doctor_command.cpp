@@ -176,6 +176,7 @@ int run_remote_doctor(const RemoteGrid& plan, const DoctorOptions& options) {
   if (plan.grid.is_service() && std::none_of(findings.begin(), findings.end(), is_wrong)) {
     const Survey survey = GridClient(plan.file, options.key).survey();
     std::ranges::move(diagnose_disks(plan, survey.reports), std::back_inserter(findings));
+    std::ranges::move(diagnose_methods(survey), std::back_inserter(findings));
     for (std::size_t id = 0; id < boxes.size(); ++id)
       if (const auto own = survey.replies.find(boxes[id].member.name); own != survey.replies.end())
         for (const std::string& problem : own->second.problems)

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "core/wire/envelope.hpp"
+#include "operator/method_health.hpp"
 #include "os/invocation.hpp"
 #include "os/version.hpp"
 #include "server/security/credentials.hpp"
@@ -162,6 +163,18 @@ std::vector<Finding> diagnose_disks(const RemoteGrid& plan, const cluster::Repor
                           "check the disk, or replace the box with `ovid apply`",
                           report.disk == cluster::DiskHealth::Blocked});
   }
+  return findings;
+}
+
+std::vector<Finding> diagnose_methods(const Survey& survey) {
+  std::vector<Finding> findings;
+  for (const MethodHealth& each : review_methods(survey))
+    if (each.state != MethodHealth::State::Working)
+      findings.push_back({"failing_method",
+                          {},
+                          "The method " + complaint_about(each),
+                          "find the error in the leader's log, and roll out corrected code",
+                          each.is_problem()});
   return findings;
 }
 

@@ -10,6 +10,7 @@
 #include "app/commands/doctor/finding.hpp"
 #include "cluster/layout/report.hpp"
 #include "drivers/net/operator_client.hpp"
+#include "operator/session.hpp"
 #include "ovid/config/configuration.hpp"
 
 namespace ovid::app {
@@ -30,5 +31,6 @@ struct RemoteBox {
 std::vector<RemoteBox> ask_identities(net::OperatorClient& client, const RemoteGrid& plan);
 std::vector<Finding> diagnose(const RemoteGrid& plan, const std::vector<RemoteBox>& boxes);
 std::vector<Finding> diagnose_disks(const RemoteGrid& plan, const cluster::Reports& reports);
+std::vector<Finding> diagnose_methods(const Survey& survey);
 
 }  // namespace ovid::app

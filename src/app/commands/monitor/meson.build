@@ -1,4 +1,5 @@
 app_commands_monitor_files = files(
+  'call_metrics.cpp',
   'feed_choice.cpp',
   'feed_news.cpp',
   'metrics_command.cpp',

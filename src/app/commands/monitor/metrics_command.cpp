@@ -20,6 +20,7 @@
 #include <prometheus/metric_family.h>
 
 #include "analysis/feed/metrics.hpp"
+#include "app/commands/monitor/call_metrics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
 #include "cli/results.hpp"
 #include "config/box_reader.hpp"
@@ -153,9 +154,11 @@ std::unique_ptr<prometheus::Exposer> serve(const config::Endpoint& address) try 
 
 int run_metrics(const MetricsOptions& options) {
   const auto shared = std::make_shared<Shared>();
+  const auto calls = options.feeds.service ? make_call_metrics(options.feeds) : nullptr;
   const config::Endpoint address = scrape_address(options);
   const auto server = serve(address);
   server->RegisterCollectable(shared);
+  if (calls) server->RegisterCollectable(calls);
   zmq::context_t context = net::make_context();
   net::FeedListener listener = listen_to(context, options.feeds, {"figures_", "session_ended"});
   print_error(

@@ -7,6 +7,7 @@ app_commands_operate_files = files(
   'entities_command.cpp',
   'file_differences.cpp',
   'fatal_call.cpp',
+  'method_report.cpp',
   'operator_commands.cpp',
   'progress.cpp',
   'request_rates.cpp',

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "app/commands/operate/method_report.hpp"
 #include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/upgrade.hpp"
@@ -20,6 +21,8 @@ namespace ovid::app {
 namespace {
 
 constexpr const char* kKeyRemedy = "Pass the key of an operator or an observer with `--key`.";
+constexpr const char* kFailingCodeRemedy =
+    "Find the error in the leader's log, and roll out corrected code.";
 
 struct StatusProblems {
   std::string file;  // the service file
@@ -126,8 +129,7 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group,
   if (const std::string outage = health.group_outage(group); !outage.empty()) problems.add(outage);
   const std::string failure = health.agent_failure(group);
   if (!failure.empty())
-    problems.add(health.layout.group_name(group) + " " + failure,
-                 "Find the error in the leader's log, and roll out corrected code.");
+    problems.add(health.layout.group_name(group) + " " + failure, kFailingCodeRemedy);
   const auto max_version = health.layout.max_version(plan.agent);
   std::set<cluster::BoxNumber> boxes(plan.boxes.begin(), plan.boxes.end());
   if (latest)
@@ -155,6 +157,16 @@ void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
     for (const auto& [group, replica] : report.replicas)
       if (!replica.warning.empty() && survey.layout.groups.contains(group))
         warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
+}
+
+StatusJson report_methods(const Survey& survey, StatusProblems& problems, rpc::Errors& warnings) {
+  const std::vector<MethodHealth> methods = review_methods(survey);
+  for (const MethodHealth& each : methods)
+    if (each.is_problem())
+      problems.add(complaint_about(each), kFailingCodeRemedy);
+    else if (each.state != MethodHealth::State::Working)
+      warnings.push_back(complaint_about(each));
+  return methods_status(methods);
 }
 
 StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProblems& problems) {
@@ -191,6 +203,7 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const std::string& each :
        cluster::version_warnings(layout, survey.reports, config::kStoreProtocol))
     warnings.push_back(each);
+  const StatusJson methods = report_methods(survey, problems, warnings);
   return {
       {"name", grid.service().name},
       {"healthy", problems.texts.empty()},
@@ -208,7 +221,9 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
       {"problems", problems.texts},
       {"warnings", warnings},
       {"boxes", boxes},
-      {"groups", groups}};
+      {"groups", groups},
+      {"methods", methods},
+      {"http", http_status(survey)}};
 }
 
 }  // namespace
