@@ -8,6 +8,7 @@ import shutil
 import signal
 import urllib.parse
 
+import ovid
 import pytest
 import support
 from stepper_test import request
@@ -92,7 +93,7 @@ def test_the_server_answers_only_its_page_and_needs_no_grid(service):
     assert request(address, "/status", "0", **{"X-Ovid-Token": ""})[0] == 403
     assert request(address, "/status")[0] == 404
     for body in "", "[]", '{"agent": 1}', '{"agent": "kv"}', '{"agent": "kv", "subject": "A/b"}':
-        assert request(address, "/show", body)[0] == 400
+        assert request(address, "/show", body)[0] == request(address, "/keys", body)[0] == 400
     assert news(address, 10 ** 9)["samples"] == []
     assert next_view(address)["problems"] == service.status()["problems"] != []
     second = service.run("status", service.file, "--serve", "--port", "7000")
@@ -142,6 +143,7 @@ def test_the_page_follows_a_store_through_failures(service, page):
     service.kill(leader)
     assert not next(box["up"] for box in next_view(address)["boxes"] if box["name"] == leader)
     shows(page, "findings", f"box {leader}: connection refused")
+    shows(page, "verdict", "Degraded")
     remedy = f"ovid run {service.file} {leader}"
     shows(page, "findings", remedy)
     page.run("""getSelection().selectAllChildren([...document.querySelectorAll("#findings code")]
@@ -150,6 +152,7 @@ def test_the_page_follows_a_store_through_failures(service, page):
     service.processes[frozen].send_signal(signal.SIGSTOP)
     shows(page, "findings", f"box {frozen}: no ")
     shows(page, "groups", "no leader")
+    shows(page, "verdict", "✕ Down, ")
     assert page.run("return `${getSelection()}`").endswith(remedy)
     photograph(page, "outage")
     service.processes[frozen].send_signal(signal.SIGCONT)
@@ -157,7 +160,7 @@ def test_the_page_follows_a_store_through_failures(service, page):
     shows(page, "verdict", "Healthy")
 
     service.kill("a", "b", "c")
-    shows(page, "verdict", "Unreachable")
+    shows(page, "verdict", "Down or unreachable")
     service.start_all()
     shows(page, "verdict", "Healthy")
     next_view(address)
@@ -203,9 +206,46 @@ def test_the_page_follows_a_change_of_plain_agents(service, page):
     shows(page, "summary", "4 of 4")
 
 
+def check_failing_calls(service, page):
+    with ovid.Client(str(service.directory / service.file)) as client:
+        for key in range(70):
+            client.application("it").call_by_name("Mailbox", f"k{key}", "remind", seconds=999,
+                                                  text="")
+        for key in range(6):
+            with pytest.raises(ovid.HandlerFailed):
+                client.application("it").call_by_name("Mailbox", f"k{key}", "crash")
+    shows(page, "verdict", "Degraded, 1 problem")
+    shows(page, "findings", "Mailbox.crash of it keeps failing")
+    shows(page, "methods", f"RuntimeError: {MARKUP}")
+    first = page.run("return document.querySelector('#methods tbody tr').innerText")
+    assert re.match(r"Mailbox.crash ✕ failing\s+[\d.]+\s+✕ 100 %(\s+[\d.]+ m?s){2}\s+6\s+0\s+6\s",
+                    first)
+
+
+def check_the_list_of_entities(page):
+    def names():
+        return page.run("return [...document.querySelectorAll('#listed li')]"
+                        ".map((each) => each.innerText)")
+
+    page.run("byId('type').value = 'Mailbox'; byId('type').dispatchEvent(new Event('change'))")
+    shows(page, "listed", "1 to 60 of 72")
+    listed = names()
+    photograph(page, "entities")
+    click(page, "#next")
+    shows(page, "listed", "61 to 72 of 72")
+    assert sorted(listed + names()) == sorted(
+        f"Mailbox/{key}" for key in [MARKUP, "other", *(f"k{each}" for each in range(70))])
+    click(page, "#previous")
+    shows(page, "listed", "1 to 60 of 72")
+    click(page, "#listed .link")
+    shows(page, "found", '"sent bad"')
+    assert page.run("return document.querySelectorAll('img, #listed b, #methods b').length") == 0
+
+
 def test_an_application_shows_its_work_and_its_text_stays_text(service, page):
     source = pathlib.Path(__file__).with_name("mailboxes.py").read_text()
-    (service.directory / "mailboxes.py").write_text(source.replace("a bad letter", MARKUP))
+    (service.directory / "mailboxes.py").write_text(
+        source.replace("a bad letter", MARKUP).replace("boom", MARKUP))
     service.configure({**store_service(), "gateways": {},
                        "agents": {"it": {"type": "python:mailboxes", "replicas": 3, "shards": 2}}})
     service.check("keys", service.file)
@@ -244,9 +284,16 @@ def test_an_application_shows_its_work_and_its_text_stays_text(service, page):
         [404, 404, 200]
     assert len(json.loads(service.check("entities", service.file, "it", "parked", "--json"))) == 1
 
+    check_failing_calls(service, page)
+    check_the_list_of_entities(page)
+    assert json.loads(request(address, "/keys", '{"agent": "it", "type": "Other"}')[1]) == \
+        {"entities": [], "cursor": None}
+
     key = next(service.directory.glob("*.keys/observer*.key_secret"))
     address = serve(service, "--key", str(key), name="observer")
     page.visit(address)
     shows(page, "applications", "may not look up entities")
     shows(page, "work", "▲ 1")
-    assert "requires an operator key" in request(address, "/show", change)[1]
+    shows(page, "methods", "Mailbox.crash")
+    for path in "/show", "/keys":
+        assert "requires an operator key" in request(address, path, change)[1]

@@ -5,6 +5,7 @@ app_commands_operate_files = files(
   'backup_salvage.cpp',
   'call_command.cpp',
   'entities_command.cpp',
+  'entity_list.cpp',
   'file_differences.cpp',
   'fatal_call.cpp',
   'method_report.cpp',
@@ -20,9 +21,11 @@ app_commands_operate_files = files(
   'upgrade_command.cpp',
 )
 status_page_files = files(
+  'page/calls.js',
   'page/chart.js',
   'page/dom.js',
   'page/entities.js',
+  'page/entity_list.js',
   'page/grid.js',
   'page/main.js',
   'page/status.css',

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <stdexcept>
 #include <thread>
 #include <utility>
@@ -16,6 +17,8 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/operate/entities_command.hpp"
+#include "app/commands/operate/entity_list.hpp"
+#include "app/commands/operate/method_report.hpp"
 #include "app/commands/operate/request_rates.hpp"
 #include "app/commands/operate/status_report.hpp"
 #include "cli/results.hpp"
@@ -62,6 +65,30 @@ const char* stage_name(const cluster::Layout& layout) {
   return "abort";
 }
 
+/// Returns the groups of agents that are paused or cannot execute calls. The others serve.
+std::vector<std::string> stopped_groups(const GridHealth& health) {
+  std::vector<std::string> names;
+  for (const auto& [group, plan] : health.layout.groups) {
+    if (plan.agent == cluster::kController) continue;
+    const auto leader = cluster::leader_of(health.reports, group);
+    const auto cause =
+        leader ? cluster::status_of(health.reports, *leader, group)->cause : cluster::Cause::None;
+    if (plan.paused || !health.group_outage(group).empty() ||
+        cause == cluster::Cause::CannotStart || cause == cluster::Cause::HeldBack)
+      names.push_back(health.layout.group_name(group));
+  }
+  return names;
+}
+
+/// Returns the types in the code of any box, by application.
+std::map<std::string, std::set<std::string>> entity_types(const Survey& survey) {
+  std::map<std::string, std::set<std::string>> types;
+  for (const auto& [box, reply] : survey.replies)
+    for (const auto& [agent, figures] : reply.traffic.applications)
+      types[agent].insert(figures.types.begin(), figures.types.end());
+  return types;
+}
+
 /// Surveys the grid on one thread, and keeps the results for the threads of the server.
 class StatusMonitor {
  public:
@@ -81,6 +108,7 @@ class StatusMonitor {
     const std::chrono::duration<double> time = surveyed_at_ - started_at_;
     StatusJson sample{{"time", time.count()},
                       {"healthy", view["healthy"]},
+                      {"down", survey.layout.grid == 0 || !view["stopped"].empty()},
                       {"agents", measure_rates(survey, view["groups"])}};
     const std::lock_guard lock(mutex_);
     view_ = page_text_of(view);
@@ -136,6 +164,9 @@ class StatusMonitor {
     StatusJson view = std::move(report.json);
     view["findings"] = std::move(findings);
     view["applications"] = applications;
+    view["types"] = entity_types(survey);
+    view["stopped"] = stopped_groups(survey.health());
+    recent_calls_.measure(survey, surveyed_at_, view["methods"]);
     view["is_observer"] = is_observer();
     view["progress"] = change_progress(survey.layout);
     return view;
@@ -186,6 +217,7 @@ class StatusMonitor {
   base::Time surveyed_at_ = started_at_ - kPageSurveyInterval;
   bool has_silent_box_ = false;
   RateMeter meter_;
+  RecentCalls recent_calls_;
   std::uint64_t change_token_ = 0;
   std::size_t slots_to_move_ = 0;  // the most that the running change has had left
 
@@ -222,6 +254,7 @@ int serve_status(const OperatorOptions& options) {
        {std::pair("/show", EntitiesAction::Show), std::pair("/parked", EntitiesAction::Parked),
         std::pair("/tasks", EntitiesAction::Tasks)})
     site.handlers[path] = std::bind_front(inspect_for_page, options, action);
+  site.handlers["/keys"] = std::bind_front(list_entities, options);
   site.announce = [](const std::string& address) {
     print_result(fmt::format("open {} in a browser; Ctrl-C stops the server\n", address));
     std::fflush(stdout);

@@ -1,5 +1,5 @@
 // The chart of request rates. A sample has its time in seconds, the rates of each agent that could
-// be measured, and whether the service was healthy.
+// be measured, and whether the service was healthy, or at least partly down.
 "use strict";
 
 const CHART_SECONDS = 300;
@@ -9,6 +9,7 @@ const SERIES = {
   writes: "Calls and messages that went through the log",
   reads: "Calls that a leader answered without the log",
 };
+const SHADES = {degraded: "degradation", down: "outage"};
 
 // Returns the rates of one agent, or without a name the sum of all; null if there are none.
 function ratesIn(sample, agent) {
@@ -42,7 +43,8 @@ function showLegend(point, isPast) {
     Object.entries(SERIES).map(([name, title]) => html("span", {"data-key": name, title},
       swatch(svg("path", {class: `line ${name}`, d: "M0 5H20"})), ` ${name} `,
       html("b", {}, point.rates ? formatRate(point.rates[name]) : "–"))),
-    html("span", {}, swatch(svg("rect", {class: "outage", width: 20, height: 10})), " unhealthy"));
+    Object.entries(SHADES).map(([state, shade]) =>
+      html("span", {}, swatch(svg("rect", {class: shade, width: 20, height: 10})), ` ${state}`)));
 }
 
 // `pointer` is the mouse's distance from the left edge in pixels, or null.
@@ -54,7 +56,7 @@ function showChart(samples, agent, pointer) {
   const minutes = Math.max(1, Math.ceil((now - recent[0].time) / 60));
   const xOf = (age) => Math.max(left, right - (right - left) * age / (60 * minutes));
   const points = recent.map((sample) => ({age: now - sample.time, x: xOf(now - sample.time),
-    healthy: sample.healthy, rates: ratesIn(sample, agent)}));
+    state: sample.down ? "down" : !sample.healthy && "degraded", rates: ratesIn(sample, agent)}));
   const runs = runsOf(points, (point) => point.rates);
   const maximum = axisMaximum(largest(runs.flat().map(({rates}) => Math.max(rates.writes, rates.reads))));
   const yOf = (rate) => (bottom - (bottom - top) * rate / maximum).toFixed(1);
@@ -64,8 +66,9 @@ function showChart(samples, agent, pointer) {
   showLegend(chosen || points[points.length - 1], Boolean(chosen));
   render("chart", svg("svg", {width: "100%", height: CHART_HEIGHT, role: "img",
     "aria-label": `Requests a second in the last ${minutes} min`},
-  runsOf(points, (point) => !point.healthy).map((run) => svg("rect", {class: "outage", y: top,
-    x: xOf(run[0].age + 1), width: run[run.length - 1].x - xOf(run[0].age + 1), height: bottom - top})),
+  Object.entries(SHADES).map(([state, shade]) =>
+    runsOf(points, (point) => point.state === state).map((run) => svg("rect", {class: shade, y: top,
+      x: xOf(run[0].age + 1), width: run[run.length - 1].x - xOf(run[0].age + 1), height: bottom - top}))),
   [0, maximum / 2, maximum].map((rate) => [
     svg("path", {class: "rule", d: `M${left} ${yOf(rate)}H${right}`}),
     svg("text", {x: left - 6, y: yOf(rate), dy: 4, "text-anchor": "end"},

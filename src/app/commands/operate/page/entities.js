@@ -100,6 +100,8 @@ async function lookUp(action, subject = "") {
       "state" in reply ? [html("h3", {}, `${subject}, written by v${reply.version}`), html("pre", {}, indented(reply.state))]
         : lists.length === 0 && html("p", {}, nothing[action]),
       lists);
+    // The list of entities may have pushed the result out of the window.
+    if (lookup === latestLookup) byId("found").scrollIntoView({block: "nearest"});
   } catch (error) {
     present(html("p", {}, marked("bad", withCode(error.message))));
   }
@@ -112,7 +114,7 @@ byId("lookup").addEventListener("submit", (event) => {
   lookUp("show", `${type}/${key.join("%2F")}`);
 });
 for (const action of ["parked", "tasks"]) byId(action).addEventListener("click", () => lookUp(action));
-byId("found").addEventListener("click", ({target}) => {
+byId("applications").addEventListener("click", ({target}) => {
   if (!target.dataset.entity) return;
   byId("entity").value = target.dataset.entity;
   byId("entity").focus();

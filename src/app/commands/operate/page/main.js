@@ -4,16 +4,21 @@
 const POLL_INTERVAL_MS = 250;
 const POLL_TIMEOUT_MS = 3000;
 const FRESH_SECONDS_MAX = 2.5;
+const CONTROLLER = "(controller)";
 const shown = {surveys: 0, samples: [], view: null, surveyedAt: 0, pointer: null};
 
 function verdictOf(view, error) {
   if (error !== "") return ["unknown", "? Unknown"];
   if (view === null) return ["unknown", "Connecting…"];
-  if (!view.boxes.some((box) => box.up)) return ["bad", "✕ Unreachable"];
+  if (!view.boxes.some((box) => box.up)) return ["down", "✕ Down or unreachable"];
   const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
-  if (!view.healthy) return ["bad", `✕ Unhealthy, ${counted(view.problems.length, "problem")}`];
+  const problems = counted(view.problems.length, "problem");
+  const serving = view.groups.filter((group) => group.agent !== CONTROLLER).length - view.stopped.length;
+  if (!view.founded || (serving === 0 && view.stopped.length > 0)) return ["down", `✕ Down, ${problems}`];
+  if (view.stopped.length > 0) return ["down", `✕ Partly down, ${problems}`];
+  if (!view.healthy) return ["degraded", `▲ Degraded, ${problems}`];
   const warnings = view.warnings.length;
-  return warnings > 0 ? ["warning", `▲ Healthy, ${counted(warnings, "warning")}`] : ["good", "✓ Healthy"];
+  return warnings > 0 ? ["good", `✓ Healthy, ${counted(warnings, "warning")}`] : ["good", "✓ Healthy"];
 }
 
 function showHeader(error) {
@@ -45,7 +50,9 @@ function showView(view) {
   showSummary(view);
   showBoxes(view);
   showGroups(view);
+  showCalls(view);
   showApplications(view);
+  showTypes(view);
   const agents = [...new Set(shown.samples.flatMap((sample) => Object.keys(sample.agents)))].sort();
   render("charted", html("option", {value: ""}, "all agents"),
     agents.map((name) => html("option", {"data-key": name, value: name}, name)));

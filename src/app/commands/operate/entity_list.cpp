@@ -1,0 +1,67 @@
+#include "app/commands/operate/entity_list.hpp"
+
+#include <cstdint>
+#include <stdexcept>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "core/base/shown.hpp"
+#include "entities/requests.hpp"
+#include "server/service/call_client.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// A batch ends with the first page of a shard that takes it beyond this size.
+constexpr std::size_t kEntityBatchMin = 1000;
+
+entities::Page read_entity_page(CallClient& client, const std::string& agent,
+                                const entities::Visit& visit) {
+  const auto [outcome, text] = client.call(agent, entities::text_of(entities::Request(visit)));
+  const auto reply =
+      outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
+  auto page = reply && reply->status == entities::Status::Ok
+                  ? cluster::decode<entities::Page>(reply->text)
+                  : std::nullopt;
+  if (!page) throw std::runtime_error(base::on_one_line(reply ? reply->text : text));
+  return *std::move(page);
+}
+
+}  // namespace
+
+std::string list_entities(const OperatorOptions& options, const std::string& request) {
+  using Json = nlohmann::ordered_json;
+  const Json asked = Json::parse(request, nullptr, false);
+  if (!asked.is_object()) throw std::invalid_argument("expected a JSON object");
+  const std::string agent = asked.value("agent", "");
+  entities::Visit visit{.type = asked.value("type", "")};
+  // The cursor is a partition and then the bytes of a record's key, which need not be UTF-8.
+  if (const auto from = asked.value("cursor", std::vector<std::uint8_t>()); !from.empty()) {
+    visit.partition = from.front();
+    visit.from.assign(from.begin() + 1, from.end());
+  }
+  CallClient client(options.file, options.key);
+  const auto kind = client.is_application(agent);
+  if (const auto* error = std::get_if<std::string>(&kind)) throw std::runtime_error(*error);
+  if (!std::get<bool>(kind)) throw std::invalid_argument(agent + " is not an application");
+  Json found = Json::array();
+  std::vector<std::uint8_t> cursor;
+  do {
+    entities::Page page = read_entity_page(client, agent, visit);
+    for (const entities::Item& item : page.items)
+      found.push_back({{"type", item.entity.type}, {"key", item.entity.key}});
+    cursor.clear();
+    if (!page.partition) break;
+    visit.partition = *page.partition;
+    visit.from = std::move(page.from);
+    cursor.push_back(visit.partition);
+    cursor.insert(cursor.end(), visit.from.begin(), visit.from.end());
+  } while (found.size() < kEntityBatchMin);
+  const Json batch{{"entities", found}, {"cursor", cursor.empty() ? Json() : Json(cursor)}};
+  return batch.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace ovid::app
