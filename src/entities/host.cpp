@@ -11,8 +11,8 @@
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "core/base/shown.hpp"
-#include "core/base/text_hash.hpp"
 #include "entities/inspection.hpp"
+#include "entities/replies.hpp"
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
 
@@ -38,16 +38,6 @@ Reply limit_reached(std::string_view what, std::string_view attribute) {
   return {Status::Unavailable, fmt::format("{}; see the attribute {}", what, attribute)};
 }
 
-void record_reply(ShardStep& step, const std::string& key, const RecordedReply& reply) {
-  // With whole seconds, the records of a busy shard expire together.
-  const base::Duration now = step.records.now(partition_in(key));
-  const base::Duration deadline =
-      std::chrono::ceil<std::chrono::seconds>(now + step.host.limits.reply_lifetime);
-  step.records.put(key, reply);
-  step.records.add(index_key(Space::ReplyIndex, key, deadline));
-  step.wake_within(deadline - now);
-}
-
 Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
   const std::optional<Outcome> outcome = step.run(event);
   if (!outcome) return {Status::Unavailable};  // The step is discarded, with this reply.
@@ -59,27 +49,16 @@ Reply execute(ShardStep& step, const Event& event, const std::string& idempotenc
 }
 
 Reply serve_write(ShardStep& step, const Event& event, const std::string& idempotency_key) {
-  const Limits& limits = step.host.limits;
-  std::string key;
-  std::uint64_t request = 0;
-  if (!idempotency_key.empty()) {
-    key = prefix_of(Space::Reply, event.entity) + idempotency_key;
-    request = base::text_hash(event.arguments, base::text_hash(event.method));
-    if (const auto recorded = step.records.get<RecordedReply>(key)) {
-      step.effects.count_state("recorded reply repeated");
-      if (recorded->request == request) return {recorded->status, recorded->text};
-      return {Status::Conflict, "the idempotency key was used with another method or arguments"};
-    }
-    if (!limits.may_record_reply(step.records.table()))
-      return limit_reached("the shard holds too many idempotency keys", Limits::kReplies);
-  }
+  KeyedCall keyed(step, event, idempotency_key);
+  if (auto earlier = keyed.earlier_reply()) return *std::move(earlier);
+  if (!keyed.has_room())
+    return limit_reached("the shard holds too many idempotency keys", Limits::kReplies);
   if (step.is_backlogged()) {
     step.effects.count_state("call refused by the backlog");
     return limit_reached("too many messages and tasks are waiting", Limits::kBacklog);
   }
   Reply reply = execute(step, event, idempotency_key);
-  if (!key.empty() && (reply.status == Status::Ok || reply.status == Status::Refused))
-    record_reply(step, key, {request, reply.status, reply.text});
+  keyed.record(reply);
   return reply;
 }
 
@@ -201,36 +180,6 @@ Reply serve_text(ShardStep& step, std::string_view text) {
   return std::visit([&](const auto& each) { return serve(step, each); }, *request);
 }
 
-/// Calls `expire` with the due keys of an index, earliest first, while the step has room. Returns
-/// the time until the next one is due.
-template <typename Expire>
-base::Duration expire_due(ShardStep& step, Space index, const Expire& expire) {
-  std::set<std::pair<base::Duration, Partition>> earliest;  // of each partition
-  const auto first_of = [&](Partition partition) {
-    return step.records.table().first(prefix_of(index, partition));
-  };
-  const auto schedule = [&](Partition partition, base::Duration deadline) {
-    earliest.emplace(deadline - step.records.now(partition), partition);
-  };
-  base::Duration wait = kNoDeadline;
-  const std::string space = prefix_of(index);
-  for (std::string from; const auto entry = step.records.table().first(space, from);) {
-    const Partition partition = partition_in(entry->key);
-    from = after_prefix(prefix_of(index, partition));
-    // The other shard of a move has the same keys, and only the one that serves them may act.
-    if (step.serves(partition))
-      schedule(partition, deadline_in(entry->key));
-    else
-      wait = kMovePollInterval;
-  }
-  while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
-    const Partition partition = earliest.extract(earliest.begin()).value().second;
-    expire(std::string(first_of(partition)->key));
-    if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
-  }
-  return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
-}
-
 void fire_timer(ShardStep& step, const std::string& index) {
   const std::string key = indexed_key(Space::Timer, index);
   const auto timer = step.records.get<StoredTimer>(key);
@@ -247,6 +196,36 @@ void fire_timer(ShardStep& step, const std::string& index) {
   base::Duration& retry = step.host.last_timer_retry;
   retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
   step.set_timer(key, retry - now);
+}
+
+/// Fires the due timers, earliest first, while the step has room. Returns the time until the next
+/// one is due.
+base::Duration fire_timers(ShardStep& step) {
+  constexpr Space kIndex = Space::TimerIndex;
+  std::set<std::pair<base::Duration, Partition>> earliest;  // of each partition
+  const auto first_of = [&](Partition partition) {
+    return step.records.table().first(prefix_of(kIndex, partition));
+  };
+  const auto schedule = [&](Partition partition, base::Duration deadline) {
+    earliest.emplace(deadline - step.records.now(partition), partition);
+  };
+  base::Duration wait = kNoDeadline;
+  const std::string space = prefix_of(kIndex);
+  for (std::string from; const auto entry = step.records.table().first(space, from);) {
+    const Partition partition = partition_in(entry->key);
+    from = after_prefix(prefix_of(kIndex, partition));
+    // The other shard of a move has the same keys, and only the one that serves them may act.
+    if (step.serves(partition))
+      schedule(partition, deadline_in(entry->key));
+    else
+      wait = kMovePollInterval;
+  }
+  while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
+    const Partition partition = earliest.extract(earliest.begin()).value().second;
+    fire_timer(step, std::string(first_of(partition)->key));
+    if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
+  }
+  return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
 }
 
 /// Runs the parked events that this code has not tried, or that an operator has released. Returns
@@ -283,25 +262,12 @@ base::Duration retry_parked(ShardStep& step) {
   return awaits_move ? kMovePollInterval : kSleepMax;
 }
 
-base::Duration forget_replies(ShardStep& step) {
-  return expire_due(step, Space::ReplyIndex, [&](const std::string& index) {
-    step.records.erase(indexed_key(Space::Reply, index));
-    step.records.erase(index);
-  });
-}
-
-base::Duration fire_timers(ShardStep& step) {
-  return expire_due(step, Space::TimerIndex,
-                    [&](const std::string& key) { fire_timer(step, key); });
-}
-
 void wake(ShardStep& step) {
-  // One chore may exhaust the step, so they take turns at going first.
-  constexpr std::array kChores{fire_timers, retry_parked, forget_replies};
   step.wakes_at = kNoDeadline;
-  base::Duration wait = kNoDeadline;
-  for (std::size_t i = 0; i < kChores.size(); ++i)
-    wait = std::min(wait, kChores[(step.host.wakes + i) % kChores.size()](step));
+  // Either chore may exhaust the step, so they take turns at going first.
+  std::array chores{fire_timers, retry_parked};
+  if (step.host.wakes % 2 == 1) std::ranges::reverse(chores);
+  const base::Duration wait = std::min({chores[0](step), chores[1](step), expire_replies(step)});
   if (wait == kNoDeadline) return;
   // The group's time lags a little, so an exact delay would often wake the host too early.
   step.wake_within(wait > base::Duration() ? wait + std::chrono::milliseconds(1) : wait);

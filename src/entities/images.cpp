@@ -9,6 +9,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "entities/replies.hpp"
 #include "entities/transaction.hpp"
 
 namespace ovid::entities {
@@ -37,6 +38,8 @@ class PartitionRepair {
     repair_timers(!stored);
     repair_outbox();
     repair_replies();
+    has_records_ |=
+        repair_generations(table_, partition_, time_.elapsed + header_.clock_offset, !stored);
     for_each(Space::Parked, [this](Record parked) { note_sequence(sequence_in(parked.key)); });
     if (stored || has_records_) table_.put(key, cluster::encode(header_));
   }

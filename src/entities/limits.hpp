@@ -52,7 +52,9 @@ struct Limits {
   }
 
   static std::size_t reply_bytes(const table::Table& table) {
-    return usage_of(table, Space::Reply).bytes + usage_of(table, Space::ReplyIndex).bytes;
+    return usage_of(table, Space::Reply).bytes + usage_of(table, Space::ReplyIndex).bytes +
+           usage_of(table, Space::CompactReply).bytes +
+           usage_of(table, Space::ReplyGeneration).bytes;
   }
   /// Recorded replies have a limit of their own. The counters of partitions and lanes are bounded
   /// by their number, and never shrink, so they do not count either.

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "entities/replies.hpp"
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
 
@@ -41,9 +42,7 @@ class Forecast {
     if (!event) return true;
     const bool is_executed = event->cause == Event::Cause::Query ||
                              (!step_.access.is_read() && !step_.is_backlogged() &&
-                              (call->idempotency_key.empty() ||
-                               !step_.records.table().find(prefix_of(Space::Reply, event->entity) +
-                                                           call->idempotency_key)));
+         KeyedCall(step_, *event, call->idempotency_key).is_new());
     return !is_executed || add_event(std::move(*event));
   }
 

@@ -1,5 +1,6 @@
 entities_files = files(
   'application.cpp',
+  'blake2b.cpp',
   'call.cpp',
   'call_meter.cpp',
   'check/application_state.cpp',
@@ -15,6 +16,7 @@ entities_files = files(
   'partition_calls.cpp',
   'records.cpp',
   'relay.cpp',
+  'replies.cpp',
   'shard_step.cpp',
   'signature.cpp',
   'task_queue.cpp',

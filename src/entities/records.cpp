@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/little_endian.hpp"
 #include "core/base/words.hpp"
+#include "entities/blake2b.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -11,6 +13,10 @@ namespace {
 constexpr std::size_t kNumberBytes = 8;
 /// With this bit flipped, negative times sort before positive ones.
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
+// These are offsets in the value of a CompactReply.
+constexpr std::size_t kCompactRequestAt = sizeof(GenerationId);
+constexpr std::size_t kCompactStatusAt = kCompactRequestAt + sizeof(std::uint64_t);
+constexpr std::size_t kCompactTextAt = kCompactStatusAt + 1;
 
 std::uint64_t number_at(std::string_view key, std::size_t at) {
   base::check(at + kNumberBytes <= key.size(), "a key holds its number");
@@ -31,6 +37,27 @@ std::string in_space(Space space, std::string_view key) {
 }
 
 }  // namespace
+
+std::string CompactReply::encode() const {
+  std::string value(kCompactTextAt, '\0');
+  base::put(value.data(), generation);
+  base::put(&value[kCompactRequestAt], reply.request);
+  value[kCompactStatusAt] = static_cast<char>(reply.status);
+  value += reply.text;
+  return value;
+}
+
+CompactReply CompactReply::decode(std::string_view value) {
+  return {
+      generation_of(value),
+      {base::get<std::uint64_t>(&value[kCompactRequestAt]),
+       static_cast<Status>(value[kCompactStatusAt]), std::string(value.substr(kCompactTextAt))}};
+}
+
+GenerationId CompactReply::generation_of(std::string_view value) {
+  base::check(value.size() >= kCompactTextAt, "a compact reply has its fixed fields");
+  return base::get<GenerationId>(value.data());
+}
 
 std::string prefix_of(Space space) {
   return {static_cast<char>(space)};
@@ -96,6 +123,16 @@ std::string index_key(Space index, std::string_view key, base::Duration deadline
       .append(key.substr(table::kPrefixBytes));
 }
 
+std::string compact_reply_key(std::string_view reply_key) {
+  return in_space(Space::CompactReply, reply_key) +
+         blake2b_128(reply_key.substr(table::kPrefixBytes));
+}
+
+std::string generation_key(Partition partition, GenerationId id, base::Duration deadline) {
+  return index_key(Space::ReplyGeneration,
+                   with_sequence(prefix_of(Space::ReplyGeneration, partition), id), deadline);
+}
+
 std::uint64_t sequence_in(std::string_view key) {
   return number_at(key, without_sequence(key).size());
 }
@@ -120,6 +157,10 @@ Event timer_in(std::string_view key) {
 base::Duration deadline_in(std::string_view index_key) {
   return base::Duration(
       static_cast<base::Duration::rep>(number_at(index_key, table::kPrefixBytes) ^ kSignBit));
+}
+
+GenerationId generation_in(std::string_view key) {
+  return static_cast<GenerationId>(sequence_in(key));
 }
 
 std::string indexed_key(Space space, std::string_view index_key) {

@@ -47,6 +47,9 @@ enum class Space : table::Space {
   Parked,      ///< entity, queue, sequence: Parked
   Reply,       ///< entity, idempotency key: RecordedReply
   ReplyIndex,  ///< deadline, and the rest of a reply's key: nothing
+  // Level 5 writes these instead of the last two.
+  CompactReply,     ///< a digest of the entity and the idempotency key: CompactReply
+  ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
 };
 
 /// A partition has none until it needs a sequence number or the time.
@@ -125,6 +128,33 @@ struct RecordedReply {
   static auto fields(auto& self) { return std::tie(self.request, self.status, self.text); }
 };
 
+/// The second of its partition's time at which a generation ends, modulo 2^32.
+using GenerationId = std::uint32_t;
+
+/// The replies that a partition has recorded in one span of time, which expire together. The
+/// deadline in its key is the end of that span while it is open, and afterwards their expiry.
+struct ReplyGeneration {
+  base::Duration lifetime{};  ///< the longest that was configured during one of its calls
+  bool is_closed = false;
+  std::string sweep_from{};  ///< None of its replies remains before this key.
+
+  static auto fields(auto& self) {
+    return std::tie(self.lifetime, self.is_closed, self.sweep_from);
+  }
+};
+
+/// There are millions of these, so they have an encoding of their own:
+///
+///   value = generation request status text   ; 4, 8 and 1 bytes, little-endian, and the rest
+struct CompactReply {
+  GenerationId generation = 0;
+  RecordedReply reply{};
+
+  std::string encode() const;
+  static CompactReply decode(std::string_view value);
+  static GenerationId generation_of(std::string_view value);
+};
+
 std::string prefix_of(Space space);
 std::string prefix_of(Space space, Partition partition);
 /// For the spaces whose keys begin with an entity.
@@ -143,6 +173,9 @@ std::string queue_of(const Message& message);
 std::string parked_prefix(const EntityId& entity, Event::Cause cause);
 /// Returns the key in `index` that orders a timer or a recorded reply by this deadline.
 std::string index_key(Space index, std::string_view key, base::Duration deadline);
+/// Returns the key in Space::CompactReply that stands for this key in Space::Reply.
+std::string compact_reply_key(std::string_view reply_key);
+std::string generation_key(Partition partition, GenerationId id, base::Duration deadline);
 std::string with_sequence(std::string prefix, std::uint64_t sequence);
 /// Returns the least key that is greater than all keys with this prefix.
 std::string after_prefix(std::string prefix);
@@ -153,6 +186,7 @@ std::string_view without_sequence(std::string_view key);
 EntityId entity_in(std::string_view key);
 Event timer_in(std::string_view key);
 base::Duration deadline_in(std::string_view index_key);
+GenerationId generation_in(std::string_view key);
 /// Returns the key in `space` to which a key of its index refers.
 std::string indexed_key(Space space, std::string_view index_key);
 

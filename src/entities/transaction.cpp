@@ -4,9 +4,23 @@
 
 namespace ovid::entities {
 
+const table::Table& Transaction::table() const {
+  if (writes_.empty()) return access_->table();
+  if (!changed_) {
+    changed_ = access_->table();
+    for (const auto& [key, value] : writes_) changed_->put(key, value);
+  }
+  return *changed_;
+}
+
+std::optional<std::string_view> Transaction::find(std::string_view key) const {
+  const auto written = writes_.find(key);
+  if (written == writes_.end()) return access_->table().find(key);
+  return written->second;
+}
+
 void Transaction::write(std::string key, std::optional<std::string> value) {
-  if (!changed_) changed_ = access_->table();
-  changed_->put(key, value);
+  if (changed_) changed_->put(key, value);
   written_bytes_ += key.size() + (value ? value->size() : 0);
   writes_.insert_or_assign(std::move(key), std::move(value));
 }
@@ -16,11 +30,16 @@ void Transaction::erase_all(const std::string& prefix) {
 }
 
 base::Duration Transaction::now(Partition partition) {
+  effects_->step_time();
+  return stale_now(partition);
+}
+
+base::Duration Transaction::stale_now(Partition partition) {
   std::string key = prefix_of(Space::Header, partition);
   const auto header = get<PartitionHeader>(key);
   // Without a header, a move would not carry the time over.
   if (!header) put(std::move(key), PartitionHeader{});
-  return effects_->step_time().elapsed + header.value_or(PartitionHeader{}).clock_offset;
+  return access_->peek_time().elapsed + header.value_or(PartitionHeader{}).clock_offset;
 }
 
 std::uint64_t Transaction::take_sequences(Partition partition, std::uint64_t count) {

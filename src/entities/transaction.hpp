@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,24 +28,28 @@ class Transaction {
   Transaction(agent::Effects& effects, table::Access& access)
       : effects_(&effects), access_(&access) {}
 
-  /// The views that the table returns are valid until the next change.
-  const table::Table& table() const { return changed_ ? *changed_ : access_->table(); }
+  /// The views that the table returns are valid until the next change. After a change, this makes
+  /// a copy of the table, which every further change has to update. get() needs none.
+  const table::Table& table() const;
   template <typename Record>
   std::optional<Record> get(std::string_view key) const {
-    return read_record<Record>(table(), key);
+    const auto value = find(key);
+    return value ? std::optional(cluster::decode_stored<Record>(*value)) : std::nullopt;
   }
   template <typename Record>
   void put(std::string key, const Record& record) {
     std::optional<std::string> value = cluster::encode(record);
     write(std::move(key), std::move(value));
   }
-  /// Puts a key without a value.
-  void add(std::string key) { write(std::move(key), std::string()); }
+  /// Puts a key without a value, or with one that is already encoded.
+  void add(std::string key, std::string value = {}) { write(std::move(key), std::move(value)); }
   void erase(std::string key) { write(std::move(key), std::nullopt); }
   void erase_all(const std::string& prefix);
 
   /// Returns the time of the partition, and asks the group for its own.
   base::Duration now(Partition partition);
+  /// Returns the same without asking. It may be late by any amount, so no deadline counts from it.
+  base::Duration stale_now(Partition partition);
   base::Duration unix_time() { return effects_->step_time().unix_time; }
   /// Returns the first of `count` new sequence numbers.
   std::uint64_t take_sequences(Partition partition, std::uint64_t count);
@@ -54,12 +59,13 @@ class Transaction {
   void commit();
 
  private:
+  std::optional<std::string_view> find(std::string_view key) const;
   void write(std::string key, std::optional<std::string> value);
 
   agent::Effects* effects_;
   table::Access* access_;
-  std::optional<table::Table> changed_;
-  std::map<std::string, std::optional<std::string>> writes_;
+  std::map<std::string, std::optional<std::string>, std::less<>> writes_;
+  mutable std::optional<table::Table> changed_;  // has all of `writes_`, once table() has made it
   std::size_t written_bytes_ = 0;
 };
 

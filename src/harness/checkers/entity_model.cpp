@@ -112,6 +112,7 @@ void EntityModel::follow(const Step& step) {
   };
   if (std::cmp_greater(std::ranges::count_if(step.written, is_outgoing), outgoing))
     violate("a step has stored a send or a task that no handler has made");
+  for (const std::string_view key : step.erased) forget_reply(key, step);
   for (const auto* keys : {&step.written, &step.erased})
     for (const std::string_view key : *keys) touched.insert(entities::partition_in(key));
   for (const Partition partition : touched)
@@ -197,6 +198,20 @@ void EntityModel::end_task(const entities::Message& ended, const Step& step) {
     partition.results[ended.sequence] = {{task.not_before, step.now < end_}, {*event}};
 }
 
+void EntityModel::forget_reply(std::string_view key, const Step& step) {
+  const auto space = static_cast<Space>(table::space_of(key));
+  if (space != Space::Reply && space != Space::CompactReply) return;
+  const Partition partition = entities::partition_in(key);
+  const auto forgotten = partitions_[partition].replies.extract(
+      space == Space::Reply ? entities::compact_reply_key(key) : std::string(key));
+  if (!forgotten) return;
+  if (time_of(step.table, partition, step.elapsed) < forgotten.mapped().deadline)
+    violate("an idempotency key of partition {} was forgotten before its deadline", partition);
+  if (const base::Duration early = forgotten.mapped().not_before - step.now; early > step.tolerance)
+    violate("an idempotency key of partition {} was forgotten {:.3f} ms early", partition,
+            base::in_ms(early));
+}
+
 void EntityModel::add_outgoing(const Observation& seen, const Step& step) {
   const entities::EntityId& entity = seen.message.event.entity;
   const Work work{step.now, step.now < end_};
@@ -272,11 +287,12 @@ void EntityModel::check_reply(const Step& step, const entities::Event& call, con
       time_of(step.table, entities::partition_of(call.entity.key), step.elapsed);
   const std::uint64_t request = base::text_hash(call.arguments, base::text_hash(call.method));
   auto& replies = partition_of(call.entity).replies;
-  const std::string record = prefix_of(Space::Reply, call.entity) + key;
+  const std::string record =
+      entities::compact_reply_key(prefix_of(Space::Reply, call.entity) + key);
   const auto found = replies.find(record);
-  // A record may stay for a while after its deadline.
+  // A record may stay for a while after its deadline, and forget_reply() sees its end.
   if (found != replies.end() &&
-      (now < found->second.deadline || (!has_run && reply.status != Status::Unavailable))) {
+      (now < found->second.deadline || reply.status != Status::Unavailable)) {
     const entities::RecordedReply& first = found->second.reply;
     if (has_run) violate("{} has run twice with the idempotency key {}", event_text(call), key);
     if (first.request == request ? reply != entities::Reply{first.status, first.text}
@@ -286,7 +302,7 @@ void EntityModel::check_reply(const Step& step, const entities::Event& call, con
   } else if (!has_run && reply.status != Status::Unavailable) {
     violate("{} got the reply {} without running", event_text(call), base::shown(text_of(reply)));
   } else if (!key.empty() && (reply.status == Status::Ok || reply.status == Status::Refused)) {
-    replies[record] = {{request, reply.status, reply.text}, now + lifetime};
+    replies[record] = {{request, reply.status, reply.text}, now + lifetime, step.called + lifetime};
   }
 }
 

@@ -40,7 +40,7 @@ class EntityModel {
     base::Duration elapsed{};    ///< in the time of the shard
     base::Time now{};            ///< This and the next one are true times.
     base::Time called{};         ///< no later than the call that it serves
-    base::Duration tolerance{};  ///< how early wrong clocks may make a timer
+    base::Duration tolerance{};  ///< how early wrong clocks may make a timer or an expiry
   };
   /// Returns the result that the outside world has given to the task with this id, or null.
   using ResultOf = std::function<const entities::TaskResult*(const std::string& id)>;
@@ -74,6 +74,8 @@ class EntityModel {
   base::Time take_timer(const entities::Observation& seen, const Step& step);
   base::Time take_result(const entities::Observation& seen);
   void end_task(const entities::Message& ended, const Step& step);
+  /// Follows the erasure of a record, if it is that of an idempotency key.
+  void forget_reply(std::string_view key, const Step& step);
   void apply(const entities::Observation& seen, const Step& step, base::Time caused);
   void add_outgoing(const entities::Observation& seen, const Step& step);
   /// Returns the digest of the partition.

@@ -75,7 +75,20 @@ void read_replies(const table::Table& table, entities::Partition partition, Enti
   table.scan(prefix_of(Space::ReplyIndex, partition), {}, [&](table::Table::Entry index) {
     const std::string key = indexed_key(Space::Reply, index.key);
     if (const auto reply = entities::read_record<entities::RecordedReply>(table, key))
-      into.replies[key] = {*reply, entities::deadline_in(index.key)};
+      into.replies[entities::compact_reply_key(key)] = {*reply, entities::deadline_in(index.key)};
+    return true;
+  });
+  std::map<entities::GenerationId, base::Duration> deadlines;
+  scan_records<entities::ReplyGeneration>(
+      table, partition, Space::ReplyGeneration, [&](auto key, auto generation) {
+        deadlines[entities::generation_in(key)] =
+            entities::deadline_in(key) +
+            (generation.is_closed ? base::Duration() : generation.lifetime);
+      });
+  table.scan(prefix_of(Space::CompactReply, partition), {}, [&](table::Table::Entry entry) {
+    const auto compact = entities::CompactReply::decode(entry.value);
+    if (const auto found = deadlines.find(compact.generation); found != deadlines.end())
+      into.replies[std::string(entry.key)] = {compact.reply, found->second};
     return true;
   });
 }

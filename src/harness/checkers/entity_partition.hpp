@@ -33,7 +33,8 @@ struct EntityPartition {
   };
   struct Reply {
     entities::RecordedReply reply{};
-    base::Duration deadline{};
+    base::Duration deadline{};  ///< in the time of the partition
+    base::Time not_before{};    ///< the same in true time
   };
 
   /// Returns one sentence for each state, timer, task and result.
@@ -43,7 +44,7 @@ struct EntityPartition {
   std::map<entities::Event, Timer> timers{};
   std::map<std::uint64_t, Task> tasks{};        ///< by sequence
   std::map<std::uint64_t, Message> results{};   ///< by the sequence of their task
-  std::map<std::string, Reply> replies{};       ///< by the key of their record
+  std::map<std::string, Reply> replies{};       ///< by their key in Space::CompactReply
   base::Duration time = base::Duration::min();  ///< the latest that a handler has seen
 };
 

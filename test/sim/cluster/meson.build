@@ -14,7 +14,7 @@ foreach line : fs.read('campaigns.ini').split('\n')
     campaign = ['-B', files('campaign_test.py'), simulator, name]
     if name != 'next release'
       test('campaign ' + name, python, args: campaign, timeout: 600,
-        suite: name in ['two levels', 'bank progress'] ? 'sim' : ['sim', 'quick'])
+        suite: name in ['two levels', 'bank two levels', 'bank progress'] ? 'sim' : ['sim', 'quick'])
     endif
     test('campaign ' + name + ' long', python, args: campaign,
       kwargs: long_test + {'suite': long_nightly})

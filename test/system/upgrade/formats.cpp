@@ -151,7 +151,8 @@ void print_records() {
   schema.describe<entities::Outgoing>("outgoing");
   schema.each<entities::Space, entities::PartitionHeader, entities::StoredState,
               entities::StoredTimer, entities::TaskProgress, entities::Parked,
-              entities::RecordedReply, entities::Page, entities::Observation>("application");
+              entities::RecordedReply, entities::ReplyGeneration, entities::Page,
+              entities::Observation>("application");
 }
 
 /// The layers below the records, which have encodings of their own.

@@ -238,31 +238,6 @@ TEST(EntityHost, ADeletionDropsTheStateTheTimersAndLateResults) {
   EXPECT_TRUE(shard.visit(Visit::Subject::Tasks).empty());
 }
 
-TEST(EntityHost, AnIdempotencyKeyRepeatsItsReplyForItsLifetime) {
-  TestShard shard;
-  shard.application->on_act([](Outcome& outcome) { outcome = {Outcome::End::Refused, "no"}; });
-  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=k"), "refused no");
-  shard.application->on_act([](Outcome& outcome) { outcome.deletes = true; });
-  EXPECT_EQ(shard.request("Box/a/act"), "ok null");
-  EXPECT_EQ(shard.request("Box/b/act?idempotency_key=k"), "ok null");
-  shard.advance(1h - 1ns);
-  shard.hears_of_backlog = true;
-  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=k"), "refused no");
-  EXPECT_TRUE(shard.request("Box/a/act?idempotency_key=k [1]").starts_with("conflict "));
-  shard.hears_of_backlog = false;
-  shard.advance(2s);
-  EXPECT_EQ(Limits::reply_bytes(shard.stored), 0U);
-  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=k"), "ok null");
-}
-
-TEST(EntityHost, NewIdempotencyKeysBeyondTheirBudgetAreNotExecuted) {
-  TestShard shard(attribute(Limits::kReplies, 1));
-  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=1"), "ok null");
-  EXPECT_TRUE(shard.request("Box/a/act?idempotency_key=2").starts_with("unavailable "));
-  EXPECT_EQ(shard.request("Box/a/act?idempotency_key=1"), "ok null");
-  EXPECT_EQ(shard.state("a"), "act;");
-}
-
 TEST(EntityHost, AFullShardRefusesToGrowButCanBeDrained) {
   TestShard shard(attribute(Limits::kCapacity, 1));
   EXPECT_EQ(shard.request("Box/a/act"), "ok null");

@@ -6,6 +6,7 @@ unit_entities = files(
   'host_test.cpp',
   'images_test.cpp',
   'relay_test.cpp',
+  'replies_test.cpp',
   'signature_test.cpp',
   'table_test.cpp',
   'workload_test.cpp',

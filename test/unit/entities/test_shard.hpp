@@ -80,9 +80,12 @@ class TestShard final : public agent::AsValues, public table::Access {
     const base::Duration end = elapsed + duration;
     while (wakes_at && *wakes_at <= end) {
       elapsed = std::max(elapsed, *std::exchange(wakes_at, std::nullopt));
-      run([&] { host->step(agent::Timer{{1}}, *this); });
+      wake();
     }
     elapsed = end;
+  }
+  void wake() {
+    run([&] { host->step(agent::Timer{{1}}, *this); });
   }
   /// Imports all slots of another shard, without serving them yet.
   void import(const TestShard& source) {
@@ -92,7 +95,10 @@ class TestShard final : public agent::AsValues, public table::Access {
     }
   }
 
-  agent::StepTime step_time() override { return peek_time(); }
+  agent::StepTime step_time() override {
+    ++time_requests;
+    return peek_time();
+  }
   const table::Table& table() const override { return stored; }
   void put(std::string_view key, std::optional<std::string_view> value) override {
     written_bytes += key.size() + value.value_or("").size();
@@ -128,6 +134,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   std::optional<base::Duration> wakes_at;
   std::size_t written_bytes = 0;
   std::span<const std::string_view> upcoming;
+  int time_requests = 0;
   bool hears_of_backlog = false;
   agent::Level log_level = cluster::kLevels.max;
 
