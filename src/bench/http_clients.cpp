@@ -90,6 +90,8 @@ class HttpClient {
     if (!call.body.empty())
       request +=
           fmt::format("Content-Type: application/json\r\nContent-Length: {}\r\n", call.body.size());
+    if (!call.idempotency_key.empty())
+      request += fmt::format("Idempotency-Key: {}\r\n", call.idempotency_key);
     request.append("\r\n").append(call.body);
     for (std::string_view rest = request; !rest.empty();)
       if (!send_some(socket_, rest)) throw BenchError("the server closed a connection");

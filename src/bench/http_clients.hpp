@@ -14,6 +14,7 @@ struct HttpCall {
   std::string target;
   std::string body{};      ///< the JSON of a POST; empty: a GET
   std::string expected{};  ///< the reply's body, apart from trailing whitespace; empty: any
+  std::string idempotency_key{};
 };
 
 /// Returns the calls of the next job, which one client makes in order; none if the run is over.

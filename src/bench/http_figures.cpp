@@ -1,6 +1,7 @@
 #include "bench/http_figures.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -15,6 +16,7 @@
 #include "bench/http_clients.hpp"
 #include "bench/restate_cluster.hpp"
 #include "bench/service_grid.hpp"
+#include "core/base/text_hash.hpp"
 #include "os/files.hpp"
 
 namespace ovid::bench {
@@ -22,6 +24,9 @@ namespace {
 
 constexpr int kHttpClients = 64;
 constexpr std::int64_t kCounterKeys = 10'000;
+/// Idempotency keys last so briefly that they expire as fast as a run adds them.
+constexpr std::chrono::seconds kKeyLifetime{1};
+constexpr const char* kAddOne = R"({"amount":1})";
 
 constexpr std::string_view kPythonCounter = R"py(import ovid
 
@@ -117,19 +122,68 @@ void check_counters(const std::vector<int>& ports, std::int64_t calls) {
   reads.run_until_job(std::min(calls, kCounterKeys));
 }
 
-template <class Servers>
-HttpSamples measure_counters(const Choice& choice, const Servers& servers) {
-  HttpLoad load(servers.ports(), [](std::int64_t call) {
-    return std::vector<HttpCall>{{counter_target(call, "add"), R"({"amount":1})"}};
+/// Returns a key in the form of a UUID. Consecutive ones are not adjacent in any order.
+std::string idempotency_key_of(std::int64_t call) {
+  const std::uint64_t hash = base::text_hash(std::to_string(call));
+  return fmt::format("{:08x}-{:04x}-4000-8000-{:012x}", hash >> 32, hash & 0xffff, call);
+}
+
+HttpLoad start_additions(const std::vector<int>& ports, bool has_keys) {
+  HttpLoad load(ports, [has_keys](std::int64_t call) {
+    return std::vector<HttpCall>{
+        {counter_target(call, "add"), kAddOne, "", has_keys ? idempotency_key_of(call) : ""}};
   });
   // These calls wait for every partition to start, which must not shorten the warm-up.
   load.run_until_job(std::int64_t{4} * kHttpClients);
+  return load;
+}
+
+/// Throws BenchError unless a call that is repeated with its key counts once. Returns that call.
+HttpCall check_repetition(const std::vector<int>& ports) {
+  for (int attempt = 0;; ++attempt) {
+    HttpCall call{fmt::format("/Counter/repeated{}/add", attempt), kAddOne, "1", "repeated"};
+    const auto expiry = Clock::now() + kKeyLifetime;
+    try {
+      HttpLoad(ports, [&](std::int64_t) { return std::vector{call, call}; }).run_until_job(1);
+      return call;
+    } catch (const BenchError&) {
+      if (Clock::now() < expiry || attempt == 10) throw;
+    }
+  }
+}
+
+template <class Servers>
+HttpSamples measure_without_keys(const Choice& choice, const Servers& servers) {
+  HttpLoad load = start_additions(servers.ports(), false);
   HttpSamples samples = measure_many_clients(choice, servers, load, "add", "call");
-  const Commits alone = load.run_one_client(choice.seconds);
-  samples.push_back(http_row("add, 1 conn., median", "ms", alone.median_us / 1e3));
-  samples.push_back(http_row("add, 1 conn., p99", "ms", alone.p99_us / 1e3));
-  samples.push_back(http_row("add, memory", "MiB", mebibytes(servers.usage().resident_bytes)));
+  if (!choice.rates_only) {
+    const Commits alone = load.run_one_client(choice.seconds);
+    samples.push_back(http_row("add, 1 conn., median", "ms", alone.median_us / 1e3));
+    samples.push_back(http_row("add, 1 conn., p99", "ms", alone.p99_us / 1e3));
+    samples.push_back(http_row("add, memory", "MiB", mebibytes(servers.usage().resident_bytes)));
+  }
   check_counters(servers.ports(), load.jobs());
+  return samples;
+}
+
+/// The warm-up begins only after the servers have forgotten a key.
+template <class Servers>
+HttpSamples measure_with_keys(const Choice& choice, const Servers& servers) {
+  HttpLoad load = start_additions(servers.ports(), true);
+  HttpCall repeated = check_repetition(servers.ports());
+  load.run_many_clients(2 * kKeyLifetime);
+  repeated.expected = "2";
+  repeat_until_success(servers.ports().front(), repeated);
+  HttpSamples samples = measure_many_clients(choice, servers, load, "keyed", "call");
+  check_counters(servers.ports(), load.jobs());
+  return samples;
+}
+
+/// `start` returns new servers, whose keys have the given lifetime, or for 0 their default.
+template <class Start>
+HttpSamples measure_counters(const Choice& choice, const Start& start) {
+  HttpSamples samples = measure_without_keys(choice, start(std::chrono::seconds(0)));
+  for (Row& row : measure_with_keys(choice, start(kKeyLifetime))) samples.push_back(std::move(row));
   return samples;
 }
 
@@ -166,9 +220,19 @@ struct HttpContender {
 
 HttpContender ovid_counters(const Choice& choice, const std::string& name, const std::string& type,
                             const std::string& code) {
-  return {name, [&choice, type, code] {
-            const ServiceGrid grid(choice, {.application = type, .code = code});
-            return measure_counters(choice, grid);
+  return {name, [choice, type, code] {
+            return measure_counters(choice, [&](std::chrono::seconds key_lifetime) {
+              return ServiceGrid(choice,
+                                 {.application = type, .code = code, .key_lifetime = key_lifetime});
+            });
+          }};
+}
+
+HttpContender restate_counters(const Choice& choice, int partitions) {
+  return {fmt::format("Restate, {} partitions", partitions), [&choice, partitions] {
+            return measure_counters(choice, [&](std::chrono::seconds key_lifetime) {
+              return RestateCluster(choice, partitions, key_lifetime);
+            });
           }};
 }
 
@@ -197,26 +261,33 @@ void measure_http(const Choice& choice, Table& table) {
   output_of({choice.program, "examples", code.path() + "/examples"});
   std::vector<HttpContender> restate, others;
   if (!choice.restate.empty())
-    for (const int partitions : {24, 3})
-      restate.push_back({fmt::format("Restate, {} partitions", partitions), [&choice, partitions] {
-                           return measure_counters(choice, RestateCluster(choice, partitions));
-                         }});
+    for (const int partitions : {24, 3}) restate.push_back(restate_counters(choice, partitions));
   for (const std::string& type : choice.counters)
     others.push_back(ovid_counters(choice, type, type, choice.counter_directory));
   HttpContender python = ovid_counters(choice, "ovid", "python:counter", code.path() + "/counter");
+  Choice other_build = choice;
+  other_build.program = choice.against;
+  HttpContender baseline =
+      ovid_counters(other_build, "the other", "python:counter", code.path() + "/counter");
   HttpContender shop{"ovid",
                      [&] { return measure_orders(choice, code.path() + "/examples/shop"); }};
   for (int round = 0; round < choice.rounds; ++round) {
     for (HttpContender& each : restate) each.run_round();
     for (HttpContender& each : others) each.run_round();
     python.run_round();
-    shop.run_round();
+    if (!choice.against.empty()) baseline.run_round();
+    if (!choice.rates_only) shop.run_round();
   }
   for (std::size_t i = 0; i < python.rows.size(); ++i) {
     table.add(python.rows[i]);
     for (const HttpContender& each : others) {
       table.add(each.rows[i]);
       table.add_ratio(each.rows[i], python.rows[i]);
+    }
+    if (!choice.against.empty()) {
+      table.add(baseline.rows[i]);
+      table.add_ratio(python.rows[i], baseline.rows[i]);
+      for (const HttpContender& each : others) table.add_ratio(each.rows[i], baseline.rows[i]);
     }
     if (restate.empty()) continue;
     for (const HttpContender& each : restate) table.add(each.rows[i]);

@@ -59,6 +59,7 @@ struct Choice {
   std::string restate;                ///< the directory with its node_modules; empty: it is skipped
   std::vector<std::string> counters;  ///< application types that `http` compares with Python's
   std::string counter_directory = ".";
+  bool rates_only = false;  ///< `http` measures only its counters, over many connections
 };
 
 /// BenchError if something cannot be measured.

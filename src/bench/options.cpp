@@ -101,7 +101,7 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default(choice.folder);
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
-           "another ovid executable to compare with in one, all and redis");
+           "another ovid executable to compare with in one, all, redis and http");
   app::add(command, "--restate", "DIR",
            take_path(choice.restate, std::filesystem::is_directory, "is not a directory"),
            "compare `http` with the Restate server and SDK in DIR/node_modules");
@@ -117,6 +117,8 @@ void declare(CLI::App& command, Choice& choice) {
            take_path(choice.counter_directory, std::filesystem::is_directory, "is not a directory"),
            "directory with the code of each --counter")
       .shown_default(choice.counter_directory);
+  app::add_flag(command, "--rates-only", choice.rates_only,
+                "`http` measures only its counters, over 64 connections");
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ constexpr int kRestateServicePort = 3 * kRestateNodes;
 
 /// Ovid keeps no history of calls and logs none, so Restate is spared both.
 constexpr std::string_view kRestateService = R"js(
-const [installation, port] = process.argv.slice(2);
+const [installation, port, keySeconds] = process.argv.slice(2);
 if (parseInt(process.versions.node) < 22) {
   console.error(`Node.js in PATH is ${process.version}; expected 22 or later`);
   process.exit(1);
@@ -36,10 +36,11 @@ const add = async (context, {amount}) => {
   context.set("count", count);
   return count;
 };
+const keys = keySeconds > 0 ? {idempotencyRetention: {seconds: Number(keySeconds)}} : {};
 const counter = restate.object({
   name: "Counter",
   handlers: {add, value: restate.handlers.object.shared(value)},
-  options: {journalRetention: 0},
+  options: {journalRetention: 0, ...keys},
 });
 require("node:http2").createServer(restate.createEndpointHandler({services: [counter]}))
   .listen(Number(port), "127.0.0.1");
@@ -67,8 +68,11 @@ Child run_without_environment(const std::vector<std::string>& command, Sessions 
 
 }  // namespace
 
-RestateCluster::RestateCluster(const Choice& choice, int partitions)
-    : folder_(choice.folder), port_(free_ports(kRestateServicePort + 1)) {
+RestateCluster::RestateCluster(const Choice& choice, int partitions,
+                               std::chrono::seconds key_lifetime)
+    : folder_(choice.folder),
+      port_(free_ports(kRestateServicePort + 1)),
+      key_lifetime_(key_lifetime) {
   const auto installation = std::filesystem::absolute(choice.restate);
   const std::string server = find_restate_server(installation);
   const std::string node_js = app::program_in_path("node");
@@ -79,7 +83,9 @@ RestateCluster::RestateCluster(const Choice& choice, int partitions)
   const std::string script = folder_.path() + "/counter.cjs";
   const int service_port = port_ + kRestateServicePort;
   app::write_file(script, kRestateService);
-  start({node_js, script, installation, std::to_string(service_port)}, service_port);
+  start({node_js, script, installation, std::to_string(service_port),
+         std::to_string(key_lifetime.count())},
+        service_port);
   for (int node = 0; node < kRestateNodes; ++node) {
     const std::string file = fmt::format("{}/{}.toml", folder_.path(), node);
     app::write_file(file, configuration(node, partitions));
@@ -96,16 +102,21 @@ std::string RestateCluster::configuration(int node, int partitions) const {
   std::string peers;
   for (int peer = 0; peer < kRestateNodes; ++peer)
     peers += fmt::format("'http://127.0.0.1:{}',", port_ + kRestatePeerPort + peer);
+  // By default, Restate removes expired keys once an hour.
+  const std::string cleanup =
+      key_lifetime_.count() > 0
+          ? fmt::format("worker.cleanup-interval = '{}s'\n", key_lifetime_.count())
+          : "";
   return fmt::format(
       "node-name = 'n{}'\nbase-dir = '{}'\nauto-provision = {}\ndefault-num-partitions = {}\n"
       "default-replication = 2\nlog-server.rocksdb-disable-wal-fsync = false\n"
       "disable-telemetry = true\nlog-filter = 'error'\n"
       "listen-mode = 'tcp'\nbind-ip = '127.0.0.1'\nadvertised-host = '127.0.0.1'\n"
       "bind-port = {}\nadmin.bind-port = {}\ningress.bind-port = {}\n"
-      "metadata-client.addresses = [{}]\n",
+      "metadata-client.addresses = [{}]\n{}",
       node, std::filesystem::absolute(folder_.path()).string(), node == 0, partitions,
       port_ + kRestatePeerPort + node, port_ + kRestateAdminPort + node,
-      port_ + kRestateIngressPort + node, peers);
+      port_ + kRestateIngressPort + node, peers, cleanup);
 }
 
 std::vector<int> RestateCluster::ports() const {

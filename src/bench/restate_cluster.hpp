@@ -2,6 +2,7 @@
 // The baseline of `ovid-bench http`: three Restate nodes on loopback, and one Node.js process that
 // serves their counters.
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,7 +20,8 @@ inline constexpr std::string_view kHowToInstallRestate =
 class RestateCluster {
  public:
   /// Uses the installation in `choice.restate`. Returns once every node serves the counters.
-  RestateCluster(const Choice& choice, int partitions);
+  /// A `key_lifetime` of 0 leaves the retention of idempotency keys at its default.
+  RestateCluster(const Choice& choice, int partitions, std::chrono::seconds key_lifetime);
 
   /// The HTTP ingress of each node.
   std::vector<int> ports() const;
@@ -30,6 +32,7 @@ class RestateCluster {
 
   const Folder folder_;
   const int port_;
+  const std::chrono::seconds key_lifetime_;
   std::vector<Child> processes_;
 };
 

@@ -64,6 +64,8 @@ std::string ServiceGrid::text_for(const StoreShape& shape) const {
       boxes, is_store ? "resp" : "http", listeners,
       nlohmann::json(is_store ? "kvs" : shape.application).dump(), shape.replicas, shape.shards);
   if (shape.capacity > 0) text += fmt::format("attrs.capacity = {}\n", shape.capacity);
+  if (shape.key_lifetime.count() > 0)
+    text += fmt::format("attrs.idempotency_seconds = {}\n", shape.key_lifetime.count());
   if (shape.client)
     text += fmt::format(
         "boxes = [{}]\nroutes.1 = 'clients:1'\n"

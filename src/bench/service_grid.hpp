@@ -2,6 +2,7 @@
 // The key-value store or the application of a service file on loopback, controlled with the
 // commands of `ovid`.
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +26,7 @@ struct StoreShape {
   std::function<app::AgentKind(const Channel& parent)> client{};
   std::string application{};  ///< if set, the type of an application that replaces the store
   std::string code{};         ///< the directory whose entries appear beside its service file
+  std::chrono::seconds key_lifetime{};  ///< of its idempotency keys; 0: the default
 };
 
 /// Boxes are numbered from 0, and each has a gateway: `resp` for the store, `http` for an

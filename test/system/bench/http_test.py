@@ -64,7 +64,8 @@ class HttpBenchTest(unittest.TestCase):
         done = self.bench()
         rows = json.loads(done.stdout)
         self.assertLessEqual({("add, 64 conn.", "calls/s"), ("add, 1 conn., median", "ms"),
-                              ("add, memory", "MiB"), ("shop, 64 conn.", "orders/s")},
+                              ("add, memory", "MiB"), ("keyed, 64 conn.", "calls/s"),
+                              ("shop, 64 conn.", "orders/s")},
                              {(row["figure"], row["unit"]) for row in rows})
         for row in rows:
             self.assertEqual(row["of"], "ovid")
@@ -93,6 +94,15 @@ class HttpBenchTest(unittest.TestCase):
         self.assertEqual(of["add, 64 conn.", "python:other / ovid"],
                          of["add, 64 conn.", "python:other"] / of["add, 64 conn.", "ovid"])
         self.assertGreater(of["add, memory", "python:other"] - of["add, memory", "ovid"], 5 * 40)
+
+    @unittest.skipUnless(LONG, "the comparison of two builds is tested in suite long")
+    def test_only_the_rates_are_compared_with_another_build(self):
+        done = self.bench("--rates-only", "--against", pathlib.Path(OVID_BENCH).with_name("ovid"))
+        rows = {(row["figure"], row["of"]) for row in json.loads(done.stdout)}
+        rates = "add, 64 conn.", "keyed, 64 conn."
+        for figure in rates:
+            self.assertIn((figure, "ovid / the other"), rows)
+        self.assertEqual([figure for figure, _ in rows if not figure.startswith(rates)], [])
 
 
 if __name__ == "__main__":
