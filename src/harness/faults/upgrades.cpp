@@ -39,14 +39,6 @@ std::uint64_t digest_without_wording(cluster::Step step) {
   return step.digest();
 }
 
-bool earlier_release_can_run(const Run& run) {
-  const auto is_application = [&](const auto& each) {
-    return run.kind_of(each.first).application != nullptr;
-  };
-  return cluster::kLevels.max > cluster::kKeyedLevel ||
-         std::ranges::none_of(run.grid.agents, is_application);
-}
-
 /// Sends a store what releases may disagree on: a request that fails and, like a gateway of the new
 /// release, the commands of the highest level. Its keys begin with "u:".
 class UpgradeClient final : public Client {
@@ -105,7 +97,7 @@ Upgrades::Upgrades(ServiceRun& run)
     : run_(run),
       random_(generator_of(run.seed ^ 0x6c6576656c)),
       enabled_(run.scenario.mix == sim::Mix::Releases && run.scenario.randomize &&
-               !run.scenario.checks_progress && earlier_release_can_run(run) &&
+               !run.scenario.checks_progress &&
                std::ranges::count(run.scenario.faults, sim::Verb::Crash) > 0) {
   if (!enabled_) return;
   for (const char* name :

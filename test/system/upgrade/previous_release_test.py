@@ -29,7 +29,7 @@ from redis_differential_test import comparable_replies, random_requests  # noqa:
 from workload import Workload  # noqa: E402
 
 PROGRAMS = {"new": OVID}
-LEVELS = {"old": 4, "new": 4}
+LEVELS = {"old": 4, "new": 5}
 BOXES = "abc"
 READS = {"string": ["GET"], "hash": ["HGETALL"], "list": ["LRANGE", 0, -1], "set": ["SMEMBERS"],
          "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "stream": ["XRANGE", "-", "+"]}
