@@ -18,8 +18,8 @@ import time
 import unittest
 
 from fixtures import frozen
-from services import (MAIL_SEARCH, V0_5, application_fields, entities, entity_contents,
-                      pending_work, post, request, stored_work, unpacked)
+from services import (DAY, LEVEL_5, MAIL_SEARCH, V0_5, application_fields, entities,
+                      entity_contents, pending_work, post, request, stored_work, unpacked)
 from support import ROOT, has_feature, isolate, wait_until
 
 PLACES = "snapshot", "log"
@@ -27,6 +27,12 @@ PLACES = "snapshot", "log"
 
 def read(key, at_least=0):
     return request("GET", f"/Mailbox/{key}/read?at_least={at_least}&wait=60")[1]
+
+
+def set_date(service, unix_time):
+    service.environment.update(
+        LD_PRELOAD=os.environ["OVID_WRONG_DATE"], ASAN_OPTIONS="verify_asan_link_order=0",
+        OVID_DATE_SHIFT=str(round(unix_time - time.time())))
 
 
 class Application:
@@ -40,10 +46,8 @@ class Application:
         """Ovid runs on the day after the data was written, because no idempotency key lasts longer
         than a year. A failed search leaves its files in $TMPDIR."""
         self.service, self.expected = self.enterContext(unpacked(name, V0_5))
-        self.service.environment.update(
-            LD_PRELOAD=os.environ["OVID_WRONG_DATE"], ASAN_OPTIONS="verify_asan_link_order=0",
-            OVID_DATE_SHIFT=str(round(self.expected["unix_time"] + 86400 - time.time())),
-            TMPDIR=str(self.service.directory))
+        set_date(self.service, self.expected["unix_time"] + DAY)
+        self.service.environment["TMPDIR"] = str(self.service.directory)
 
     def build(self):
         pass
@@ -195,6 +199,37 @@ class Python(Application, unittest.TestCase):
         self.run_program(sys.executable, "-B", "test_mail.py")
         self.start_empty()
         self.run_program(sys.executable, "-B", "test_mail.py", "client")
+
+
+class KeysOfLevel5(unittest.TestCase):
+    """The compact records of idempotency keys, which last a year. Those of "snapshot" are in a
+    closed generation, and those of "log" in an open one. Each Mailbox has a total of -3."""
+
+    def start(self, day):
+        set_date(self.service, self.expected["unix_time"] + day * DAY)
+        self.service.start_all()
+
+    def check_keys(self):
+        for place in PLACES:
+            self.assertEqual(post(place + "/add", "added", count=1), (200, 1))
+            self.assertEqual(post(place + "/add", "refused", count=1), (409, "refused"))
+            self.assertEqual(post(place + "/add", "added", count=2),
+                             (422, "idempotency-key-reused"))
+            self.assertEqual(post(place + "/add", count=0), (200, -3))
+
+    def test_they_are_repeated_from_a_directory_and_a_backup_and_then_expire(self):
+        if not has_feature("http"):
+            self.skipTest("this build has no HTTP gateway")
+        self.service, self.expected = self.enterContext(unpacked("keys", LEVEL_5))
+        service = self.service
+        self.start(day=1)
+        self.check_keys()
+        service.check("restore", service.file, "it", "it.backup", "--delete-data")
+        service.check("resume", service.file, "it")
+        self.check_keys()
+        service.stop("a")
+        self.start(day=368)
+        wait_until(lambda: post("snapshot/add", "added", count=1) == (200, -2), "a key to expire")
 
 
 class Worker(Application):

@@ -16,8 +16,9 @@ from support import TIMEOUT, configurations, wait_until
 from support.service import Service
 
 V0_2, V0_3, V0_4, V0_5 = (HERE / name for name in ("4413bac", "04cb7be6", "25aac058", "82039310"))
-LEVEL_4 = HERE / "services-4"
-CENTURY = 100 * 365 * 86400  # seconds
+LEVEL_4, LEVEL_5 = HERE / "services-4", HERE / "services-5"
+DAY = 86400  # seconds
+CENTURY = 100 * 365 * DAY
 # The options with which `ovid explore` finds the bug in the programs of 0.3.0.
 SEARCH = ["--exhaustive", "--network", "unreliable", "--calls", "2", "--timers", "0",
           "--depth", "5"]
