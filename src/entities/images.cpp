@@ -6,9 +6,11 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "entities/replies.hpp"
 #include "entities/transaction.hpp"
 
@@ -117,45 +119,127 @@ void repair_lane(LaneAudit::LaneId id, const LaneAudit::Lane& lane, table::Table
   sender.put(lane_key(Space::Sent, from, to), cluster::encode(number));
 }
 
-std::string missing_method(const Schema& schema, const EntityId& entity,
-                           const std::string& method) {
-  const Schema::Type* type = schema.stored_type(entity.type);
-  if (type && std::ranges::count(type->methods, method, &Schema::Method::stored_name) > 0)
-    return {};
-  return fmt::format("{}: its pending work needs a method that is stored as {}",
-                     text_of(schema.shown(entity)), method);
-}
+/// Counts the records that the code cannot read, and keeps an example for each method, task or
+/// type.
+class DecodingFailures {
+ public:
+  void add(std::string kind, const std::string& example) {
+    ++count_;
+    if (examples_.size() < kExamplesMax && kinds_.insert(std::move(kind)).second)
+      examples_.push_back(base::on_one_line(base::truncated(example, kExampleBytesMax)));
+  }
+  /// Returns an empty string if there are none.
+  std::string text(std::string_view what) const {
+    if (count_ == 0) return {};
+    return fmt::format("this code cannot read {} of {}, such as {}", count_, what,
+                       fmt::join(examples_, "; and "));
+  }
 
-std::string missing_code(const Schema& schema, const OpenTask& open) {
-  if (!schema.stored_task(open.task.name))
-    return fmt::format("{}: it waits for a task that is stored as {}",
-                       text_of(schema.shown(open.entity)), open.task.name);
-  for (const auto* next : {&open.task.then, &open.task.otherwise})
-    if (*next)
-      if (std::string why = missing_method(schema, open.entity, (*next)->method); !why.empty())
-        return why;
-  return {};
-}
+ private:
+  static constexpr std::size_t kExamplesMax = 10;
+  static constexpr std::size_t kExampleBytesMax = 2000;
 
-/// Parked events are not checked, because the running code fails on them too.
-std::string reading_error(Record record, Application& application) {
-  const Schema& schema = application.schema();
-  if (space_in(record.key) == Space::Entity) {
-    const EntityId entity = entity_in(record.key);
+  std::uint64_t count_ = 0;
+  std::set<std::string> kinds_;
+  std::vector<std::string> examples_;
+};
+
+class ImageDecoder {
+ public:
+  explicit ImageDecoder(Application& application)
+      : application_(application), schema_(application.schema()) {}
+
+  void read(const table::Table& table, Record record) {
+    const Space space = space_in(record.key);
+    if (space == Space::Entity) {
+      const EntityId entity = entity_in(record.key);
+      const std::string error =
+          application_.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
+      if (!error.empty()) pending_.add(entity.type, text_of(schema_.shown(entity)) + ": " + error);
+    } else if (space == Space::Timer) {
+      read_event(timer_in(record.key), pending_);
+    } else if (space == Space::Parked) {
+      const auto parked = cluster::decode_stored<Parked>(record.value);
+      read_event(parked.message.event, parked.error.empty() ? pending_ : failed_);
+    } else if (space == Space::Outbox) {
+      const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
+      if (const auto* open = std::get_if<OpenTask>(&outgoing))
+        return read_task(*open, read_record<TaskProgress>(
+                                    table, task_key(open->entity, sequence_in(record.key))));
+      read_event(std::get<Message>(outgoing).event, pending_);
+    }
+  }
+
+  DecodingReport report() {
+    DecodingReport report{pending_.text("the entities, timers, sends and tasks")};
+    if (const std::string text = failed_.text("the parked events"); !text.empty())
+      report.warnings.push_back(text);
+    // Code that can check arguments objects to those of a method without a name.
+    if (has_arguments_ && application_.arguments_error({.json = "[]"}).empty())
+      report.warnings.emplace_back(
+          "the arguments of timers, sends and tasks were not checked, because the program cannot "
+          "do that; update its copy of Ovid's library");
+    return report;
+  }
+
+ private:
+  using Use = StoredArguments::Use;
+
+  void read_event(const Event& event, DecodingFailures& failures) {
+    read_arguments(event.entity, {Use::Method, event.entity.type, event.method, event.arguments},
+                   failures);
+  }
+
+  void read_task(const OpenTask& open, const std::optional<TaskProgress>& progress) {
+    const auto& [name, arguments, then, otherwise] = open.task;
+    if (!read_arguments(open.entity, {Use::Task, {}, name, arguments}, pending_)) return;
+    if (progress && progress->is_orphan) return;
+    for (const auto* next : {&then, &otherwise})
+      if (*next &&
+          !read_arguments(open.entity,
+                          {Use::Continuation, open.entity.type, (*next)->method, (*next)->context},
+                          pending_))
+        return;
+  }
+
+  /// Returns whether the code can read them.
+  bool read_arguments(const EntityId& entity, const StoredArguments& arguments,
+                      DecodingFailures& failures) {
+    has_arguments_ = true;
     const std::string error =
-        application.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
-    return error.empty() ? "" : text_of(schema.shown(entity)) + ": " + error;
+        arguments.use == Use::Task ? task_error(arguments) : method_error(arguments);
+    if (!error.empty())
+      failures.add(arguments.type + "/" + arguments.name,
+                   text_of(schema_.shown(entity)) + ": " + error);
+    return error.empty();
   }
-  if (space_in(record.key) == Space::Timer) {
-    const Event timer = timer_in(record.key);
-    return missing_method(schema, timer.entity, timer.method);
+
+  std::string task_error(const StoredArguments& arguments) {
+    if (!schema_.stored_task(arguments.name))
+      return "it waits for a task that is stored as " + arguments.name;
+    const std::string error = application_.arguments_error(arguments);
+    if (error.empty()) return {};
+    return fmt::format("the stored arguments of its task {} do not fit: {}",
+                       schema_.shown_task(arguments.name), error);
   }
-  if (space_in(record.key) != Space::Outbox) return {};
-  const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
-  if (const auto* open = std::get_if<OpenTask>(&outgoing)) return missing_code(schema, *open);
-  const Event& send = std::get<Message>(outgoing).event;
-  return missing_method(schema, send.entity, send.method);
-}
+
+  std::string method_error(const StoredArguments& arguments) {
+    const Schema::Type* type = schema_.stored_type(arguments.type);
+    if (!type ||
+        std::ranges::count(type->methods, arguments.name, &Schema::Method::stored_name) == 0)
+      return "its pending work needs a method that is stored as " + arguments.name;
+    const std::string error = application_.arguments_error(arguments);
+    if (error.empty()) return {};
+    return fmt::format("the stored arguments of its method {} do not fit: {}",
+                       schema_.shown_method(arguments.type, arguments.name), error);
+  }
+
+  Application& application_;
+  const Schema& schema_;
+  DecodingFailures pending_;
+  DecodingFailures failed_;  // These events are parked, and have run before.
+  bool has_arguments_ = false;
+};
 
 }  // namespace
 
@@ -235,22 +319,16 @@ std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
   return warnings;
 }
 
-std::string decoding_objection(const std::vector<cluster::Image>& images,
-                               Application& application) {
-  std::uint64_t failures = 0;
-  std::string first;
-  for (const cluster::Image& image : images)
-    for (const base::Bytes& page : image.values)
-      table::Table::scan_page(page.view(), [&](Record record) {
-        if (!has_slot(image.slots, table::slot_of(record.key))) return true;
-        std::string error = reading_error(record, application);
-        if (!error.empty() && failures++ == 0) first = std::move(error);
-        return true;
-      });
-  if (failures == 0) return {};
-  return fmt::format(
-      "this code cannot read {} of the entities, timers, sends and tasks, such as {}", failures,
-      first);
+DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application) {
+  ImageDecoder decoder(application);
+  for (const cluster::Image& image : images) {
+    const table::Table table(image.values);
+    table.scan({}, {}, [&](Record record) {
+      if (has_slot(image.slots, table::slot_of(record.key))) decoder.read(table, record);
+      return true;
+    });
+  }
+  return decoder.report();
 }
 
 }  // namespace ovid::entities

@@ -46,7 +46,12 @@ class LaneAudit {
 /// rebuilds what lost records leave dangling. Returns a warning for each lane that it has changed.
 std::vector<std::string> repair_images(std::vector<cluster::Image>& images);
 
-/// Returns why the code cannot read some entities of the images; empty if it can read all.
-std::string decoding_objection(const std::vector<cluster::Image>& images, Application& application);
+struct DecodingReport {
+  std::string objection{};  ///< why the code cannot read some records; empty if it can read all
+  std::vector<std::string> warnings{};
+};
+/// Decodes the states of all entities and the arguments of all pending work, and runs no handler or
+/// task. An event that has already failed causes only a warning, because it would just stay parked.
+DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application);
 
 }  // namespace ovid::entities

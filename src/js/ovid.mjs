@@ -345,16 +345,17 @@ class Method {
     return text;
   }
 
-  decodeArguments(text) {
+  /** The text lacks the first `skip` arguments, and so does the result. */
+  decodeArguments(text, skip = 0) {
     const { label, parameters, body } = this;
     const args = decode(text);
-    if (parameters ? args.length > parameters.length : args.length < body.length) {
+    const count = skip + args.length;
+    if (parameters ? count > parameters.length : count < body.length) {
       const expected = (parameters ?? body).length;
-      fail(`${label} expects ${expected} arguments, not ${args.length}`, InvalidCall);
+      fail(`${label} expects ${expected} arguments, not ${count}`, InvalidCall);
     }
-    return (
-      parameters?.map(([name, type], at) => conform(type, args[at], `${label}: ${name}`)) ?? args
-    );
+    const conformed = ([name, type], at) => conform(type, args[at], `${label}: ${name}`);
+    return parameters?.slice(skip).map(conformed) ?? args;
   }
 
   /** Runs one step, and returns its result and the new state as JSON. */
@@ -633,6 +634,7 @@ class Application {
         further_calls: furtherCalls,
       })),
       workload: Boolean(this.workload),
+      decodes_arguments: true,
     };
   }
 
@@ -666,6 +668,9 @@ class Application {
         case "decode":
           this.typeOf(request).decode(new Step(request.entity_key), this.stored(request));
           return {};
+        case "decode_arguments":
+          this.#checkArguments(request);
+          return {};
         case "task":
           return this.#runTask(request).catch(refusalOrFailure);
         case "fake":
@@ -683,6 +688,18 @@ class Application {
       const isInvalid = error instanceof InvalidCall && request.type === "handle";
       return isInvalid ? { invalid: error.message } : failure(error);
     }
+  }
+
+  /** Throws unless the stored arguments fit their task or method, and runs neither. */
+  #checkArguments(request) {
+    if (request.name !== undefined) {
+      const { task, args } = this.#attempt(request);
+      if (args.length >= task.run.length) return;
+      fail(`${task.name} expects ${task.run.length - 1} arguments, not ${args.length - 1}`);
+    }
+    const method = this.methodOf(request);
+    if (method.access === "query") fail(`only a client can call the query ${method.label}`);
+    method.decodeArguments(request.context ?? request.arguments, request.context ? 1 : 0);
   }
 
   #handle(request) {

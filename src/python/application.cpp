@@ -144,6 +144,16 @@ class PythonApplication final : public entities::Application {
         .cast<std::string>();
   }
 
+  std::string arguments_error(const entities::StoredArguments& arguments) override {
+    using Use = entities::StoredArguments::Use;
+    const Gil gil;
+    const auto type = arguments.use == Use::Task ? std::nullopt : std::optional(arguments.type);
+    return application_
+        ->attr("arguments_error")(type, arguments.name, py::bytes(arguments.json),
+                                  arguments.use == Use::Continuation)
+        .cast<std::string>();
+  }
+
   entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override {
     const std::string name = "the fake of " + schema_.shown_task(attempt.name);

@@ -205,6 +205,18 @@ std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
   return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
 }
 
+std::string WorkerApplication::arguments_error(const entities::StoredArguments& arguments) {
+  using Use = entities::StoredArguments::Use;
+  // An earlier library would reply with an error, as to any unknown request.
+  if (hello().value("decodes_arguments", nlohmann::json()) != true) return {};
+  const nlohmann::json error = ask(
+      {{"type", "decode_arguments"},
+       {"entity_type", arguments.type},
+       {arguments.use == Use::Task ? "name" : "method", arguments.name},
+       {arguments.use == Use::Continuation ? "context" : "arguments", arguments.json}})["error"];
+  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+}
+
 entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attempt,
                                              entities::Environment& environment) {
   return fake_in(Child::First, attempt, environment);

@@ -73,6 +73,7 @@ class WorkerApplication final : public entities::Application {
                            entities::Environment& environment) override;
   std::string decoding_error(const entities::EntityId& entity,
                              const entities::StoredState& state) override;
+  std::string arguments_error(const entities::StoredArguments& arguments) override;
   entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override;
   entities::WorkerProgram worker() const override { return program_; }

@@ -46,6 +46,7 @@ type request struct {
 	Role     string            `json:"role"`
 	Repeats  bool              `json:"repeats"`
 	Cause    string            `json:"cause"`
+	Context  string            `json:"context"`
 	Now      float64           `json:"now"`
 	UnixTime float64           `json:"unix_time"`
 	Choices  []uint32          `json:"choices"`
@@ -226,7 +227,7 @@ func (p *program) hello(id uint64) object {
 	}
 	return object{"id": id, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
-		"workload": p.Workload != nil, "pipelining": true}
+		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.
@@ -259,6 +260,10 @@ func (p *program) dispatch(req *request, rep *reply) (err error) {
 		err = p.handle(req, rep)
 	case "decode":
 		_, err = p.load(req.item)
+	case "decode_arguments":
+		if problem := p.checkArguments(req); problem != nil {
+			rep.Error = problem.Error()
+		}
 	case "task", "fake":
 		err = p.runTask(req, rep)
 	case "check":
@@ -270,6 +275,25 @@ func (p *program) dispatch(req *request, rep *reply) (err error) {
 	case "ping":
 	default:
 		err = fmt.Errorf("unknown request type %q", req.Type)
+	}
+	return err
+}
+
+// checkArguments decodes the stored arguments of a task or a method, and runs neither.
+func (p *program) checkArguments(req *request) (err error) {
+	var h *handler
+	if t := p.types[req.EntityType]; t != nil {
+		h = t.handlers[req.Method]
+	}
+	switch t := p.tasks[req.Name]; {
+	case t != nil:
+		_, err = decodeArguments(req.Arguments, t.parameters)
+	case h == nil:
+		err = errors.New("unknown method or task")
+	case req.Context != "":
+		_, err = decodeArguments(req.Context, h.parameters[1:])
+	default:
+		_, err = h.decode(req.Arguments, false)
 	}
 	return err
 }

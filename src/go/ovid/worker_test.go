@@ -171,6 +171,29 @@ func TestReplies(t *testing.T) {
 	}
 }
 
+func TestStoredArguments(t *testing.T) {
+	for _, c := range []struct{ target, field, stored, want string }{
+		{`"method":"add_item"`, "arguments", `[{"item":"panic"}]`, `{"id":0}`},
+		{`"method":"add_item"`, "arguments", `[{"colour":1}]`, "colour"},
+		{`"method":"priced"`, "arguments", `[1]`, "missing argument"},
+		{`"method":"priced"`, "context", `["tea"]`, `{"id":0}`},
+		{`"method":"priced"`, "context", `[1]`, `"error":"argument`},
+		{`"method":"failed"`, "context", `["tea"]`, `"error":"too many`},
+		{`"name":"price"`, "arguments", `[""]`, `{"id":0}`},
+		{`"name":"price"`, "arguments", `[1]`, `"error":"argument`},
+		{`"method":""`, "arguments", `[]`, `"error":"unknown`},
+	} {
+		line := fmt.Sprintf(`{"type":"decode_arguments","entity_type":"Basket",%s,%q:%q}`,
+			c.target, c.field, c.stored)
+		var req request
+		if err := json.Unmarshal([]byte(line), &req); err != nil {
+			t.Fatal(line, err)
+		}
+		must(compile(carts, 1)).answer(&req, func(rep *reply) { expect(t, line, rep, c.want) })
+	}
+	expect(t, "hello", must(compile(carts, 1)).hello(1), `"decodes_arguments":true`)
+}
+
 func expect(t *testing.T, subject string, got any, want ...string) {
 	t.Helper()
 	var e encoder

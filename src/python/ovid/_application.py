@@ -115,6 +115,20 @@ class Application:
             return explain(error)[0]
         return ""
 
+    def arguments_error(self, type_name: str | None, name: str, arguments: str | bytes,
+                        is_context: bool = False) -> str:
+        """Returns why the stored arguments do not fit a method, or without a type a task.
+
+        The context of a continuation lacks the first argument. The result is empty if they fit.
+        """
+        try:
+            signature = (self.tasks[name].signature if type_name is None
+                         else self.types[type_name].handlers[name].signature)
+            signature.decode(arguments, skip=int(is_context))
+        except BaseException as error:
+            return str(error) if isinstance(error, InvalidCall) else explain(error)[0]
+        return ""
+
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
                version: int, environment: Environment) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""

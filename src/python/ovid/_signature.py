@@ -80,10 +80,11 @@ class Signature:
         """Returns the given arguments by name, for the parameters from position `skip` on."""
         names = self._names[skip:]
         given = dict(zip(names, values))
-        if len(values) == len(names) and not named:
+        excess = skip + len(values) - len(self._names)
+        if excess == 0 and not named:
             return given
         error = TypeError
-        if len(values) > len(names):
+        if excess > 0:
             problem = f"too many arguments ({skip + len(values)})"
         elif wrong := [name for name in named if name in given or name not in names]:
             problem = f"{'repeated' if wrong[0] in given else 'unknown'} argument {wrong[0]!r:.80}"
@@ -121,8 +122,11 @@ class Signature:
             texts.pop()
         return f"[{','.join(texts)}]"
 
-    def decode(self, arguments: str | bytes) -> list[Any]:
-        """Returns a value for each parameter, from a JSON array or object. Raises InvalidCall."""
+    def decode(self, arguments: str | bytes, skip: int = 0) -> list[Any]:
+        """Returns a value for each parameter from position `skip` on, from a JSON array or object.
+
+        Raises InvalidCall.
+        """
         try:
             plain = from_json(arguments.decode() if isinstance(arguments, bytes) else arguments)
             if type(plain) not in (list, dict):
@@ -130,11 +134,12 @@ class Signature:
         except MISMATCHES as error:
             raise InvalidCall(f"malformed JSON arguments for {self.label}: {error}") from None
         try:
-            given = self._bind(plain, {}, 0) if type(plain) is list else self._bind((), plain, 0)
+            given = (self._bind(plain, {}, skip) if type(plain) is list
+                     else self._bind((), plain, skip))
         except TypeError as error:
             raise InvalidCall(str(error)) from None
         values = []
-        for name, form, default in self.parameters:
+        for name, form, default in self.parameters[skip:]:
             value = given[name] if name in given else from_json(default or "")
             try:
                 values.append(value if type(value) is form.exact else form.read(value))

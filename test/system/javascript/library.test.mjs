@@ -128,6 +128,23 @@ test("the process for handlers", async (t) => {
     assert.match((await ask({ type: "decode", ...cart, entity_type: "Cart" })).error, /storedAs/);
   });
 
+  await t.test("checks stored arguments, and runs nothing", async () => {
+    const error = async (target) =>
+      (await ask({ type: "decode_arguments", entity_type: "Basket", ...target })).error;
+    assert.equal(hello.decodes_arguments, true);
+    assert.equal(await error({ method: "fail", arguments: '["text"]' }), undefined);
+    assert.match(await error({ method: "addItem", arguments: "[1]" }), /name is 1/);
+    assert.match(await error({ method: "remind", arguments: "[]" }), /expects 1/);
+    assert.match(await error({ method: "peek", arguments: "[]" }), /the query Cart\.peek/);
+    assert.match(await error({ method: "", arguments: "[]" }), /has no method/);
+    assert.equal(await error({ method: "remind", context: "[]" }), undefined);
+    assert.equal(await error({ method: "addItem", context: "[2]" }), undefined);
+    assert.match(await error({ method: "addItem", context: '["tea"]' }), /count is/);
+    assert.match(await error({ method: "draw", context: "[]" }), /expects 0 arguments, not 1/);
+    assert.equal(await error({ name: "repeat", arguments: '["throw"]' }), undefined);
+    assert.match(await error({ name: "repeat", arguments: "[]" }), /expects 1 arguments, not 0/);
+  });
+
   await t.test("runs fakes, checks and the workload", async () => {
     const fake = (choices) => ask({ type: "fake", name: "repeat", arguments: '["ok"]', choices });
     assert.equal((await fake([0])).result, '"ok"');

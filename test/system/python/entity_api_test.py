@@ -454,6 +454,21 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert new.decoding_error("A", "k", state, 1) == ""
 
 
+def test_stored_arguments_are_checked_without_running_anything(load):
+    old = load(OLD)
+    assert old.arguments_error("A", "add", "[2]") == old.arguments_error("A", "begin", "[]") == ""
+    assert "missing argument count" in old.arguments_error("A", "add", "[]")
+    assert "argument count of A.add: expected int" in old.arguments_error("A", "add", '["2"]')
+    assert old.arguments_error("A", "add", "[]", is_context=True) == ""
+    assert "too many arguments (2)" in old.arguments_error("A", "add", "[2]", is_context=True)
+    assert "too many arguments (1)" in old.arguments_error("A", "begin", "[]", is_context=True)
+    assert old.arguments_error("", "", "[]")
+    new = load(NEW)
+    assert new.arguments_error(None, "mail", '["me"]') == ""
+    assert "argument to of task notify" in new.arguments_error(None, "mail", "[1]")
+    assert "argument times of" in new.arguments_error("A", "add", '["2"]', is_context=True)
+
+
 ENDS = """
     import app_other
 

@@ -220,6 +220,20 @@ class Boxes(unittest.TestCase):
         self.assertEqual(result.returncode, 1, result)
         self.assertIn("Probe/k: unknown field count", result.stderr)
 
+    def test_a_dry_run_decodes_arguments_if_the_worker_can(self):
+        service = self.start()
+        service.check("call", service.file, "it", "Probe/k/start", '{"expression": "1 / 0"}')
+        service.check("backup", service.file, "it", "-o", "it.backup")
+        restore = "restore", service.file, "it", "it.backup", "--dry-run"
+        result = service.run(*restore)
+        self.assertEqual(result.returncode, 0, result)
+        self.assertIn("were not checked", result.stderr)
+        service.install('"protocol": PROTOCOL,', '"protocol": PROTOCOL, "decodes_arguments": True,')
+        result = service.run(*restore)
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn("Probe/k: the stored arguments of its task evaluate do not fit: unknown type",
+                      result.stderr)
+
 
 class Commands(unittest.TestCase):
     def setUp(self):

@@ -41,6 +41,14 @@ class EntityImages : public testing::Test {
     audit.add(images);
     return audit.objection();
   }
+  /// Decodes both images with code that cannot read these arguments.
+  DecodingReport decode_rejecting(StoredArguments::Use use, const std::string& json) const {
+    ScriptedApplication code;
+    code.check_arguments = [&](const StoredArguments& given) {
+      return given.name.empty() || (given.use == use && given.json == json) ? "no\nway" : "";
+    };
+    return decode_images({image_of(true), image_of(false)}, code);
+  }
   /// Repairs the images and runs the shard on them. Returns the warnings.
   std::vector<std::string> salvage(std::vector<cluster::Image> images) {
     std::vector<std::string> warnings = repair_images(images);
@@ -105,16 +113,72 @@ TEST_F(EntityImages, ASendThatIsMissingFromTheOutboxBlocksNoLaterOne) {
 
 TEST_F(EntityImages, ADryRunNamesTheMethodsThatPendingWorkNeeds) {
   send();
-  EXPECT_EQ(decoding_objection({image_of(true)}, *shard.application), "");
+  EXPECT_EQ(decode_images({image_of(true)}, *shard.application).objection, "");
   shard.application->on_act([](Outcome& outcome) {
     outcome.timers = {{"ring", "[]", std::chrono::seconds(1)}};
     outcome.sends = {{{"Box", "b"}, "gone", "[]"}};
     outcome.tasks = {{"gone", "[]"}, {"work", "[]", {}, Continuation{"gone", "[]"}}};
   });
   shard.request("Box/a/act");
-  EXPECT_EQ(decoding_objection({image_of(true)}, *shard.application),
-            "this code cannot read 4 of the entities, timers, sends and tasks, such as Box/a: its "
-            "pending work needs a method that is stored as ring");
+  EXPECT_EQ(
+      decode_images({image_of(true)}, *shard.application).objection,
+      "this code cannot read 4 of the entities, timers, sends and tasks, such as Box/a: its "
+      "pending work needs a method that is stored as ring; and Box/b: its pending work needs "
+      "a method that is stored as gone; and Box/a: it waits for a task that is stored as gone");
+}
+
+TEST_F(EntityImages, ADryRunDecodesTheArgumentsOfEachKindOfPendingWork) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.timers = {{"take", "[1]", std::chrono::seconds(1)}};
+    outcome.sends = {{{"Box", "b"}, "take", "[2]"}};
+    outcome.tasks = {{"work", "[3]", Continuation{"take", "[4]"}, Continuation{"act", "[5]"}}};
+  });
+  shard.request("Box/a/act");
+  const auto error_if = [&](StoredArguments::Use use, const std::string& json) {
+    const DecodingReport report = decode_rejecting(use, json);
+    EXPECT_TRUE(report.warnings.empty());
+    return report.objection;
+  };
+  const auto one = [](const std::string& entity, const std::string& what) {
+    return fmt::format(
+        "this code cannot read 1 of the entities, timers, sends and tasks, such as {}: the stored "
+        "arguments of its {} do not fit: no\\nway",
+        entity, what);
+  };
+  using Use = StoredArguments::Use;
+  EXPECT_EQ(error_if(Use::Method, "[4]"), "");
+  EXPECT_EQ(error_if(Use::Method, "[1]"), one("Box/a", "method take"));
+  EXPECT_EQ(error_if(Use::Method, "[2]"), one("Box/b", "method take"));
+  EXPECT_EQ(error_if(Use::Task, "[3]"), one("Box/a", "task work"));
+  EXPECT_EQ(error_if(Use::Continuation, "[4]"), one("Box/a", "method take"));
+  EXPECT_EQ(error_if(Use::Continuation, "[5]"), one("Box/a", "method act"));
+
+  shard.application->on_act([](Outcome& outcome) { outcome.deletes = true; });
+  shard.request("Box/a/act");
+  EXPECT_EQ(error_if(Use::Continuation, "[4]"), "") << "a deleted entity gets no result";
+  EXPECT_EQ(error_if(Use::Task, "[3]"), one("Box/a", "task work"));
+}
+
+TEST_F(EntityImages, ADryRunWarnsOfAParkedEventAndObjectsToASendBehindIt) {
+  shard.application->throws_in("take");
+  send();
+  send();
+  deliver_all();
+  const DecodingReport parked = decode_rejecting(StoredArguments::Use::Method, "[1]");
+  EXPECT_EQ(parked.objection, "");
+  EXPECT_EQ(parked.warnings, std::vector<std::string>{
+                                 "this code cannot read 1 of the parked events, such as Box/b: "
+                                 "the stored arguments of its method take do not fit: no\\nway"});
+  EXPECT_NE(decode_rejecting(StoredArguments::Use::Method, "[2]").objection, "");
+}
+
+TEST_F(EntityImages, ADryRunSaysThatTheCodeCannotCheckArguments) {
+  EXPECT_TRUE(decode_images({image_of(true)}, *shard.application).warnings.empty());
+  send();
+  const DecodingReport report = decode_images({image_of(true)}, *shard.application);
+  EXPECT_EQ(report.objection, "");
+  ASSERT_EQ(report.warnings.size(), 1U);
+  EXPECT_NE(report.warnings[0].find("were not checked"), std::string::npos);
 }
 
 TEST_F(EntityImages, ATimerSurvivesTheLossOfItsIndexAndItsClock) {

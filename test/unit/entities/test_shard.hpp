@@ -35,6 +35,9 @@ class ScriptedApplication final : public Application {
     return outcome;
   }
   std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
+  std::string arguments_error(const StoredArguments& arguments) override {
+    return check_arguments ? check_arguments(arguments) : "";
+  }
   TaskResult fake(const TaskAttempt&, Environment&) override { return {}; }
 
   /// Makes the public method `act` change its outcome so.
@@ -48,6 +51,7 @@ class ScriptedApplication final : public Application {
   }
 
   std::map<std::string, Behavior> behaviors;
+  std::function<std::string(const StoredArguments&)> check_arguments;
 
  private:
   const Schema schema_{{{"Box",

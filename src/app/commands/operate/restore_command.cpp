@@ -32,8 +32,11 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   std::string failure = cluster::rehearse_start(spec_of(*service, options.kinds), options.agent,
                                                 backup.images, kind_finder(options.kinds));
   if (const auto application = target_application(backup.header.type, options);
-      application && failure.empty())
-    failure = entities::decoding_objection(backup.images, *application);
+      application && failure.empty()) {
+    entities::DecodingReport report = entities::decode_images(backup.images, *application);
+    for (const std::string& warning : report.warnings) print_error("warning: " + warning + "\n");
+    failure = std::move(report.objection);
+  }
   if (!failure.empty()) throw base::CannotStart("cannot restore from this source: " + failure);
 }
 
