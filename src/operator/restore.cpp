@@ -23,6 +23,9 @@
 namespace ovid::app {
 namespace {
 
+/// Programs that support this level count the age of images, whatever the level of their grid.
+constexpr cluster::Level kImageAgeLevel = 5;
+
 rpc::Restore request_for(const RestoreOrder& order, std::uint64_t token) {
   const RestoredAgent& first = order.agents.front();
   rpc::Restore request{{token}, first.agent, first.type, order.delete_data};
@@ -66,8 +69,11 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
 
   void start(const Survey& survey) {
     if (const std::string why = early_refusal(survey, order_); !why.empty()) refuse_on({why});
-    for (RestoredAgent& each : order_.agents)
+    for (RestoredAgent& each : order_.agents) {
+      if (!is_application(survey.layout, each.agent) || !counts_age_of_images(survey))
+        for (cluster::Image& image : each.images) prepare_for_restore(each.type, image);
       std::ranges::move(each.images, std::back_inserter(images_));
+    }
     bytes_ = bytes_in(images_);
     before_ = survey.layout;
     const auto self = shared_from_this();
@@ -168,6 +174,11 @@ void prepare_for_restore(const std::string& type, cluster::Image& image) {
   agents::reset_unix_time(image.values, reached);
 }
 
+bool counts_age_of_images(const Survey& survey) {
+  return std::ranges::all_of(
+      survey.reports, [](const auto& each) { return each.second.levels.max >= kImageAgeLevel; });
+}
+
 std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order) {
   const cluster::Layout& layout = survey.layout;
   if (std::string why = early_refusal(survey, order); !why.empty()) return why;
@@ -190,8 +201,6 @@ std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order) {
 
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done) {
-  for (RestoredAgent& each : order.agents)
-    for (cluster::Image& image : each.images) prepare_for_restore(each.type, image);
   find_grid(session,
             [run = std::make_shared<RestoreRun>(session, std::move(order), std::move(done))](
                 const Survey& survey) { run->start(survey); });

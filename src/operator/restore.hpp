@@ -31,12 +31,17 @@ std::uint64_t bytes_in(const std::vector<cluster::Image>& images);
 /// store loses the keys that had expired by then, and the state of its former clients.
 void prepare_for_restore(const std::string& type, cluster::Image& image);
 
+/// Returns whether the boxes advance the time of a restored application by the age of its images.
+/// They then need the Unix time of those, which an earlier release would keep even if it is wrong.
+bool counts_age_of_images(const Survey& survey);
+
 /// Why the surveyed grid would refuse the restore, as far as the survey shows; empty if it would
 /// not. The survey must have a layout.
 std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order);
 
 /// `done` runs once the data has been replaced, and the agents have been resharded to match the
-/// file or that resharding has been aborted. Calls prepare_for_restore().
+/// file or that resharding has been aborted. Calls prepare_for_restore(), except for an application
+/// whose boxes count the age of its images.
 void restore(OperatorSession& session, RestoreOrder order,
              std::function<void(bool resharded)> done);
 

@@ -78,13 +78,16 @@ Box::Refusal Box::restore(const AgentImages& data, bool delete_data, std::uint64
   };
   if (std::string why = restore_refusal(latest, up, data, self, own_code); !why.empty())
     return {why};
-  // An agent starts before its group has a majority of clocks.
+  // An agent starts before its group has a majority of clocks. The start of a keyed agent needs no
+  // date, and its group would count its age from this one.
   const std::optional<base::Duration> wall = clocks.earliest_wall();
   if (!wall) return {};
   AgentImages dated = data;
   for (auto& [agent, images] : dated)
     for (Image& image : images)
-      if (image.time.unix_time == base::Duration()) image.time.unix_time = *wall;
+      if (image.time.unix_time == base::Duration() &&
+          latest.spec.agents.at(agent).logging != Logging::Keyed)
+        image.time.unix_time = *wall;
   const Voters founder{{self, generations_->store()}};
   if (term->configure(begin_restore(latest, data, founder, delete_data, token)))
     replicas_.stage(token, std::move(dated));

@@ -12,6 +12,9 @@
 namespace ovid::cluster {
 namespace {
 
+/// No box has this number.
+constexpr BoxNumber kNoLeader = kBoxesMax;
+
 std::optional<base::Duration> elapsed_by(const Timestamp& last, BoxNumber box,
                                          const ClockReading& now) {
   const auto anchor = last.anchors.find(box);
@@ -70,6 +73,18 @@ void Timestamp::record_use() {
 
 void Timestamp::follow_exporter(const agent::StepTime& exporter) {
   time.unix_time = std::max(time.unix_time, exporter.unix_time);
+}
+
+Timestamp anchored_at_image(const agent::StepTime& image, const std::set<BoxNumber>& boxes) {
+  // The agent's start asks for the time, which would drop the anchors of a stale timestamp.
+  Timestamp first{.time = {{}, image.elapsed}, .is_fresh = true, .leader = kNoLeader};
+  // No process has the incarnation 0, so each box measures with its wall clock.
+  for (const BoxNumber box : boxes) first.anchors[box] = {{.wall = image.unix_time}, image.elapsed};
+  return first;
+}
+
+bool follows_round(const Timestamp& timestamp) {
+  return timestamp.is_fresh && timestamp.leader != kNoLeader;
 }
 
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string_view>
 #include <tuple>
 
@@ -52,6 +53,12 @@ struct Timestamp {
   /// What has expired in the shard that exports slots must stay expired.
   void follow_exporter(const agent::StepTime& exporter);
 };
+
+/// Returns the first timestamp of a group that counts the age of its image like an outage of these
+/// boxes. Its first round supplies the Unix time, because that of the image may be wrong.
+Timestamp anchored_at_image(const agent::StepTime& image, const std::set<BoxNumber>& boxes);
+/// Returns whether the timestamp is fresh, and comes from a round and not from an image.
+bool follows_round(const Timestamp& timestamp);
 
 /// What a majority of the voters' clocks have reached, and at least `last.time`.
 agent::StepTime majority_time(const Timestamp& last, const ClockReadings& readings,

@@ -42,6 +42,8 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
   MachineState state{
       .life = life, .held = plan.slots, .deliveries = image.values.size(), .level = image.level};
   state.timestamp.time = image.time;
+  if (plan.logging == Logging::Keyed && image.time.unix_time != base::Duration())
+    state.timestamp = anchored_at_image(image.time, plan.hosts());
   state.uses_time = image.uses_time;
   state.version = image.version;
   state.calls.inherit_ports(image.ports);

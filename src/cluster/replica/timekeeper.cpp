@@ -88,7 +88,7 @@ void Timekeeper::tick() {
 /// A group that is being restored begins with one voter, whose clocks nobody could outvote.
 bool Timekeeper::is_stopped() const {
   return applier_.plan().agent == kController ||
-         (applier_.plan().restored && !state().timestamp.is_fresh &&
+         (applier_.plan().restored && !follows_round(state().timestamp) &&
           box_.latest.groups.at(applier_.machine().wiring().group).restored);
 }
 

@@ -227,11 +227,20 @@ void EntityChecker::backed_up(const std::string& agent, const EntityModel::Image
   guard(agent, [&](const Checked& application) { application.model.check_backup(images, began); });
 }
 
-void EntityChecker::restored(const std::string& agent, std::uint64_t /*token*/,
+/// A wrong clock may make the time late, and so does a box of an earlier release.
+void EntityChecker::restoring(const std::string& /*agent*/, std::uint64_t token) {
+  if (!has_wrong_clock(run_) && run_.groups.layout().level == cluster::kLevels.max)
+    exact_restores_.try_emplace(token, run_.world().now());
+}
+
+void EntityChecker::restored(const std::string& agent, std::uint64_t token,
                              const EntityModel::Images& images) {
   guard(agent, [&](Checked& application) {
     application.is_paused = true;
-    application.model.restore(images, run_.world().now());
+    const auto exact = exact_restores_.find(token);
+    application.model.restore(
+        images, run_.world().now(),
+        exact == exact_restores_.end() ? std::nullopt : std::optional(exact->second));
     application.explorer.restore(application.model);
     if (run_.world().traces_agents()) {
       observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,

@@ -35,6 +35,7 @@ class EntityChecker final : public Plugin {
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
   void applied(const cluster::Machine& machine) override;
+  void restoring(const std::string& agent, std::uint64_t token) override;
   void restored(const std::string& agent, std::uint64_t token,
                 const EntityModel::Images& images) override;
   std::optional<std::string> pending() const override;
@@ -66,6 +67,8 @@ class EntityChecker final : public Plugin {
   ServiceRun& run_;
   std::map<std::string, Checked> applications_;  // by agent
   std::map<cluster::GroupId, Frontier> groups_;
+  /// This has the moment of each restore that must count the whole age of its images, by token.
+  std::map<std::uint64_t, base::Time> exact_restores_;
   bool has_refused_ = false;
   bool has_returned_ = false;
 };

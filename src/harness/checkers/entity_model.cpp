@@ -9,6 +9,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/transaction.hpp"
+#include "harness/faults/wrong_clocks.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -45,7 +46,7 @@ std::string send_text(const entities::Message& send) {
   return fmt::format("the send {} from {}", event_text(send.event), text_of(send.from));
 }
 
-/// Calls visit(partition, table, elapsed time) with the image of each partition.
+/// Calls visit(partition, table, time) with the image of each partition.
 template <typename Visit>
 void for_each_partition(const EntityModel::Images& images, const Visit& visit) {
   for (const cluster::Image& image : images) {
@@ -53,7 +54,7 @@ void for_each_partition(const EntityModel::Images& images, const Visit& visit) {
     for (std::size_t each = 0; each < entities::kPartitions; ++each)
       if (const auto partition = static_cast<Partition>(each);
           has_partition(image.slots, partition))
-        visit(partition, table, image.time.elapsed);
+        visit(partition, table, image.time);
   }
 }
 
@@ -62,14 +63,14 @@ std::vector<entities::Message> sends_in(const EntityModel::Images& images) {
   std::map<std::pair<Partition, Partition>, std::uint64_t> sent;
   std::map<std::pair<Partition, Partition>, std::uint64_t> reached;
   std::vector<entities::Message> sends;
-  for_each_partition(images, [&](Partition own, const table::Table& table, base::Duration) {
+  for_each_partition(images, [&](Partition own, const table::Table& table, agent::StepTime) {
     for (const auto& [to, last] : read_lanes(table, own, Space::Sent)) sent[{own, to}] = last;
     for (const auto& [from, last] : read_lanes(table, own, Space::Received))
       reached[{from, own}] = last;
     for (entities::Message& each : read_sends(table, own, Space::Parked))
       sends.push_back(std::move(each));
   });
-  for_each_partition(images, [&](Partition own, const table::Table& table, base::Duration) {
+  for_each_partition(images, [&](Partition own, const table::Table& table, agent::StepTime) {
     for (entities::Message& each : read_sends(table, own, Space::Outbox)) {
       std::uint64_t& last = reached[{own, entities::partition_of(each.event.entity.key)}];
       if (each.number != last + 1) continue;
@@ -100,7 +101,7 @@ void EntityModel::follow(const Step& step) {
     touched.insert(entities::partition_of(event.entity.key));
     base::Duration& time = partition_of(event.entity).time;
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
-      violate("the time went backwards for {}", event_text(event));
+      violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
     const base::Time caused = take_cause(seen, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
     add_outgoing(seen, step);
@@ -316,7 +317,7 @@ void EntityModel::check_attempt(const entities::TaskAttempt& attempt) const {
 
 void EntityModel::check_backup(const Images& images, base::Time began) const {
   sends_in(images);
-  for_each_partition(images, [&](Partition partition, const table::Table& table, base::Duration) {
+  for_each_partition(images, [&](Partition partition, const table::Table& table, agent::StepTime) {
     const std::uint64_t digest = digest_of(read_partition(table, partition).facts());
     bool was_empty = true;  // at some moment since the backup began
     if (const auto history = history_.find(partition); history != history_.end())
@@ -331,16 +332,24 @@ void EntityModel::check_backup(const Images& images, base::Time began) const {
   });
 }
 
-void EntityModel::restore(const Images& images, base::Time now) {
+void EntityModel::restore(const Images& images, base::Time now,
+                          std::optional<base::Time> aged_until) {
   partitions_.clear();
   queues_.clear();
   for (const entities::Message& send : sends_in(images))
     queues_[{send.from, send.event.entity}].push_back({{}, send});
-  for_each_partition(images, [&](Partition at, const table::Table& table, base::Duration elapsed) {
+  for_each_partition(images, [&](Partition at, const table::Table& table, agent::StepTime time) {
     EntityPartition partition = read_partition(table, at);
     read_replies(table, at, partition);
-    for (auto& [event, timer] : partition.timers)
-      timer.is_awaited = timer.deadline <= time_of(table, at, elapsed) + kAwaitedDelayMax;
+    const base::Time taken(time.unix_time - kSimulatedEpoch);
+    const base::Duration reached = time_of(table, at, time.elapsed);
+    for (auto& [event, timer] : partition.timers) {
+      timer.is_awaited = timer.deadline <= reached + kAwaitedDelayMax;
+      if (!timer.is_parked) timer.not_before = taken + (timer.deadline - reached);
+    }
+    // A partition without a header has never seen the time, and takes that of any shard.
+    if (table.find(prefix_of(Space::Header, at)))
+      partition.time = reached + (aged_until.value_or(taken) - taken);
     if (!history_.contains(at)) return;  // No handler has run in it, so no backup has anything.
     history_[at].emplace_back(now, digest_of(partition.facts()));
     partitions_[at] = std::move(partition);

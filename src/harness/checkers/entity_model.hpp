@@ -56,7 +56,9 @@ class EntityModel {
   void check_table(const table::Table& table, const cluster::SlotSet& slots);
   void check_attempt(const entities::TaskAttempt& attempt) const;
   void check_backup(const Images& images, base::Time began) const;
-  void restore(const Images& images, base::Time now);
+  /// No timer of the images may fire before its date. Their time must not go backwards, and must
+  /// have advanced to the true time `aged_until`, if there is one.
+  void restore(const Images& images, base::Time now, std::optional<base::Time> aged_until);
 
   std::map<entities::EntityId, entities::StoredState> states() const;
   const std::map<entities::Partition, EntityPartition>& partitions() const { return partitions_; }

@@ -118,9 +118,13 @@ class WrongClocks final : public Plugin {
                                       time.elapsed < std::prev(at)->second.elapsed))
       run_.fail("the time of " + name + " went backwards");
     if (faulty_) ++run_.coverage.states["time used while a box has a wrong clock"];
+    // A restored application has yet to count the age of its image, which EntityModel checks.
+    if (machine.is_keyed() && wiring.plan.restored) return;
     if (!unprotected_.contains(wiring.plan.agent))
       check_not_early(name, group, time, earliest(wiring.plan.agent, input));
   }
+
+  bool has_victim() const { return faulty_.has_value(); }
 
   base::Duration tolerance(const std::string& agent) const {
     return unprotected_.contains(agent) ? ovid::agent::kTimerMax : base::Duration();
@@ -178,6 +182,10 @@ class WrongClocks final : public Plugin {
 
 std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run) {
   return std::make_unique<WrongClocks>(run);
+}
+
+bool has_wrong_clock(const ServiceRun& run) {
+  return run.find<WrongClocks>()->has_victim();
 }
 
 base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agent) {

@@ -18,6 +18,7 @@ class ServiceRun;
 inline constexpr base::Duration kSimulatedEpoch = std::chrono::seconds(1'893'456'000);
 
 std::unique_ptr<Plugin> make_wrong_clocks(ServiceRun& run);
+bool has_wrong_clock(const ServiceRun& run);
 /// How early a deadline of this agent may have ended, given the clocks of this run.
 base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agent);
 /// Returns a lower bound for the true time at which an input of this agent arose.

@@ -12,6 +12,7 @@ def wait_for(task: ovid.Task, path: str) -> int:
 class Mailbox(ovid.Entity):
     letters: list[str] = []
     size: int = -1
+    origin: float | None = None
 
     @ovid.public
     def post(self, to: str, text: str) -> int:
@@ -35,6 +36,13 @@ class Mailbox(ovid.Entity):
 
     def measured(self, size: int) -> None:
         self.size = size
+
+    @ovid.public
+    def lag(self) -> float:
+        """Returns how far `now` has fallen behind the Unix time since the first call."""
+        if self.origin is None:
+            self.origin = self.unix_time - self.now
+        return self.unix_time - self.now - self.origin
 
     @ovid.public
     def crash(self) -> None:

@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import shutil
+import time
 
 import pytest
 from support import wait_until
@@ -114,6 +115,10 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     operator.edit("letters: list[str]", "letters: list[int]")
     operator.fails(1, "cannot read", "restore", "it.backup", "--dry-run")
     operator.edit("letters: list[int]", "letters: list[str]")
+    operator.edit("ovid.Task, path: str", "ovid.Task, path: int")
+    operator.fails(1, "Mailbox/a: the stored arguments of its task wait_for do not fit: argument "
+                   "path", "restore", "it.backup", "--dry-run")
+    operator.edit("ovid.Task, path: int", "ovid.Task, path: str")
     restored = operator.run("restore", "it.backup", "--delete-data")
     assert restored.returncode == 0 and f"resume {service.file} it`" in restored.stdout, restored
     service.kill("a", "b", "c")
@@ -130,6 +135,17 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     operator.call("a/post", to="b", text="again")
     assert operator.read("b", 2) == ["early", "again"]
     assert operator.read("c", 1) == ["ring"]
+
+
+def test_a_restore_counts_the_age_of_a_backup_or_of_directories(operator):
+    operator.call("a/lag")
+    assert operator.run("backup", "-o", "it.backup").returncode == 0
+    time.sleep(2)  # This is the age that must not be lost.
+    directories = [str(operator.service.data(box)) for box in "abc"]
+    for source in [*directories, "--salvage"], ["it.backup"]:
+        operator.fails(0, "", "restore", *source, "--delete-data")
+        operator.run("resume")
+        assert abs(operator.call("a/lag")) < 2
 
 
 @pytest.mark.nightly

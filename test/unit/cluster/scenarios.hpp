@@ -2,6 +2,7 @@
 
 // Fills scenarios::all(). At first the leader of "x" is on box a.
 
+#include "age_scenarios.hpp"
 #include "agents_scenarios.hpp"
 #include "change_scenarios.hpp"
 #include "cost_scenarios.hpp"

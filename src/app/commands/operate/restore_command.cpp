@@ -103,16 +103,19 @@ int run_restore(const OperatorOptions& options) {
     return 0;
   }
   std::string summary;
+  std::vector<std::string> applications;
   std::vector<std::string> had_scripts;
   for (const RestoredAgent& each : order.agents) {
     summary += fmt::format("restored {}: {}\n", each.agent, format_size(bytes_in(each.images)));
-    if (target_application(each.type, restoring(each.agent, options)))
+    if (target_application(each.type, restoring(each.agent, options))) {
+      applications.push_back(each.agent);
       summary += with_complete_commands(
           fmt::format("{0} is paused; inspect it, and then run `ovid resume FILE {0}`\n",
                       each.agent),
           options);
-    else if (has_run_scripts(each.images))
+    } else if (has_run_scripts(each.images)) {
       had_scripts.push_back(each.agent);
+    }
   }
   GridClient grid(options.file, options.key, ProgressLog());
   const bool resharded = grid.await<bool>(
@@ -121,7 +124,14 @@ int run_restore(const OperatorOptions& options) {
     print_error(
         "warning: the data was replaced, but its resharding was aborted; `ovid apply` completes "
         "it\n");
-  const Survey survey = had_scripts.empty() ? Survey() : grid.survey(kStatusTimeout);
+  const Survey survey =
+      applications.empty() && had_scripts.empty() ? Survey() : grid.survey(kStatusTimeout);
+  if (!counts_age_of_images(survey))
+    for (const std::string& agent : applications)
+      print_error(
+          fmt::format("warning: the timers of {} are late by the age of the source, because a box "
+                      "runs an earlier release\n",
+                      agent));
   for (const std::string& agent : had_scripts)
     if (survey.layout.scripts_off.contains(agent))
       print_error(fmt::format(
