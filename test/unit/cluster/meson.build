@@ -2,9 +2,16 @@ program = executable('unit_cluster', 'level_test.cpp', 'listeners_test.cpp', 'op
   'pacing_test.cpp', 'priority_test.cpp', 'salvage_test.cpp', 'scaling_test.cpp',
   'scenarios_test.cpp', 'scripts_test.cpp', 'upgrade_test.cpp',
   override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])
-# The option --gtest_filter would override the filter that ./check sets for the sanitizers.
-without_scaling = environment()
-without_scaling.prepend('GTEST_FILTER', '-Scaling.*')
-test('unit cluster', program, env: without_scaling, suite: 'unit', timeout: 600, priority: 1)
+# With sanitizers, the cases take minutes. Each shard runs a part of them, so that they share cores.
+gtest_shards = get_option('b_sanitize') == 'none' ? 1 : 4
+foreach shard : range(gtest_shards)
+  shard_env = environment({'GTEST_TOTAL_SHARDS': gtest_shards.to_string(),
+    'GTEST_SHARD_INDEX': shard.to_string()})
+  # The option --gtest_filter would override the filter that ./check sets for the sanitizers.
+  shard_env.prepend('GTEST_FILTER', '-Scaling.*')
+  shard_name = gtest_shards == 1 ? '' : ' @0@ of @1@'.format(shard + 1, gtest_shards)
+  test('unit cluster' + shard_name, program, env: shard_env, suite: 'unit', timeout: 600,
+    priority: 1)
+endforeach
 test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: ['sim', 'nightly'],
   timeout: 600)
