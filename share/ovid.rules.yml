@@ -117,6 +117,21 @@ groups:
           summary: >-
             Sends and tasks are piling up in group {{ $labels.group }}; see `ovid status`
 
+      - alert: CapacityNearlyReached
+        expr: >-
+          max without (node) (
+            ovid_used_bytes / ovid_capacity_bytes >= 0.8
+            or ovid_backlog_bytes / ovid_backlog_capacity_bytes >= 0.8
+            or ovid_parked_bytes / ovid_parked_capacity_bytes >= 0.8
+            or ovid_idempotency_bytes / ovid_idempotency_capacity_bytes >= 0.8)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} uses {{ $value | humanizePercentage }} of a capacity; see
+            `ovid status`
+
       - alert: LimitReached
         expr: max without (node) (ovid_limits_reached) > 0
         for: 1m

@@ -15,6 +15,7 @@
 #include "entities/replies.hpp"
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
+#include "entities/tombstones.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -105,6 +106,7 @@ Reply serve(ShardStep& step, const Deliver& deliver) {
   if (is_frozen(step)) return {Status::Ok, "0"};
   std::size_t accepted = 0;
   for (; accepted < deliver.messages.size() && !step.is_exhausted(); ++accepted) {
+    if (accept_tombstone(step, deliver.partition, deliver.messages[accepted])) continue;
     const auto outgoing = cluster::decode<Outgoing>(deliver.messages[accepted]);
     const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
     if (!message || message->event.cause != Event::Cause::Send ||
@@ -121,6 +123,8 @@ Reply serve(ShardStep& step, const Acknowledge& acknowledge) {
     if (std::string key = outbox_key(acknowledge.partition, sequence);
         step.records.table().find(key))
       step.records.erase(std::move(key));
+    else
+      erase_tombstone(step, acknowledge.partition, sequence);
   return {};
 }
 

@@ -43,6 +43,7 @@ class PartitionRepair {
     has_records_ |=
         repair_generations(table_, partition_, time_.elapsed + header_.clock_offset, !stored);
     for_each(Space::Parked, [this](Record parked) { note_sequence(sequence_in(parked.key)); });
+    for_each(Space::Dropped, [this](Record dropped) { note_sequence(sequence_in(dropped.key)); });
     if (stored || has_records_) table_.put(key, cluster::encode(header_));
   }
 
@@ -111,9 +112,13 @@ void repair_lane(LaneAudit::LaneId id, const LaneAudit::Lane& lane, table::Table
   receiver.put(lane_key(Space::Received, to, from), cluster::encode(number));
   for (auto each = lane.outbox.upper_bound(lane.received); each != lane.outbox.end(); ++each) {
     const std::string key = outbox_key(from, each->second);
-    Outgoing outgoing = *read_record<Outgoing>(sender, key);
-    std::get<Message>(outgoing).number = ++number;
-    sender.put(key, cluster::encode(outgoing));
+    ++number;
+    if (auto outgoing = read_record<Outgoing>(sender, key)) {
+      std::get<Message>(*outgoing).number = number;
+      sender.put(key, cluster::encode(*outgoing));
+    }
+    if (const std::string dropped = tombstone_key(from, each->second); sender.find(dropped))
+      sender.put(dropped, cluster::encode(Tombstone{from, to, number}));
   }
   base::check(number == std::max(lane.sent, lane.received), "a repair only raises counters");
   sender.put(lane_key(Space::Sent, from, to), cluster::encode(number));
@@ -260,6 +265,11 @@ void LaneAudit::add(std::string_view page, const cluster::SlotSet& slots) {
     } else if (space == Space::Sent) {
       Lane& lane = lanes_[{own, other}];
       lane.sent = std::max(lane.sent, cluster::decode_stored<std::uint64_t>(record.value));
+    } else if (space == Space::Dropped) {
+      const auto tombstone = cluster::decode_stored<Tombstone>(record.value);
+      Lane& lane = lanes_[{own, tombstone.to}];
+      lane.outbox[tombstone.number] = sequence_in(record.key);
+      lane.sent = std::max(lane.sent, tombstone.number);
     } else if (space == Space::Outbox) {
       const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
       if (const auto* message = std::get_if<Message>(&outgoing)) {

@@ -3,7 +3,11 @@
 #include <array>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+#include "entities/tombstones.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -13,21 +17,28 @@ using Action = Visit::Action;
 
 constexpr std::size_t kPageBytes = std::size_t{256} << 10;
 constexpr int kRecordsPerPage = 4096;
+constexpr std::size_t kReadBytesPerPage = std::size_t{16} << 20;
 constexpr std::size_t kShownArgumentsBytes = 4096;
 
 /// A request may have any number for either argument.
 bool applies_to(Action action, Subject subject) {
   switch (subject) {
     case Subject::Entities:
+      return action == Action::List;
     case Subject::Timers:
     case Subject::Messages:
-      return action == Action::List;
     case Subject::Tasks:
       return action == Action::List || action == Action::Drop;
     case Subject::Parked:
       return action == Action::List || action == Action::Drop || action == Action::Retry;
   }
   return false;
+}
+
+/// A timer has no sequence number, so it gets a hash of its key, which is higher than all of them.
+std::uint64_t timer_sequence(std::string_view key) {
+  constexpr std::uint64_t kLeast = std::uint64_t{1} << 48;
+  return kLeast + base::text_hash(key) % kLeast;
 }
 
 /// Reads one record of the subject, with the stored names.
@@ -40,6 +51,7 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
   if (subject == Subject::Timers) {
     const Event timer = timer_in(entry.key);
     return Item{.entity = timer.entity,
+                .sequence = timer_sequence(entry.key),
                 .method = timer.method,
                 .json = timer.arguments,
                 .unix_time = cluster::decode_stored<StoredTimer>(entry.value).unix_time};
@@ -119,6 +131,8 @@ class Visitor {
                                  Space::Parked};
     const Space space = kSpaces.at(static_cast<std::size_t>(visit_.subject));
     std::string bytes = prefix_of(space, partition);
+    if (space == Space::Outbox && visit_.sequence != 0)
+      return outbox_key(partition, visit_.sequence);
     if (space == Space::Outbox || type_.empty()) return bytes;
     (bytes += type_) += '\0';
     if (!visit_.key.empty()) (bytes += visit_.key) += '\0';
@@ -128,16 +142,19 @@ class Visitor {
   void scan(Partition partition, const std::string& from) {
     const table::Table table = step_.records.table();  // a copy, because the actions change it
     table.scan(prefix(partition), from, [&](table::Table::Entry entry) {
-      if (++records_ > kRecordsPerPage || bytes_ >= kPageBytes) {
+      if (++records_ > kRecordsPerPage || bytes_ >= kPageBytes || read_ >= kReadBytesPerPage) {
         page_.partition = partition;
         page_.from = entry.key;
         if (visit_.action == Action::Drop && visit_.subject == Subject::Parked) hold_back(entry);
         return false;
       }
-      if (auto item = item_of(table, visit_.subject, entry); item && matches(*item)) {
-        if (visit_.action != Action::List) act(entry, *item);
-        add(*std::move(item));
-      }
+      read_ += entry.key.size() + entry.value.size();
+      const auto item = item_of(table, visit_.subject, entry);
+      if (!item || !matches(*item)) return true;
+      Item shown = with_current_names(*item);
+      if (!has_method(shown, visit_.method)) return true;
+      if (visit_.action != Action::List) act(entry, *item);
+      add(std::move(shown));
       return true;
     });
   }
@@ -160,6 +177,14 @@ class Visitor {
 
   void act(table::Table::Entry entry, const Item& item) {
     std::string key(entry.key);
+    if (visit_.subject == Subject::Messages)
+      return drop_send(step_, std::get<Message>(cluster::decode_stored<Outgoing>(entry.value)));
+    if (visit_.subject == Subject::Timers) {
+      bytes_ += key.size();
+      step_.remove_timer(key);
+      return step_.observe(
+          {Observation::Kind::Dropped, {.event = timer_in(key), .from = item.entity}});
+    }
     if (visit_.subject == Subject::Tasks) {
       step_.records.erase(std::move(key));
       step_.records.erase(task_key(item.entity, item.sequence));
@@ -176,13 +201,17 @@ class Visitor {
     }
   }
 
-  void add(Item item) {
+  Item with_current_names(Item item) const {
     const EntityId& receiver = visit_.subject == Subject::Messages ? item.peer : item.entity;
     item.method = visit_.subject == Subject::Tasks
                       ? schema_.shown_task(item.method)
                       : schema_.shown_method(receiver.type, item.method);
     item.entity = schema_.shown(std::move(item.entity));
     item.peer = schema_.shown(std::move(item.peer));
+    return item;
+  }
+
+  void add(Item item) {
     if (visit_.subject != Subject::Entities)
       item.json = base::truncated(item.json, kShownArgumentsBytes);
     else if (visit_.key.empty() || type_.empty())
@@ -197,7 +226,8 @@ class Visitor {
   std::string type_;  // its stored name
   Page page_;
   int records_ = 0;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // that the step returns or writes
+  std::size_t read_ = 0;
 };
 
 }  // namespace
@@ -205,6 +235,12 @@ class Visitor {
 Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!applies_to(visit.action, visit.subject))
     return {Status::Invalid, "this action does not apply to these records"};
+  if (visit.action == Action::Drop && visit.subject == Subject::Messages &&
+      step.access.level() < kTombstoneLevel)
+    return {Status::Unavailable,
+            fmt::format("dropping sends needs level {}, and the shard is at level {}; run `ovid "
+                        "upgrade` once every box has this release",
+                        kTombstoneLevel, step.access.level())};
   const Schema& schema = step.host.application->schema();
   // Other shards may have records of a removed type, so a wider visit just finds nothing here.
   if (!visit.key.empty() && !schema.type_named(visit.type) &&

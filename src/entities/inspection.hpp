@@ -1,6 +1,6 @@
 #pragma once
 
-// Serves operators, who list a shard's records, and retry or drop its parked events and tasks.
+// Serves operators, who list a shard's records, retry its parked events, and drop its work.
 
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"

@@ -62,7 +62,8 @@ void Lanes::deliver(Partition receiver, const table::Table& committed) {
   std::size_t bytes = 0;
   for (auto each = queue.entries.begin();
        each != queue.entries.end() && offered.size() < kDeliveryMessagesMax;) {
-    const auto message = committed.find(outbox_key(each->partition, each->sequence));
+    auto message = committed.find(outbox_key(each->partition, each->sequence));
+    if (!message) message = committed.find(tombstone_key(each->partition, each->sequence));
     if (!message) {  // Another relay has acknowledged it.
       each = queue.entries.erase(each);
       continue;

@@ -1,5 +1,6 @@
 entities_files = files(
   'application.cpp',
+  'backlog_census.cpp',
   'blake2b.cpp',
   'call.cpp',
   'call_meter.cpp',
@@ -20,6 +21,7 @@ entities_files = files(
   'shard_step.cpp',
   'signature.cpp',
   'task_queue.cpp',
+  'tombstones.cpp',
   'trace.cpp',
   'transaction.cpp',
   'workload.cpp',

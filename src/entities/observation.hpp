@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "entities/records.hpp"
 
@@ -16,7 +17,7 @@ namespace ovid::entities {
 struct Observation {
   enum class Kind : std::uint8_t {
     Handled,  ///< The handler has run. Its effects have happened if it has returned.
-    Dropped,  ///< An operator has dropped the parked event, or the task with this sequence.
+    Dropped,  ///< An operator has dropped the event, or the task with this sequence.
     Ended,    ///< The task with this sequence has ended. An event for its result may follow.
   };
   Kind kind = Kind::Handled;
@@ -42,6 +43,8 @@ class Observer {
   virtual void observed(const Observation& observation, std::uint32_t version) = 0;
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
+  /// Returns the methods whose sends and timers a simulated operator may drop.
+  virtual std::vector<std::string> droppable_methods() const { return {}; }
   /// A restore has replaced the states of all entities by these.
   virtual void restored(const std::map<EntityId, StoredState>& states) = 0;
 };

@@ -90,6 +90,10 @@ std::string outbox_key(Partition partition, std::uint64_t sequence) {
   return with_sequence(prefix_of(Space::Outbox, partition), sequence);
 }
 
+std::string tombstone_key(Partition partition, std::uint64_t sequence) {
+  return with_sequence(prefix_of(Space::Dropped, partition), sequence);
+}
+
 std::string lane_key(Space space, Partition own, Partition other) {
   return prefix_of(space, own) + static_cast<char>(other);
 }

@@ -50,6 +50,7 @@ enum class Space : table::Space {
   // Level 5 writes these instead of the last two.
   CompactReply,     ///< a digest of the entity and the idempotency key: CompactReply
   ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
+  Dropped,     ///< sequence: Tombstone; from level 5 on
 };
 
 /// A partition has none until it needs a sequence number or the time.
@@ -96,6 +97,15 @@ struct OpenTask {
 };
 
 using Outgoing = std::variant<Message, OpenTask>;
+
+/// Keeps the number of a send that an operator has dropped, until its receiver has skipped it.
+struct Tombstone {
+  Partition from = 0;
+  Partition to = 0;
+  std::uint64_t number = 0;
+
+  static auto fields(auto& self) { return std::tie(self.from, self.to, self.number); }
+};
 
 struct TaskProgress {
   bool is_orphan = false;  ///< Its entity was deleted, and so does not get the result.
@@ -162,6 +172,7 @@ std::string prefix_of(Space space, const EntityId& entity);
 const table::Table::Usage& usage_of(const table::Table& table, Space space);
 
 std::string outbox_key(Partition partition, std::uint64_t sequence);
+std::string tombstone_key(Partition partition, std::uint64_t sequence);
 /// For Space::Sent and Space::Received.
 std::string lane_key(Space space, Partition own, Partition other);
 std::string timer_key(const EntityId& entity, std::string_view method, std::string_view arguments);

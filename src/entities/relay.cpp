@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "entities/backlog_census.hpp"
 #include "entities/lanes.hpp"
 #include "entities/limits.hpp"
 #include "entities/transaction.hpp"
@@ -28,10 +29,12 @@ class ShardRelay final : public cluster::Relay {
     if (has_unread_) read_outbox(committed);
     lanes_.work(committed);
     tasks_.work(committed);
+    census_.work(committed, box_.now());
   }
 
   base::Time deadline() const override {
-    return has_unread_ ? box_.now() : std::min(lanes_.deadline(), tasks_.deadline());
+    if (has_unread_) return box_.now();
+    return std::min({lanes_.deadline(), tasks_.deadline(), census_.deadline()});
   }
 
   cluster::KeyedStatus status(const table::Table& committed,
@@ -52,6 +55,15 @@ class ShardRelay final : public cluster::Relay {
     if (status.is_backlogged) status.exhausted.emplace_back(Limits::kBacklog);
     if (!limits.may_park(committed)) status.exhausted.emplace_back(Limits::kParked);
     if (!limits.may_record_reply(committed)) status.exhausted.emplace_back(Limits::kReplies);
+    status.capacities = {
+        {Limits::kCapacity, {Limits::used_bytes(committed), limits.capacity}},
+        {Limits::kBacklog, {outbox.bytes, limits.backlog}},
+        {Limits::kParked, {usage_of(committed, Space::Parked).bytes, limits.parked}},
+        {Limits::kReplies, {Limits::reply_bytes(committed), limits.replies}}};
+    // The census begins well before operators are warned, so that it has a result by then.
+    census_.set_wanted(2 * outbox.bytes >= limits.backlog, box_.now());
+    census_.work(committed, box_.now());
+    status.backlog_shares = census_.shares();
     return status;
   }
 
@@ -72,29 +84,46 @@ class ShardRelay final : public cluster::Relay {
     }
   }
 
-  /// Skips from the unread records of one partition to those of the next.
   void read_outbox(const table::Table& committed) {
-    const std::string space = prefix_of(Space::Outbox);
     int left = kRecordsPerTurn;
-    for (std::string from; const auto first = committed.first(space, from);) {
+    for (const Space space : {Space::Outbox, Space::Dropped}) read_space(committed, space, left);
+    has_unread_ = left == 0;
+  }
+
+  /// Skips from the unread records of one partition to those of the next.
+  void read_space(const table::Table& committed, Space space, int& left) {
+    for (std::string from; left > 0;) {
+      const auto first = committed.first(prefix_of(space), from);
+      if (!first) return;
       const Partition partition = partition_in(first->key);
       if (sequence_in(first->key) <= read_[partition]) {
-        from = outbox_key(partition, read_[partition] + 1);
+        from = with_sequence(prefix_of(space, partition), read_[partition] + 1);
         continue;
       }
-      const std::string prefix = prefix_of(Space::Outbox, partition);
-      from = after_prefix(prefix);
-      if (!serves(partition)) continue;
-      committed.scan(prefix, first->key, [&](table::Table::Entry entry) {
-        base::check(sequence_in(entry.key) > read_[partition],
-                    "a relay reads each record of the outbox once");
-        read_[partition] = sequence_in(entry.key);
-        add({partition, read_[partition]}, entry.value, committed);
+      from = after_prefix(prefix_of(space, partition));
+      if (serves(partition)) read_partition(committed, partition, left);
+    }
+  }
+
+  /// Merges the outbox and the tombstones, because a lane needs its numbers in order.
+  void read_partition(const table::Table& committed, Partition partition, int& left) {
+    std::uint64_t& last = read_[partition];
+    const std::string outbox = prefix_of(Space::Outbox, partition);
+    for (; left > 0; --left) {
+      const auto dropped =
+          committed.first(prefix_of(Space::Dropped, partition), tombstone_key(partition, last + 1));
+      committed.scan(outbox, outbox_key(partition, last + 1), [&](table::Table::Entry entry) {
+        const std::uint64_t sequence = sequence_in(entry.key);
+        if (dropped && sequence >= sequence_in(dropped->key)) return false;
+        base::check(sequence > last, "a relay reads each record of the outbox once");
+        last = sequence;
+        add({partition, last}, entry.value, committed);
         return --left > 0;
       });
-      if (left == 0) return;
+      if (!dropped || left == 0) return;
+      last = sequence_in(dropped->key);
+      lanes_.add({partition, last}, cluster::decode_stored<Tombstone>(dropped->value).to);
     }
-    has_unread_ = false;
   }
 
   void add(OutboxId id, std::string_view record, const table::Table& committed) {
@@ -114,6 +143,7 @@ class ShardRelay final : public cluster::Relay {
   PartitionCalls calls_{box_.calls, box_.agent};
   Lanes lanes_{box_, calls_};
   TaskQueue tasks_{box_, calls_, application_->schema(), *runner_};
+  mutable BacklogCensus census_{application_->schema()};  // Only status() knows the limit.
   cluster::SlotSet served_;
   std::array<std::uint64_t, kPartitions> read_{};  // the last sequence number, by partition
   std::uint64_t changes_ = 0;                      // of the outbox, when it was last read

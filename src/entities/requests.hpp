@@ -21,12 +21,12 @@ namespace ovid::entities {
 struct Deliver {
   static constexpr std::string_view kName = "deliver";
   Partition partition = 0;
-  std::vector<std::string_view> messages{};  ///< each an encoded Outgoing
+  std::vector<std::string_view> messages{};  ///< each an encoded Outgoing or Tombstone
 
   static auto fields(auto& self) { return std::tie(self.partition, self.messages); }
 };
 
-/// Removes accepted messages from their sender's outbox.
+/// Removes accepted messages from their sender's outbox, or else their tombstones.
 struct Acknowledge {
   static constexpr std::string_view kName = "acknowledge";
   Partition partition = 0;
@@ -60,7 +60,8 @@ struct Freeze {
 struct Visit {
   static constexpr std::string_view kName = "visit";
   enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
-  /// Retry applies only to parked events, and Drop also to tasks. Both list what they have changed.
+  /// Retry applies only to parked events, and Drop to all but entities. Both list what they have
+  /// changed.
   enum class Action : std::uint8_t { List, Retry, Drop };
   Partition partition = 0;  ///< with `from`, the cursor
   std::string from{};
@@ -70,17 +71,20 @@ struct Visit {
   /// With a key or a sequence, the visit ends with `partition`, which must be theirs.
   std::string key{};
   std::uint64_t sequence = 0;
+  /// Selects timers and messages; see has_method(). A box of 0.5.0 ignores it, and drops neither.
+  std::string method{};
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
                     self.sequence);
   }
+  static auto added(auto& self) { return std::tie(self.method); }
 };
 
 /// A record as operators see it, with the current names of types, methods and tasks.
 struct Item {
   EntityId entity{};           ///< the one that has the timer, has sent the message, and so on
-  std::uint64_t sequence = 0;  ///< identifies a message, task or parked event in its partition
+  std::uint64_t sequence = 0;  ///< identifies it in its partition; a hash for a timer
   Event::Cause cause = Event::Cause::Call;  ///< of a parked event
   EntityId peer{};       ///< the receiver of a message, or the sender of a parked one
   std::string method{};  ///< or the name of the task
@@ -100,6 +104,12 @@ struct Item {
                     self.is_pending);
   }
 };
+
+/// Returns whether a timer or a message has this method, which is METHOD, TYPE.METHOD or empty.
+inline bool has_method(const Item& item, std::string_view method) {
+  const std::string& type = item.peer.type.empty() ? item.entity.type : item.peer.type;
+  return method.empty() || method == item.method || method == type + '.' + item.method;
+}
 
 struct Page {
   std::vector<Item> items{};

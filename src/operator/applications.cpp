@@ -6,31 +6,13 @@
 #include <fmt/format.h>
 
 #include "core/base/counted.hpp"
-#include "entities/limits.hpp"
 #include "entities/requests.hpp"
-#include "operator/sizes.hpp"
 
 namespace ovid::app {
 namespace {
 
 constexpr std::int64_t kOldTaskSeconds = 60;
 constexpr std::uint32_t kFreezeTimeoutMs = 3000;
-
-std::string consequence_of(const std::string& limit, const cluster::KeyedStatus& status,
-                           const std::string& agent) {
-  using entities::Limits;
-  if (limit == Limits::kBacklog)
-    return fmt::format(
-        "{} of messages and tasks are waiting, so all shards refuse the writes of clients; look "
-        "for "
-        "a shard without a leader, see `ovid entities FILE {} tasks`, or",
-        format_size(status.backlog_bytes), agent);
-  if (limit == Limits::kParked)
-    return "whatever fails next holds back the messages behind it; resolve the parked events, or";
-  if (limit == Limits::kReplies)
-    return "it refuses new idempotency keys; wait for some to expire, or";
-  return "it refuses calls, messages and timers that would make it grow; add shards, or";
-}
 
 void freeze_from(OperatorSession& session, const std::string& box, const std::string& agent,
                  entities::Freeze freeze, const std::function<void(const std::string&)>& done) {
@@ -85,10 +67,6 @@ void review_applications(const GridHealth& health, base::Duration unix_now, rpc:
       if (!status) continue;
       parked += status->parked;
       task_age = std::max(task_age, oldest_task_seconds(*status, unix_now));
-      for (const std::string& limit : status->exhausted)
-        problems.push_back(fmt::format(
-            "{} has reached its {}: {} raise that attribute with `ovid apply`",
-            health.layout.group_name(group), limit, consequence_of(limit, *status, agent)));
     }
     // These are warnings, because their remedy may be a rollout that waits for a healthy grid.
     if (parked > 0)

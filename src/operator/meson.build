@@ -1,6 +1,7 @@
 operator_files = files(
   'applications.cpp',
   'backup.cpp',
+  'capacities.cpp',
   'changes.cpp',
   'discovery.cpp',
   'health.cpp',

@@ -199,6 +199,39 @@ Family Metrics::certificates() const {
   return family;
 }
 
+/// A replica has the series of a capacity only if it reports its limit.
+void Metrics::add_capacities(std::vector<Family>& families) const {
+  using observe::GroupFigures;
+  using Figure = std::uint64_t GroupFigures::*;
+  const auto add = [&](Family family, Figure value, Figure limit) {
+    for (const auto& [id, node] : nodes_)
+      for (const auto& [name, group] : node.groups)
+        if (group.now.*limit > 0)
+          family.series.push_back({.node = id,
+                                   .peer = {},
+                                   .reason = {},
+                                   .value = number(group.now.*value),
+                                   .group = name});
+    families.push_back(std::move(family));
+  };
+  add({"ovid_used_bytes", "What counts towards the shard's capacity"}, &GroupFigures::used_bytes,
+      &GroupFigures::capacity);
+  add({"ovid_parked_bytes", "Size of the parked events"}, &GroupFigures::parked_bytes,
+      &GroupFigures::parked_capacity);
+  add({"ovid_idempotency_bytes", "Size of the idempotency keys and their replies"},
+      &GroupFigures::idempotency_bytes, &GroupFigures::idempotency_capacity);
+  const auto add_limit = [&](std::string_view name, std::string_view help, Figure limit) {
+    add({name, help}, limit, limit);
+  };
+  add_limit("ovid_capacity_bytes", "The limit of ovid_used_bytes", &GroupFigures::capacity);
+  add_limit("ovid_backlog_capacity_bytes", "The limit of ovid_backlog_bytes",
+            &GroupFigures::backlog_capacity);
+  add_limit("ovid_parked_capacity_bytes", "The limit of ovid_parked_bytes",
+            &GroupFigures::parked_capacity);
+  add_limit("ovid_idempotency_capacity_bytes", "The limit of ovid_idempotency_bytes",
+            &GroupFigures::idempotency_capacity);
+}
+
 void Metrics::add_groups(std::vector<Family>& families) const {
   using observe::GroupFigures;
   const auto add = [&](Family family, const auto& value, bool is_of_entities = false) {
@@ -250,6 +283,7 @@ void Metrics::add_groups(std::vector<Family>& families) const {
        {},
        GroupFigures::kCommitBounds},
       [](const GroupFigures& group) { return seconds(group.commit_time); });
+  add_capacities(families);
 }
 
 std::vector<Family> Metrics::families() const {

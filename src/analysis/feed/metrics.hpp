@@ -98,6 +98,7 @@ class Metrics {
   Family ended_sessions() const;
   Family detections() const;
   Family certificates() const;
+  void add_capacities(std::vector<Family>& families) const;
   void add_groups(std::vector<Family>& families) const;
 
   const std::size_t series_max_;

@@ -41,6 +41,13 @@ struct GroupFigures {
   std::uint64_t backlog_bytes = 0;
   std::uint64_t oldest_task_s = 0;
   std::uint64_t limits_reached = 0;
+  std::uint64_t backlog_capacity = 0;
+  std::uint64_t parked_bytes = 0;
+  std::uint64_t parked_capacity = 0;
+  std::uint64_t idempotency_bytes = 0;
+  std::uint64_t idempotency_capacity = 0;
+  std::uint64_t used_bytes = 0;  ///< A replica of a store has this and `capacity` too.
+  std::uint64_t capacity = 0;
 
   std::string_view role() const { return leads ? "leader" : votes ? "follower" : "learner"; }
   template <typename F>
@@ -56,6 +63,10 @@ struct GroupFigures {
     f("entities", entities), f("timers", timers), f("tasks", tasks), f("parked", parked);
     f("backlog_bytes", backlog_bytes), f("oldest_task_s", oldest_task_s);
     f("limits_reached", limits_reached);
+    f("backlog_capacity", backlog_capacity), f("parked_bytes", parked_bytes);
+    f("parked_capacity", parked_capacity), f("idempotency_bytes", idempotency_bytes);
+    f("idempotency_capacity", idempotency_capacity);
+    f("used_bytes", used_bytes), f("capacity", capacity);
   }
   bool operator==(const GroupFigures&) const = default;
 };

@@ -67,6 +67,12 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
   return done;
 }
 
+const char* drop_state(const entities::Observation& dropped, bool is_paused) {
+  if (is_paused) return "work dropped while paused";
+  return dropped.message.event.cause == entities::Event::Cause::Timer ? "timer dropped"
+                                                                      : "send dropped";
+}
+
 /// Warns of each method with a timer that outlasts the run, because its handler goes untested.
 void note_long_timers(ServiceRun& run, const entities::Schema& schema,
                       const entities::Observation& seen) {
@@ -154,8 +160,12 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   done.now = run_.world().now();
   done.called = earliest_time(run_, wiring.plan.agent, input);
   done.tolerance = deadline_tolerance(run_, wiring.plan.agent);
-  if (!done.observations.empty() && (application.is_paused || wiring.plan.restored))
-    throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
+  done.is_paused = application.is_paused || wiring.plan.restored;
+  for (const entities::Observation& seen : done.observations)
+    if (seen.kind == entities::Observation::Kind::Dropped)
+      ++run_.coverage.states[drop_state(seen, done.is_paused)];
+    else if (done.is_paused)
+      throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
   application.model.follow(done);
   application.explorer.follow(done, application.model);
   if (const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input)))

@@ -59,23 +59,29 @@ void for_each_partition(const EntityModel::Images& images, const Visit& visit) {
 }
 
 /// Returns the sends of the images that have yet to take effect, those of each pair in order.
-std::vector<entities::Message> sends_in(const EntityModel::Images& images) {
+std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images) {
   std::map<std::pair<Partition, Partition>, std::uint64_t> sent;
   std::map<std::pair<Partition, Partition>, std::uint64_t> reached;
-  std::vector<entities::Message> sends;
+  std::vector<EntityPartition::Message> sends;
   for_each_partition(images, [&](Partition own, const table::Table& table, agent::StepTime) {
     for (const auto& [to, last] : read_lanes(table, own, Space::Sent)) sent[{own, to}] = last;
     for (const auto& [from, last] : read_lanes(table, own, Space::Received))
       reached[{from, own}] = last;
     for (entities::Message& each : read_sends(table, own, Space::Parked))
-      sends.push_back(std::move(each));
+      sends.push_back({{}, std::move(each), true});
   });
   for_each_partition(images, [&](Partition own, const table::Table& table, agent::StepTime) {
-    for (entities::Message& each : read_sends(table, own, Space::Outbox)) {
-      std::uint64_t& last = reached[{own, entities::partition_of(each.event.entity.key)}];
-      if (each.number != last + 1) continue;
-      last = each.number;
-      sends.push_back(std::move(each));
+    // These are by receiver and number, and a tombstone has no send.
+    std::map<std::pair<Partition, std::uint64_t>, std::optional<entities::Message>> kept;
+    for (const entities::Tombstone& each : read_tombstones(table, own))
+      kept[{each.to, each.number}];
+    for (const entities::Message& each : read_sends(table, own, Space::Outbox))
+      kept[{entities::partition_of(each.event.entity.key), each.number}] = each;
+    for (const auto& [place, send] : kept) {
+      std::uint64_t& last = reached[{own, place.first}];
+      if (place.second != last + 1) continue;
+      ++last;
+      if (send) sends.push_back({{}, *send});
     }
   });
   for (const auto& [lane, last] : reached) sent[lane];
@@ -94,7 +100,10 @@ void EntityModel::follow(const Step& step) {
   for (const Observation& seen : step.observations) {
     if (seen.kind != Observation::Kind::Handled) {
       touched.insert(entities::partition_of(seen.message.from.key));
-      end_task(seen.message, step);
+      if (seen.kind == Observation::Kind::Dropped)
+        drop(seen.message, step);
+      else
+        end_task(seen.message, step);
       continue;
     }
     const entities::Event& event = seen.message.event;
@@ -137,20 +146,29 @@ base::Time EntityModel::take_cause(const Observation& seen, const Step& step) {
 
 base::Time EntityModel::take_send(const Observation& seen, const Step& step) {
   const entities::Message& send = seen.message;
-  const auto queue = queues_.find({send.from, send.event.entity});
+  const Pair pair{send.from, send.event.entity};
   const auto is_it = [&](const EntityPartition::Message& each) {
     return each.message.sequence == send.sequence && each.message.event == send.event;
   };
-  if (queue == queues_.end() || std::ranges::none_of(queue->second, is_it))
-    violate("{} has arrived twice, or before its sender's step had committed", send_text(send));
-  const EntityPartition::Message first = queue->second.front();
-  if (!is_it(first)) violate("{} has overtaken {}", send_text(send), send_text(first.message));
-  if (step.version < first.message.version)
+  std::deque<EntityPartition::Message>& queue = queues_[pair];
+  std::deque<EntityPartition::Message>& dropped = dropped_[pair];
+  auto found = std::ranges::find_if(dropped, is_it);
+  const bool was_dropped = found != dropped.end();
+  if (!was_dropped) found = std::ranges::find_if(queue, is_it);
+  if (!was_dropped && found == queue.end())
+    violate(
+        "{} has arrived twice, too late after a drop, or before its sender's step had committed",
+        send_text(send));
+  const EntityPartition::Message taken = *found;
+  if (!queue.empty() && queue.front().message.sequence < send.sequence)
+    violate("{} has overtaken {}", send_text(send), send_text(queue.front().message));
+  if (step.version < taken.message.version)
     violate("version {} has received {}, which version {} has made", step.version, send_text(send),
-            first.message.version);
-  if (has_returned(seen)) queue->second.pop_front();
-  if (queue->second.empty()) queues_.erase(queue);
-  return first.not_before;
+            taken.message.version);
+  if (has_returned(seen)) (was_dropped ? dropped : queue).erase(found);
+  std::erase_if(dropped, [&](const auto& each) { return each.message.sequence < send.sequence; });
+  if (queue.empty()) queues_.erase(pair);
+  return taken.not_before;
 }
 
 base::Time EntityModel::take_timer(const Observation& seen, const Step& step) {
@@ -178,6 +196,23 @@ base::Time EntityModel::take_result(const Observation& seen) {
   const base::Time started = found->second.not_before;
   if (has_returned(seen)) results.erase(found);
   return started;
+}
+
+/// The simulated operator drops only pending timers and sends.
+void EntityModel::drop(const entities::Message& dropped, const Step& step) {
+  if (dropped.event.cause == Cause::Timer) {
+    if (partition_of(dropped.from).timers.erase(dropped.event) == 0)
+      violate("the timer {} was dropped, but was not pending", event_text(dropped.event));
+    return;
+  }
+  const auto queue = queues_.find({dropped.from, dropped.event.entity});
+  if (queue == queues_.end()) return;
+  const auto found = std::ranges::find(queue->second, dropped.sequence,
+                                       [](const auto& each) { return each.message.sequence; });
+  if (found == queue->second.end()) return;  // It has taken effect, but was not acknowledged.
+  if (!step.is_paused || found->was_parked) dropped_[queue->first].push_back(*found);
+  queue->second.erase(found);
+  if (queue->second.empty()) queues_.erase(queue);
 }
 
 void EntityModel::end_task(const entities::Message& ended, const Step& step) {
@@ -336,8 +371,9 @@ void EntityModel::restore(const Images& images, base::Time now,
                           std::optional<base::Time> aged_until) {
   partitions_.clear();
   queues_.clear();
-  for (const entities::Message& send : sends_in(images))
-    queues_[{send.from, send.event.entity}].push_back({{}, send});
+  dropped_.clear();
+  for (const EntityPartition::Message& send : sends_in(images))
+    queues_[{send.message.from, send.message.event.entity}].push_back(send);
   for_each_partition(images, [&](Partition at, const table::Table& table, agent::StepTime time) {
     EntityPartition partition = read_partition(table, at);
     read_replies(table, at, partition);

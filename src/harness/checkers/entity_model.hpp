@@ -41,6 +41,7 @@ class EntityModel {
     base::Time now{};            ///< This and the next one are true times.
     base::Time called{};         ///< no later than the call that it serves
     base::Duration tolerance{};  ///< how early wrong clocks may make a timer or an expiry
+    bool is_paused = false;      ///< No relay has run since the last restore.
   };
   /// Returns the result that the outside world has given to the task with this id, or null.
   using ResultOf = std::function<const entities::TaskResult*(const std::string& id)>;
@@ -75,6 +76,7 @@ class EntityModel {
   base::Time take_send(const entities::Observation& seen, const Step& step);
   base::Time take_timer(const entities::Observation& seen, const Step& step);
   base::Time take_result(const entities::Observation& seen);
+  void drop(const entities::Message& dropped, const Step& step);
   void end_task(const entities::Message& ended, const Step& step);
   /// Follows the erasure of a record, if it is that of an idempotency key.
   void forget_reply(std::string_view key, const Step& step);
@@ -89,7 +91,8 @@ class EntityModel {
   const base::Time end_;
   const ResultOf result_of_;
   std::map<entities::Partition, EntityPartition> partitions_;
-  Queues queues_;                                      // none is empty
+  Queues queues_;   // none is empty
+  Queues dropped_;  // They may have been in flight, and so may still take effect, in their turn.
   std::map<std::string, entities::OpenTask> started_;  // by id, also before restores
   /// The digests that each partition has had, and since when.
   std::map<entities::Partition, std::vector<std::pair<base::Time, std::uint64_t>>> history_;

@@ -109,6 +109,15 @@ std::vector<entities::Message> read_sends(const table::Table& table, entities::P
   return sends;
 }
 
+std::vector<entities::Tombstone> read_tombstones(const table::Table& table,
+                                                 entities::Partition partition) {
+  std::vector<entities::Tombstone> all;
+  scan_records<entities::Tombstone>(
+      table, partition, Space::Dropped,
+      [&](auto /*key*/, auto tombstone) { all.push_back(tombstone); });
+  return all;
+}
+
 std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& table,
                                                         entities::Partition partition,
                                                         Space space) {

@@ -30,6 +30,7 @@ struct EntityPartition {
   /// A send, or the end of a task.
   struct Message : Work {
     entities::Message message{};
+    bool was_parked = false;  ///< in the backup from which it was restored
   };
   struct Reply {
     entities::RecordedReply reply{};
@@ -55,6 +56,8 @@ void read_replies(const table::Table& table, entities::Partition partition, Enti
 /// pair of entities are in order.
 std::vector<entities::Message> read_sends(const table::Table& table, entities::Partition partition,
                                           entities::Space space);
+std::vector<entities::Tombstone> read_tombstones(const table::Table& table,
+                                                 entities::Partition partition);
 /// Returns the counters of a partition in Space::Sent or Space::Received, by the other partition.
 std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& table,
                                                         entities::Partition partition,

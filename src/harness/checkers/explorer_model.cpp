@@ -84,10 +84,10 @@ void ExplorerModel::follow(const EntityModel::Step& step, const EntityModel& mod
   std::vector<StateItem> items;
   for (const entities::Observation& seen : step.observations) {
     state_.apply(seen, step.version);
-    const entities::EntityId& receiver = seen.message.event.entity;
-    // The end of a task has no event.
+    // A task ends, and a send is dropped, in the partition that has started it.
+    const bool has_run = seen.kind == entities::Observation::Kind::Handled;
     const entities::Partition partition =
-        entities::partition_of(receiver.key.empty() ? seen.message.from.key : receiver.key);
+        entities::partition_of(has_run ? seen.message.event.entity.key : seen.message.from.key);
     if (!touched[partition]) add_items(read_partition(step.table, partition), items);
     touched.set(partition);
   }

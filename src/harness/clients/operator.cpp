@@ -14,6 +14,7 @@
 
 #include "cluster/layout/planner.hpp"
 #include "core/base/cannot_start.hpp"
+#include "entities/requests.hpp"
 #include "harness/box_services.hpp"
 #include "harness/checkers/backup_checker.hpp"
 #include "harness/checkers/entity_checker.hpp"
@@ -38,6 +39,8 @@ constexpr std::uint64_t kLossOdds = 80;
 constexpr std::uint64_t kSlowDonorOdds = 15;
 constexpr std::uint64_t kRetryOdds = 3;
 constexpr std::uint64_t kResumeOdds = 15;
+constexpr std::uint64_t kDropOdds = 8;
+constexpr std::uint32_t kDropTimeoutMs = 3000;
 
 constexpr std::array kStoreRareStates{"backup completed", "data replaced by a restore",
                                       "lost majority restored"};
@@ -119,6 +122,7 @@ class Operator final : public Plugin {
         restores_ && !run.scenario.checks_progress && may_inject(sim::Verb::DiskWipe) && one_in(2);
     run.holds_clients = restores_ && one_in(2);
     if (may_inject(sim::Verb::Cut) && one_in(2)) boxes_.network.stall_one_in = 8 << run.random(3);
+    for (const std::string& store : stores_) choose_droppable(store);
   }
 
   void stepped(SimulatedBox& /*box*/, const cluster::Machine& machine, const cluster::Input& input,
@@ -209,6 +213,7 @@ class Operator final : public Plugin {
     }
     if (!layout.spec.agents.contains(store)) return;
     if (backs_up_ && one_in(layout.change ? kBackupOddsDuringChange : kBackupOdds)) back_up(store);
+    if (droppable_.contains(store) && one_in(kDropOdds)) drop(store);
     if (backs_up_ && layout.move && one_in(kSlowDonorOdds))
       slow_down(layout.groups.at(layout.move->from));
     if (restores_ && one_in(kRestoreOdds)) restore(store, true);
@@ -323,6 +328,45 @@ class Operator final : public Plugin {
     });
   }
 
+  void choose_droppable(const std::string& store) {
+    const auto invariants = run_.invariants_of(run_.id_of(store));
+    const auto* observer = dynamic_cast<const entities::Observer*>(invariants.get());
+    if (observer && !observer->droppable_methods().empty() && one_in(2))
+      droppable_[store] = observer->droppable_methods();
+  }
+
+  /// Unlike `ovid entities`, it lets the deliveries go on, so that they race with the drop.
+  void drop(const std::string& agent) {
+    using entities::Visit;
+    const std::vector<std::string>& methods = droppable_.at(agent);
+    const Visit visit{.subject = one_in(3) ? Visit::Subject::Timers : Visit::Subject::Messages,
+                      .action = Visit::Action::Drop,
+                      .method = methods[run_.random(methods.size())]};
+    const auto& boxes = run_.scenario.boxes;
+    const std::string box =
+        std::next(boxes.begin(), static_cast<std::ptrdiff_t>(run_.random(boxes.size())))->first;
+    start("entities", {}, [=](CommandProcess& process) { visit_from(process, box, agent, visit); });
+  }
+
+  static void visit_from(CommandProcess& process, const std::string& box, const std::string& agent,
+                         const entities::Visit& visit) {
+    const auto on_response = [=, &process](const app::rpc::Response<app::rpc::Call>& response) {
+      const auto reply = response.reply && response.reply->outcome == cluster::Outcome::Replied
+                             ? entities::parse_reply(response.reply->text)
+                             : std::nullopt;
+      const auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
+      process.has_ended = !page || !page->partition;
+      if (!page || !page->partition) return;
+      entities::Visit next = visit;
+      next.partition = *page->partition;
+      next.from = page->from;
+      visit_from(process, box, agent, next);
+    };
+    process.session.ask(
+        box, app::rpc::Call{agent, entities::text_of(entities::Request(visit)), kDropTimeoutMs},
+        on_response, std::chrono::milliseconds(2 * kDropTimeoutMs));
+  }
+
   void abort(const cluster::Layout& running) {
     start("apply --abort", {}, [this, running](CommandProcess& process) {
       ++run_.coverage.states["abort requested"];
@@ -413,6 +457,7 @@ class Operator final : public Plugin {
   bool backs_up_ = false;
   bool restores_ = false;
   bool loses_majority_ = false;
+  std::map<std::string, std::vector<std::string>> droppable_;  // the methods, by application
 
   std::map<std::string, std::unique_ptr<CommandProcess>> commands_;  // by name
   std::string last_error_;

@@ -4,7 +4,9 @@
 #include <chrono>
 #include <cstdint>
 
+#include "entities/limits.hpp"
 #include "operator/applications.hpp"
+#include "operator/capacities.hpp"
 
 namespace ovid::app {
 
@@ -24,6 +26,8 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
     const cluster::KeyedStatus keyed = replica->keyed.value_or(cluster::KeyedStatus{});
     const auto task_age = static_cast<std::uint64_t>(
         oldest_task_seconds(keyed, std::chrono::system_clock::now().time_since_epoch()));
+    using entities::Limits;
+    Capacities uses = capacities_of(supervisor.layout(), group, *replica);
     stream.tell(observe::GroupFigures{.group = supervisor.layout().group_name(group),
                                       .leads = replica->leads,
                                       .has_leader = replica->leads || replica->follows,
@@ -47,7 +51,14 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .parked = keyed.parked,
                                       .backlog_bytes = keyed.backlog_bytes,
                                       .oldest_task_s = task_age,
-                                      .limits_reached = keyed.exhausted.size()});
+                                      .limits_reached = keyed.exhausted.size(),
+                                      .backlog_capacity = uses[Limits::kBacklog].limit,
+                                      .parked_bytes = uses[Limits::kParked].bytes,
+                                      .parked_capacity = uses[Limits::kParked].limit,
+                                      .idempotency_bytes = uses[Limits::kReplies].bytes,
+                                      .idempotency_capacity = uses[Limits::kReplies].limit,
+                                      .used_bytes = uses[Limits::kCapacity].bytes,
+                                      .capacity = uses[Limits::kCapacity].limit});
   }
 }
 

@@ -108,6 +108,7 @@ class Bank final : public entities::Application {
         return;
       }
       outcome.sends = {{{"Account", to}, "credit", list(cents / 2)},
+                       {{"Account", to}, "advise", list(cents)},
                        {{"Account", to}, "credit", list(cents - cents / 2)}};
       outcome.timers = {{"remind", "[]", some_time(environment)}};
     } else if (method == "close") {
@@ -123,7 +124,7 @@ class Bank final : public entities::Application {
       outcome.text = std::to_string(method == "clock" ? environment.now().count() : own.cents);
       if (method == "balance" && !arguments.empty() && own.cents < arguments.at(1))
         outcome.end = Outcome::End::NotYet;
-    } else if (method != "notified") {
+    } else if (method != "notified" && method != "advise") {
       outcome.end = Outcome::End::Invalid;
     }
   }
@@ -179,6 +180,8 @@ class Conservation final : public agent::Promises,
     else
       states_[event.entity] = {version, seen.outcome.state};
   }
+  /// Neither moves money, but the sends share their lanes with those that do.
+  std::vector<std::string> droppable_methods() const override { return {"advise", "remind"}; }
   void restored(const std::map<entities::EntityId, entities::StoredState>& states) override {
     states_ = states;
   }

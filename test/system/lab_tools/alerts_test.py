@@ -114,6 +114,14 @@ class AlertsTest(unittest.TestCase):
             self.assert_firing(grid() + [series(metric, f"{high}x10", node="a", group="shop")],
                                alert)
 
+    def test_each_capacity_is_reported_from_80_percent(self):
+        for use, limit in (("used", "capacity"), ("backlog", "backlog_capacity"),
+                           ("parked", "parked_capacity"), ("idempotency", "idempotency_capacity")):
+            for used, alerts in ((799, ()), (800, ("CapacityNearlyReached",))):
+                shard = [series(f"ovid_{name}_bytes", f"{value}x10", node=box, group="shop")
+                         for name, value in ((use, used), (limit, 1000)) for box in "ab"]
+                self.assert_firing(grid() + shard, *alerts)
+
     def test_a_certificate_is_reported_from_three_weeks_before_it_expires(self):
         for days, alerts in ((22, ()), (20, ("CertificateExpires",)), (0, ("CertificateExpires",))):
             expiry = series("ovid_certificate_expiry_timestamp_seconds", f"{days * 86400}x10",

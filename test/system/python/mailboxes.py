@@ -31,6 +31,11 @@ class Mailbox(ovid.Entity):
         self.after(seconds, self.receive, text)
 
     @ovid.public
+    def echo(self, to: str, copies: int) -> None:
+        for _ in range(copies):
+            self.send(Mailbox.echo, to, self.key, copies)
+
+    @ovid.public
     def measure(self, path: str) -> None:
         self.run(wait_for, path).then(self.measured)
 

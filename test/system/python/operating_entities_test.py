@@ -38,6 +38,11 @@ class Operator:
         return sum(group["application"][field] for group in self.service.status()["groups"]
                    if group["application"])
 
+    def configure(self, **changes):
+        settings = self.service.settings()
+        settings["agents"]["it"].update(changes)
+        self.service.configure(settings)
+
     def edit(self, old, new):
         self.source.write_text(self.source.read_text().replace(old, new))
 
@@ -102,11 +107,62 @@ def test_stuck_work_is_reported_and_can_be_retried_or_dropped(operator):
     assert operator.read("y") == ["bad", "next"]
 
 
+def test_a_loop_of_sends_is_named_and_can_be_stopped(operator):
+    service = operator.service
+    operator.configure(attrs={"backlog_capacity": 20_000})
+    service.check("apply", service.file, "--yes")
+    operator.call("a/remind", seconds=3600, text="later")
+    operator.call("loud/echo", to="loud", copies=2)
+    wait_until(lambda: "backlog_capacity" in " ".join(service.status()["problems"]), "the backlog")
+    status = service.run("status", service.file).stdout
+    for part in "sends to Mailbox.echo", "from Mailbox/loud", f"entities {service.file} it sends`":
+        assert part in status
+    assert operator.entities("sends", "--method", "echo")[0]["entity"]["key"] == "loud"
+    assert operator.entities("sends", "Mailbox/a") == operator.entities("drop", "--all") == []
+    operator.fails(2, "--method", "entities", "drop", "--all", "--method", "echo")
+    operator.fails(1, "not confirmed", "entities", "drop", "--sends", "--all")
+    operator.fails(1, "no pending send", "entities", "drop", "--sends", "Mailbox/a")
+    assert operator.entities("drop", "--sends", "--method", "Mailbox.echo", "--yes")
+    service.wait_healthy()
+
+    # The only send of this loop is nearly always in flight, between two shards.
+    wait_until(lambda: operator.run("call", "Mailbox/a/echo", '{"to": "b", "copies": 1}')
+               .returncode == 0, "writes")
+    assert operator.entities("drop", "--sends", "--all", "--yes")
+    wait_until(lambda: operator.entities("sends") == [], "the end of the loops")
+    timer, = operator.entities("timers")
+    assert operator.entities("drop", timer["id"]) == [timer]
+    assert operator.entities("timers", "Mailbox") == []
+
+
+def test_each_capacity_warns_before_it_is_reached_and_before_a_merge(operator):
+    service = operator.service
+    for key in "ab":  # one in each shard
+        operator.call(key + "/post", "--idempotency-key", "k", to=key, text="bad")
+        operator.call(key + "/measure", path="absent")
+    wait_until(lambda: [operator.total(each) for each in ("parked", "tasks", "sends")] == [2, 2, 0]
+               and all(each["failures"] for each in operator.entities("tasks")), "the stuck work")
+    shards = [each["capacities"] for each in service.status()["groups"] if each["application"]]
+    limits = {name: max(each[name]["bytes"] for each in shards) * 8 // 7 for name in shards[0]}
+    assert len(limits) == 4
+    for count in 1, 2:
+        operator.configure(attrs=limits, shards=count)
+        warnings = service.run("apply", service.file, "--dry-run").stderr
+        assert [f"over its {name} of" in warnings for name in limits] == [count == 1] * 4
+    assert "% of its" not in " ".join(service.status()["warnings"])
+    service.check("apply", service.file, "--yes")
+    wait_until(lambda: all(f"% of its {name} of" in " ".join(service.status()["warnings"])
+                           for name in limits), "the warnings")
+    service.wait_healthy()
+
+
 def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     service = operator.service
     operator.call("a/post", to="b", text="early")
     operator.call("a/measure", path="absent")
     operator.read("b", 1)
+    operator.call("d/remind", seconds=3600, text="never")
+    operator.call("e/echo", to="e", copies=1)
     operator.call("c/remind", seconds=2, text="ring")
     assert operator.run("backup", "-o", "it.backup").returncode == 0
     operator.call("a/post", to="b", text="late")
@@ -128,6 +184,9 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     operator.fails(1, "paused", "call", "Mailbox/a/post", '{"to": "b", "text": "no"}')
     operator.fails(0, "keeping 1 open task", "entities", "drop", "--all")
     assert len(operator.entities("drop", operator.entities("tasks")[0]["id"])) == 1
+    assert len(operator.entities("drop", "--timers", "Mailbox/d", "--yes")) == 1
+    send = operator.entities("sends", "Mailbox/e")[-1]
+    assert operator.entities("drop", send["id"]) == [send]
 
     assert operator.run("resume").stdout == "resumed it\n"
     assert operator.run("resume").stdout == "it is not paused\n"
@@ -135,6 +194,8 @@ def test_a_restored_application_is_paused_until_it_is_resumed(operator):
     operator.call("a/post", to="b", text="again")
     assert operator.read("b", 2) == ["early", "again"]
     assert operator.read("c", 1) == ["ring"]
+    wait_until(lambda: operator.entities("sends") == [], "the end of the loop")
+    assert operator.entities("timers") == []
 
 
 def test_a_restore_counts_the_age_of_a_backup_or_of_directories(operator):

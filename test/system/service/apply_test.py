@@ -42,6 +42,10 @@ class Apply(ServiceCase):
                 service.configure(store_service("a", shards=shards, attrs={"capacity": 2 << 20}))
                 result = service.run("apply", service.file, "--dry-run")
                 self.assertEqual("over its capacity" in result.stderr, shards == 1, result)
+            largest = max(each["bytes"] for each in groups_of(service))
+            self.assertEqual(service.status()["warnings"], [])
+            apply(service, store_service("a", shards=2, attrs={"capacity": largest * 8 // 7}))
+            self.assertIn("uses 87% of its capacity", " ".join(service.status()["warnings"]))
 
     def test_a_new_box_waits_replaces_a_dead_one_and_gets_a_number_other_than_its_rank(self):
         with self.store("bcd") as service:

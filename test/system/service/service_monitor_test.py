@@ -74,6 +74,9 @@ class MonitorTest(unittest.TestCase):
             service.call("kv", "put colour blue")
             wait_until(lambda: scrape("ovid_replication_lag_slots") == dict.fromkeys(BOXES, 0),
                        "the replicas to catch up")
+            self.assertEqual(scrape("ovid_capacity_bytes"), dict.fromkeys(BOXES, 2**30))
+            self.assertEqual(scrape("ovid_parked_capacity_bytes"), {})
+            wait_until(lambda: all(scrape("ovid_used_bytes").values()), "the use of the capacity")
             leader = wait_until(leaders, "a leader")[0]
             for metric in (("sum",), ("count",), ("bucket", ',le="1"')):
                 wait_until(lambda: scrape("ovid_commit_seconds_" + metric[0], *metric[1:])[leader],

@@ -149,6 +149,7 @@ void print_records() {
               app::BackupHeader>("root");
   schema.describe<entities::Request>("request to an application");
   schema.describe<entities::Outgoing>("outgoing");
+  schema.describe<entities::Tombstone>("tombstone");
   schema.each<entities::Space, entities::PartitionHeader, entities::StoredState,
               entities::StoredTimer, entities::TaskProgress, entities::Parked,
               entities::RecordedReply, entities::ReplyGeneration, entities::Page,

@@ -5,6 +5,7 @@ unit_entities = files(
   'handler_runs_test.cpp',
   'host_test.cpp',
   'images_test.cpp',
+  'inspection_test.cpp',
   'relay_test.cpp',
   'replies_test.cpp',
   'signature_test.cpp',

@@ -108,6 +108,71 @@ TEST_F(EntityRelay, ASilentPartitionDelaysNoOther) {
   EXPECT_EQ(relay->status(shard.stored, {}).messages, 1U);
 }
 
+TEST_F(EntityRelay, DroppedSendsLeaveTheBacklogAtOnceAndTheirLaneGoesOn) {
+  shard.application->on_act([](Outcome& outcome) {
+    for (const char* method : {"spam", "take", "spam", "spam", "take", "spam"})
+      outcome.sends.push_back({{"Box", "b"}, method, "[]"});
+  });
+  std::string expected;
+  for (const bool has_new_leader : {false, true}) {
+    silent = {partition_of("b")};
+    fail_over();
+    shard.request("Box/a/act");
+    const std::uint64_t before = relay->status(shard.stored, {}).backlog_bytes;
+    if (!has_new_leader) relay->work(shard.stored, shard.served);
+    shard.request(Visit{
+        .subject = Visit::Subject::Messages, .action = Visit::Action::Drop, .method = "spam"});
+    EXPECT_EQ(shard.visit(Visit::Subject::Messages).size(), 2U);
+    EXPECT_EQ(relay->status(shard.stored, {}).messages, 2U);
+    EXPECT_LT(relay->status(shard.stored, {}).backlog_bytes, before / 2);
+    silent.clear();
+    if (!has_new_leader) repeat_reply("ok 0");
+    run_for(1s);
+    EXPECT_EQ(shard.state("b"), expected += "take[];take[];");
+    EXPECT_EQ(usage_of(shard.stored, Space::Dropped).entries, 0U);
+  }
+}
+
+TEST_F(EntityRelay, ANewLeaderDeliversTombstonesWithoutAnySendBehindThem) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[]"}};
+  });
+  shard.request("Box/a/act");
+  shard.visit(Visit::Subject::Messages, Visit::Action::Drop);
+  run_for(1s);
+  EXPECT_EQ(usage_of(shard.stored, Space::Dropped).entries, 0U);
+  shard.request("Box/a/act");
+  run_for(1s);
+  EXPECT_EQ(shard.state("b"), "take[];");
+}
+
+TEST_F(EntityRelay, ALargeBacklogNamesItsMethodsAndTheEntityThatStandsOut) {
+  shard.served = {};  // The relay delivers nothing, but the backlog counts.
+  TestShard source;
+  source.application->on_act([](Outcome& outcome) { outcome.tasks = {{"work", "[]"}}; });
+  for (int key = 0; key < 50; ++key) source.request("Box/" + std::to_string(key) + "/act");
+  source.application->on_act([](Outcome& outcome) {
+    outcome.sends.assign(1100, {{"Box", "b"}, "take", "[]"});
+  });
+  source.request("Box/a%20b/act");
+  shard.stored = source.stored;
+  EXPECT_TRUE(relay->status(shard.stored, {}).backlog_shares.empty());
+  const config::Attributes small = attribute("backlog_capacity", 1000);
+  const auto first = relay->status(shard.stored, small).backlog_shares;
+  EXPECT_LT(first.at(0).count, 1100U) << "one call reads only a slice";
+  run_for(100ms);
+  const cluster::KeyedStatus status = relay->status(shard.stored, small);
+  const auto& shares = status.backlog_shares;
+  ASSERT_EQ(shares.size(), 2U);
+  EXPECT_EQ(shares[0],
+            (cluster::BacklogShare{false, "Box.take", "Box/a%20b", 1100, shares[0].bytes}));
+  EXPECT_EQ(shares[1], (cluster::BacklogShare{true, "work", "", 50, shares[1].bytes}));
+  EXPECT_EQ(status.capacities.at("backlog_capacity"),
+            (cluster::CapacityUse{shares[0].bytes + shares[1].bytes, 1000}));
+  EXPECT_TRUE(relay->status(shard.stored, {}).backlog_shares.empty());
+  EXPECT_EQ(relay->deadline(), base::kNever);
+}
+
 TEST_F(EntityRelay, ATaskThatTimesOutRunsAgainAndItsFirstResultCounts) {
   start_task("a");
   run_for(11s);

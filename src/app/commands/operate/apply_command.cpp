@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <map>
 #include <thread>
 #include <utility>
 
@@ -21,7 +20,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "kinds/service_spec.hpp"
-#include "kvs/key_value_store.hpp"
+#include "operator/capacities.hpp"
 #include "operator/changes.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
@@ -80,35 +79,6 @@ rpc::Errors outdated_boxes(const Survey& survey, const cluster::Change& change) 
             "box {}: {}", box,
             base::on_one_line(cluster::program_too_old(report.release, survey.layout.level))));
   return objections;
-}
-
-/// Assumes that the data of a shard is spread evenly over its slots.
-void warn_about_capacity(const Survey& survey, const cluster::Change& change) {
-  std::map<std::string, std::uint64_t> largest_shard;
-  for (const auto& [id, goal] : change.goals) {
-    std::uint64_t bytes = 0;
-    for (const auto& [source, plan] : survey.layout.groups) {
-      if (plan.agent != goal.agent || plan.slots.empty()) continue;
-      const std::size_t owned = cluster::count_of(plan.slots);
-      const std::size_t shared =
-          owned - cluster::count_of(cluster::without(plan.slots, goal.slots));
-      if (const auto* replica = cluster::most_advanced(survey.reports, source))
-        bytes += replica->bytes * shared / owned;
-    }
-    largest_shard[goal.agent] = std::max(largest_shard[goal.agent], bytes);
-  }
-  for (const auto& [name, agent] : change.target.agents) {
-    if (agent.type != config::kStoreProtocol) continue;
-    const std::uint64_t capacity =
-        agent.attributes.has("capacity")
-            ? static_cast<std::uint64_t>(agent.attributes.number("capacity"))
-            : agents::KeyValueStore::Service{}.capacity;
-    if (largest_shard[name] > capacity)
-      print_error(
-          fmt::format("warning: a shard of {} will hold about {}, over its capacity of {}, and "
-                      "will refuse writes that add data\n",
-                      name, format_size(largest_shard[name]), format_size(capacity)));
-  }
 }
 
 /// Throws if a box cannot put the applied file into effect.
@@ -211,7 +181,8 @@ int run_apply(const OperatorOptions& options) {
   print_result(fmt::format("changes to {}, revision {}:\n", target.name, layout.revision));
   for (const std::string& step : steps) print_result("  " + base::on_one_line(step) + "\n");
   std::fflush(stdout);
-  warn_about_capacity(survey, change);
+  for (const std::string& warning : exceeded_capacities(survey.health(), change))
+    print_error(fmt::format("warning: {}\n", warning));
   refuse_on(lockouts(grid, survey));
   refuse_on(outdated_boxes(survey, change));
   refuse_on(apply_objections(survey, change, options.delete_data));

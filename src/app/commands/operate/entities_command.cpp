@@ -17,6 +17,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "app/commands/operate/delivery_pause.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
@@ -38,6 +39,8 @@ using ItemJson = nlohmann::ordered_json;
 constexpr std::chrono::seconds kRetryPatience{10};
 constexpr std::chrono::milliseconds kRetryPollInterval{50};
 constexpr std::size_t kInspectedItemsMax = 1000;
+/// A shard serves nothing while a handler hangs, and a drop has to outlast that.
+constexpr std::chrono::minutes kDropTimeout{2};
 
 struct ItemList {
   Visit::Subject subject;
@@ -67,6 +70,7 @@ std::variant<Visit, std::string> filter_of(const std::string& subject) {
 }
 
 std::string id_of(const Item& item) {
+  if (item.sequence == 0) return {};  // A box of 0.5.0 gives its timers none.
   return fmt::format("{}-{}", entities::partition_of(item.entity.key), item.sequence);
 }
 
@@ -91,7 +95,7 @@ ItemJson json_of(const entities::EntityId& entity) {
 ItemJson json_of(Visit::Subject subject, const Item& item) {
   if (subject == Visit::Subject::Entities) return json_of(item.entity);
   ItemJson json = ItemJson::object();
-  if (subject != Visit::Subject::Timers) json["id"] = id_of(item);
+  json["id"] = text_or_null(id_of(item));
   json["entity"] = json_of(item.entity);
   json[subject == Visit::Subject::Tasks ? "task" : "method"] = item.method;
   json["arguments"] = item.json;
@@ -115,9 +119,10 @@ std::string line_of(Visit::Subject subject, const Item& item) {
     case Visit::Subject::Entities:
       return entity;
     case Visit::Subject::Timers:
-      return fmt::format("{} {}, due {}", item.method, item.json, date);
+      return fmt::format("{}  {}/{} {}, due {}", id_of(item), entity, item.method, item.json, date);
     case Visit::Subject::Messages:
-      return fmt::format("{}/{} {}", entities::path_of(item.peer), item.method, item.json);
+      return fmt::format("{}  {}/{} {}, from {}", id_of(item), entities::path_of(item.peer),
+                         item.method, item.json, entity);
     case Visit::Subject::Tasks:
       return fmt::format(
           "{}  {} {} of {}, since {}{}", id_of(item), item.method, item.json, entity, date,
@@ -170,10 +175,15 @@ class EntitiesCommand {
         return list(Visit::Subject::Parked);
       case EntitiesAction::Tasks:
         return list(Visit::Subject::Tasks);
+      case EntitiesAction::Sends:
+        return list(Visit::Subject::Messages);
+      case EntitiesAction::Timers:
+        return list(Visit::Subject::Timers);
       case EntitiesAction::Retry:
         return retry();
       case EntitiesAction::Drop:
-        return drop();
+        if (options_.sends || options_.timers) return drop_pending(options_.timers, options_.sends);
+        return filter_.sequence == 0 ? drop() : drop_by_id();
       case EntitiesAction::Show:
         break;
     }
@@ -202,9 +212,14 @@ class EntitiesCommand {
     Visit request = filter_;
     request.subject = subject;
     request.action = action;
+    request.method = options_.method;
+    const base::Duration timeout = options_.action == EntitiesAction::Drop
+                                       ? base::Duration(kDropTimeout)
+                                       : base::Duration(cluster::Calls::kReplyTimeout);
     for (std::size_t count = 0;;) {
+      if (pause_) pause_->renew();
       const auto [outcome, text] =
-          client_.call(options_.agent, entities::text_of(entities::Request(request)));
+          client_.call(options_.agent, entities::text_of(entities::Request(request)), timeout);
       const auto reply =
           outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
       if (reply && reply->status != entities::Status::Ok) throw base::CannotStart(reply->text);
@@ -214,6 +229,7 @@ class EntitiesCommand {
                                                                : "the work may be incomplete: ") +
                                 base::on_one_line(text));
       for (Item& item : page->items) {
+        if (!has_method(item, request.method)) continue;  // A box of 0.5.0 does not select.
         take(item);
         if (++count == items_max_) return;
       }
@@ -229,16 +245,32 @@ class EntitiesCommand {
     return all;
   }
 
-  /// Prints the items as they arrive, because there may be millions.
-  int list(Visit::Subject subject) {
+  std::size_t count_of(Visit::Subject subject) {
     std::size_t count = 0;
-    visit(subject, Visit::Action::List, [&](const Item& item) {
-      print_result(options_.json ? (count == 0 ? "[\n" : ",\n") + dumped(json_of(subject, item))
-                                 : base::on_one_line(line_of(subject, item)) + "\n");
-      ++count;
+    visit(subject, Visit::Action::List, [&](const Item&) { ++count; });
+    return count;
+  }
+
+  /// Prints the items as they arrive, because there may be millions. Returns their number.
+  std::size_t print_items(Visit::Subject subject, Visit::Action action) {
+    const std::size_t before = printed_;
+    const std::string verb = action == Visit::Action::Drop ? "dropped " : "";
+    visit(subject, action, [&](const Item& item) {
+      print_result(options_.json ? (printed_ == 0 ? "[\n" : ",\n") + dumped(json_of(subject, item))
+                                 : verb + base::on_one_line(line_of(subject, item)) + "\n");
+      ++printed_;
     });
-    if (options_.json) print_result(count == 0 ? "[]\n" : "\n]\n");
+    return printed_ - before;
+  }
+
+  int end_items() const {
+    if (options_.json) print_result(printed_ == 0 ? "[]\n" : "\n]\n");
     return 0;
+  }
+
+  int list(Visit::Subject subject) {
+    print_items(subject, Visit::Action::List);
+    return end_items();
   }
 
   int show() {
@@ -307,16 +339,57 @@ class EntitiesCommand {
     return 0;
   }
 
+  int drop_by_id() {
+    const bool is_timer = count_of(Visit::Subject::Timers) > 0;
+    if (is_timer || count_of(Visit::Subject::Messages) > 0)
+      return drop_pending(is_timer, !is_timer);
+    return drop();
+  }
+
+  int drop_pending(bool timers, bool sends) {
+    if (filter_.sequence == 0 && !options_.yes) {
+      const std::size_t due = timers ? count_of(Visit::Subject::Timers) : 0;
+      const std::size_t unsent = sends ? count_of(Visit::Subject::Messages) : 0;
+      // What arises after the count has not been confirmed.
+      if (due + unsent == 0) return end_drop(timers, sends);
+      require_confirmation(fmt::format("Drop {}{}{} for good, and any that arise meanwhile?",
+                                       timers ? base::counted(due, "timer") : "",
+                                       timers && sends ? " and " : "",
+                                       sends ? base::counted(unsent, "send") : ""));
+    }
+    if (sends) pause_.emplace(client_, options_.agent);
+    // Timers go first, because one that fires meanwhile may send.
+    if (timers) print_items(Visit::Subject::Timers, Visit::Action::Drop);
+    if (sends && print_items(Visit::Subject::Messages, Visit::Action::Drop) > 0)
+      print_error("warning: a send that had arrived, or was in flight, may still take effect\n");
+    pause_.reset();
+    return end_drop(timers, sends);
+  }
+
+  int end_drop(bool timers, bool sends) const {
+    if (printed_ > 0) return end_items();
+    const char* const what = timers && sends ? "timer or send" : timers ? "timer" : "send";
+    if (!options_.all)
+      throw base::CannotStart(fmt::format(
+          "no pending {} matches; if its handler has failed, see `ovid entities FILE {} parked`",
+          what, options_.agent));
+    if (!options_.json) print_result(fmt::format("no pending {} matches\n", what));
+    return end_items();
+  }
+
   std::string nothing_found() const {
-    const bool may_be_task = options_.action == EntitiesAction::Drop && filter_.sequence != 0;
-    return fmt::format("no parked event {}matches {}", may_be_task ? "or task " : "",
-                       base::shown(options_.subject));
+    const std::string subject = base::shown(options_.subject);
+    if (options_.action != EntitiesAction::Drop) return "no parked event matches " + subject;
+    if (filter_.sequence != 0) return "no parked event, task, send or timer matches " + subject;
+    return fmt::format("no parked event matches {}; --sends and --timers drop those", subject);
   }
 
   const OperatorOptions& options_;
   CallClient client_;
   const Visit filter_;
   std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
+  std::size_t printed_ = 0;
+  std::optional<DeliveryPause> pause_;
 };
 
 }  // namespace
@@ -327,7 +400,13 @@ std::string entities_usage_error(const OperatorOptions& options) {
   const Visit& filter = std::get<Visit>(parsed);
   const bool changes =
       options.action == EntitiesAction::Retry || options.action == EntitiesAction::Drop;
-  if (changes && options.all == !options.subject.empty())
+  const bool drops_pending = options.sends || options.timers;
+  if (drops_pending && options.action != EntitiesAction::Drop)
+    return "--sends and --timers apply only to drop";
+  if (!options.method.empty() && !drops_pending && options.action != EntitiesAction::Sends &&
+      options.action != EntitiesAction::Timers)
+    return "--method applies only to sends, timers, drop --sends and drop --timers";
+  if (changes && (options.subject.empty() ? !options.all && options.method.empty() : options.all))
     return "name an id, TYPE/KEY or TYPE, or else pass --all";
   if (!changes && options.all) return "--all applies only to retry and drop";
   if (options.action == EntitiesAction::Show && filter.key.empty()) return "show needs TYPE/KEY";

@@ -4,6 +4,7 @@ app_commands_operate_files = files(
   'backup_file.cpp',
   'backup_salvage.cpp',
   'call_command.cpp',
+  'delivery_pause.cpp',
   'entities_command.cpp',
   'entity_list.cpp',
   'file_differences.cpp',

@@ -81,13 +81,18 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
                                    {"show", EntitiesAction::Show},
                                    {"parked", EntitiesAction::Parked},
                                    {"tasks", EntitiesAction::Tasks},
+                                   {"sends", EntitiesAction::Sends},
+                                   {"timers", EntitiesAction::Timers},
                                    {"retry", EntitiesAction::Retry},
                                    {"drop", EntitiesAction::Drop}}),
-      "list keys, parked or tasks; show an entity; retry or drop what is parked")
+      "list keys, parked, tasks, sends or timers; show; retry; drop")
       .required();
-  add_text(command, "subject", "WHAT", options.subject,
-           "TYPE, TYPE/KEY, or the id of a parked event or a task");
-  add_flag(command, "--all", options.all, "retry or drop all parked events");
+  add_text(command, "subject", "WHAT", options.subject, "TYPE, TYPE/KEY, or an id from a list");
+  add_flag(command, "--all", options.all, "retry or drop for all entities");
+  add_flag(command, "--sends", options.sends, "drop pending sends instead of parked events");
+  add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
+  add_text(command, "--method", "NAME", options.method,
+           "only the sends or timers of this METHOD or TYPE.METHOD");
   add_flag(command, "--json", options.json, "print JSON");
   add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
 }

@@ -14,7 +14,7 @@
 namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
-enum class EntitiesAction : std::uint8_t { Keys, Show, Parked, Tasks, Retry, Drop };
+enum class EntitiesAction : std::uint8_t { Keys, Show, Parked, Tasks, Sends, Timers, Retry, Drop };
 
 /// What a restore takes the data of one agent from.
 struct AgentSources {
@@ -38,7 +38,10 @@ struct OperatorOptions {
   // entities
   EntitiesAction action = EntitiesAction::Keys;
   std::string subject{};
+  std::string method{};
   bool all = false;
+  bool sends = false;
+  bool timers = false;
   // status
   bool json = false;
   double wait_seconds = 0;

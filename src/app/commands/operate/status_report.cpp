@@ -15,6 +15,7 @@
 #include "config/box_reader.hpp"
 #include "config/topology.hpp"
 #include "operator/applications.hpp"
+#include "operator/capacities.hpp"
 #include "os/invocation.hpp"
 
 namespace ovid::app {
@@ -111,14 +112,29 @@ base::Duration wall_clock() {
 StatusJson application_status(const GridHealth& health, cluster::GroupId group) {
   const auto status = keyed_status(health, group);
   if (!status) return {};
+  StatusJson shares = StatusJson::array();
+  for (const cluster::BacklogShare& share : status->backlog_shares)
+    shares.push_back({{"kind", share.is_task ? "tasks" : "sends"},
+                      {"name", share.name},
+                      {"entity", share.entity.empty() ? StatusJson() : StatusJson(share.entity)},
+                      {"count", share.count},
+                      {"bytes", share.bytes}});
   return {{"entities", status->entities},
           {"timers", status->timers},
           {"sends", status->messages},
           {"tasks", status->tasks},
           {"parked", status->parked},
           {"backlog_bytes", status->backlog_bytes},
+          {"backlog_shares", shares},
           {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},
           {"limits_reached", status->exhausted}};
+}
+
+StatusJson capacity_status(const GridHealth& health, cluster::GroupId group) {
+  StatusJson all = StatusJson::object();
+  for (const auto& [name, use] : capacities_of(health, group))
+    all[name] = {{"bytes", use.bytes}, {"limit", use.limit}};
+  return all;
 }
 
 StatusJson group_status(const GridHealth& health, cluster::GroupId group,
@@ -149,6 +165,7 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group,
           {"max_version", max_version ? StatusJson(*max_version) : StatusJson()},
           {"failing", failure.empty() ? StatusJson() : StatusJson(failure)},
           {"application", application_status(health, group)},
+          {"capacities", capacity_status(health, group)},
           {"replicas", replicas}};
 }
 
@@ -195,6 +212,7 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const auto& [agent, spec] : layout.spec.agents)
     if (std::string pause = survey.health().agent_pause(agent); !pause.empty()) problems.add(pause);
   review_applications(survey.health(), wall_clock(), problems.texts, warnings);
+  review_capacities(survey.health(), problems.texts, warnings);
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));

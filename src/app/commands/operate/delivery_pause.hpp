@@ -1,0 +1,36 @@
+#pragma once
+
+// Stops the delivery of an application's sends while `ovid entities` drops some. A loop of sends
+// nearly always has one in flight, which would otherwise survive the drop and continue the loop.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "entities/requests.hpp"
+#include "server/service/call_client.hpp"
+
+namespace ovid::app {
+
+/// Borrows the client. Nothing but the success of a drop depends on the pause, so it ignores shards
+/// that are unavailable or paused. If the command dies, the shards end the pause by themselves.
+class DeliveryPause {
+ public:
+  DeliveryPause(CallClient& client, std::string agent);
+  DeliveryPause(const DeliveryPause&) = delete;
+  DeliveryPause& operator=(const DeliveryPause&) = delete;
+  ~DeliveryPause();
+
+  /// Has to be called every few seconds.
+  void renew();
+
+ private:
+  std::optional<entities::Page> freeze(entities::Partition partition, base::Duration duration);
+
+  CallClient& client_;
+  const std::string agent_;
+  std::vector<entities::Partition> frozen_;  // one of each shard that has replied
+  base::Time renewed_;
+};
+
+}  // namespace ovid::app
