@@ -17,6 +17,8 @@ using Action = Visit::Action;
 
 constexpr std::size_t kPageBytes = std::size_t{256} << 10;
 constexpr int kRecordsPerPage = 4096;
+/// A slow step leaves the changes after these to the next page.
+constexpr std::size_t kChangesPerPageMin = 256;
 constexpr std::size_t kReadBytesPerPage = std::size_t{16} << 20;
 constexpr std::size_t kShownArgumentsBytes = 4096;
 
@@ -142,7 +144,7 @@ class Visitor {
   void scan(Partition partition, const std::string& from) {
     const table::Table table = step_.records.table();  // a copy, because the actions change it
     table.scan(prefix(partition), from, [&](table::Table::Entry entry) {
-      if (++records_ > kRecordsPerPage || bytes_ >= kPageBytes || read_ >= kReadBytesPerPage) {
+      if (++records_ > kRecordsPerPage || is_page_full()) {
         page_.partition = partition;
         page_.from = entry.key;
         if (visit_.action == Action::Drop && visit_.subject == Subject::Parked) hold_back(entry);
@@ -157,6 +159,12 @@ class Visitor {
       add(std::move(shown));
       return true;
     });
+  }
+
+  bool is_page_full() const {
+    return bytes_ >= kPageBytes || read_ >= kReadBytesPerPage ||
+           (visit_.action != Action::List && page_.items.size() >= kChangesPerPageMin &&
+            step_.access.is_overdue());
   }
 
   /// The event on which a page ends may now be first in its queue, and must not run before the next

@@ -109,7 +109,7 @@ def test_stuck_work_is_reported_and_can_be_retried_or_dropped(operator):
 
 def test_a_loop_of_sends_is_named_and_can_be_stopped(operator):
     service = operator.service
-    operator.configure(attrs={"backlog_capacity": 20_000})
+    operator.configure(attrs={"backlog_capacity": 10_000, "capacity": 20_000})
     service.check("apply", service.file, "--yes")
     operator.call("a/remind", seconds=3600, text="later")
     operator.call("loud/echo", to="loud", copies=2)

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::chrono::seconds kPauseLease{5};
 constexpr std::chrono::seconds kPauseRenewalInterval{1};
+/// A loop of sends may keep its shard too busy for the first request.
+constexpr int kPauseAttempts = 3;
 
 }  // namespace
 
@@ -18,7 +20,9 @@ DeliveryPause::DeliveryPause(CallClient& client, std::string agent)
     : client_(client), agent_(std::move(agent)), renewed_(net::now()) {
   for (std::optional<entities::Partition> next = entities::Partition{0}; next;) {
     const entities::Partition partition = *next;
-    const auto page = freeze(partition, kPauseLease);
+    std::optional<entities::Page> page;
+    for (int attempt = 0; attempt < kPauseAttempts && !page; ++attempt)
+      page = freeze(partition, kPauseLease);
     if (!page) return;
     frozen_.push_back(partition);
     next = page->partition;
@@ -31,7 +35,7 @@ DeliveryPause::~DeliveryPause() {
 
 void DeliveryPause::renew() {
   if (net::now() < renewed_ + kPauseRenewalInterval) return;
-  std::erase_if(frozen_, [this](entities::Partition each) { return !freeze(each, kPauseLease); });
+  for (const entities::Partition partition : frozen_) freeze(partition, kPauseLease);
   renewed_ = net::now();
 }
 

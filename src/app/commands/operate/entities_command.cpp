@@ -208,18 +208,25 @@ class EntitiesCommand {
   }
 
  private:
+  /// The work that a drop is meant to stop may keep the shard too busy for the first attempts.
+  cluster::Result call(const Visit& request) {
+    const std::string text = entities::text_of(entities::Request(request));
+    if (options_.action != EntitiesAction::Drop) return client_.call(options_.agent, text);
+    for (const base::Time end = net::now() + kRetryPatience;;) {
+      if (pause_) pause_->renew();
+      cluster::Result result = client_.call(options_.agent, text, kDropTimeout);
+      if (result.outcome != cluster::Outcome::NotExecuted || net::now() >= end) return result;
+      std::this_thread::sleep_for(kRetryPollInterval);
+    }
+  }
+
   void visit(Visit::Subject subject, Visit::Action action, const std::function<void(Item&)>& take) {
     Visit request = filter_;
     request.subject = subject;
     request.action = action;
     request.method = options_.method;
-    const base::Duration timeout = options_.action == EntitiesAction::Drop
-                                       ? base::Duration(kDropTimeout)
-                                       : base::Duration(cluster::Calls::kReplyTimeout);
     for (std::size_t count = 0;;) {
-      if (pause_) pause_->renew();
-      const auto [outcome, text] =
-          client_.call(options_.agent, entities::text_of(entities::Request(request)), timeout);
+      const auto [outcome, text] = call(request);
       const auto reply =
           outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
       if (reply && reply->status != entities::Status::Ok) throw base::CannotStart(reply->text);
