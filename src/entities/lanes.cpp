@@ -10,7 +10,7 @@
 namespace ovid::entities {
 namespace {
 
-constexpr std::size_t kDeliveryMessagesMax = 128;
+constexpr std::size_t kOfferedMessagesMin = 4;
 /// Only a delivery of a single message is larger.
 constexpr std::size_t kDeliveryBytesMax = std::size_t{128} << 10;
 constexpr std::size_t kAcknowledgementsMax = 4096;
@@ -19,34 +19,33 @@ constexpr base::Duration kAcknowledgementDelay = std::chrono::milliseconds(100);
 
 }  // namespace
 
-template <typename Entry>
-bool Lanes::push(Queue<Entry>& queue, Entry entry) {
-  queue.entries.push_back(entry);
-  if (queue.state != State::Idle) return false;
-  base::check(queue.entries.size() == 1, "a queue with entries has a timer or an open request");
-  queue.state = State::Scheduled;
+bool Lanes::Requester::schedule(bool is_only_entry) {
+  if (state != State::Idle) return false;
+  base::check(is_only_entry, "a queue with entries has a timer or an open request");
+  state = State::Scheduled;
   return true;
 }
 
-template <typename Entry>
-bool Lanes::close(Queue<Entry>& queue, bool has_succeeded) {
-  base::check(queue.state == State::Open, "a reply belongs to the one open request of its queue");
-  queue.failures = has_succeeded ? 0 : queue.failures + 1;
-  queue.state = queue.entries.empty() ? State::Idle : State::Scheduled;
-  return queue.state == State::Scheduled;
+bool Lanes::Requester::close(bool has_succeeded, bool has_entries) {
+  base::check(state == State::Open, "a reply belongs to the one open request of its queue");
+  failures = has_succeeded ? 0 : failures + 1;
+  state = has_entries ? State::Scheduled : State::Idle;
+  return has_entries;
 }
 
 void Lanes::add(OutboxId message, Partition receiver) {
   base::check(message.sequence > last_added_[message.partition],
               "the messages of a partition are added once, in the order of their sequence numbers");
   last_added_[message.partition] = message.sequence;
-  if (push(undelivered_[receiver], message)) deliveries_.set(receiver, box_.now());
+  Undelivered& queue = undelivered_[receiver];
+  const bool was_empty = queue.lanes.empty();
+  queue.lanes[message.partition].push_back(message.sequence);
+  if (queue.requester.schedule(was_empty)) deliveries_.set(receiver, box_.now());
 }
 
 void Lanes::forget(Partition sender) {
   last_added_[sender] = 0;
-  for (Queue<OutboxId>& queue : undelivered_)
-    std::erase_if(queue.entries, [&](OutboxId each) { return each.partition == sender; });
+  for (Undelivered& queue : undelivered_) queue.lanes.erase(sender);
 }
 
 void Lanes::work(const table::Table& committed) {
@@ -54,62 +53,90 @@ void Lanes::work(const table::Table& committed) {
   while (const auto sender = acknowledgements_.pop_due(box_.now())) acknowledge(*sender);
 }
 
-void Lanes::deliver(Partition receiver, const table::Table& committed) {
-  Queue<OutboxId>& queue = undelivered_[receiver];
-  base::check(queue.state == State::Scheduled, "only a scheduled delivery has a timer");
-  Deliver request{receiver};
+std::vector<OutboxId> Lanes::offer(Undelivered& queue, const table::Table& committed,
+                                   Deliver& request) {
   std::vector<OutboxId> offered;
   std::size_t bytes = 0;
-  for (auto each = queue.entries.begin();
-       each != queue.entries.end() && offered.size() < kDeliveryMessagesMax;) {
-    auto message = committed.find(outbox_key(each->partition, each->sequence));
-    if (!message) message = committed.find(tombstone_key(each->partition, each->sequence));
-    if (!message) {  // Another relay has acknowledged it.
-      each = queue.entries.erase(each);
-      continue;
+  auto lane = queue.lanes.lower_bound(queue.next_sender);
+  for (std::size_t left = queue.lanes.size(); left > 0 && offered.size() < queue.offered_max;
+       --left) {
+    if (lane == queue.lanes.end()) lane = queue.lanes.begin();
+    auto& [sender, sequences] = *lane;
+    const std::size_t end = offered.size() + (queue.offered_max - offered.size() + left - 1) / left;
+    for (auto each = sequences.begin(); each != sequences.end() && offered.size() < end;) {
+      auto message = committed.find(outbox_key(sender, *each));
+      if (!message) message = committed.find(tombstone_key(sender, *each));
+      if (!message) {  // Another relay has acknowledged it.
+        each = sequences.erase(each);
+        continue;
+      }
+      bytes += message->size();
+      if (bytes > kDeliveryBytesMax && !offered.empty()) return offered;
+      request.messages.push_back(*message);
+      offered.push_back({sender, *each++});
     }
-    bytes += message->size();
-    if (bytes > kDeliveryBytesMax && !offered.empty()) break;
-    request.messages.push_back(*message);
-    offered.push_back(*each++);
+    lane = sequences.empty() ? queue.lanes.erase(lane) : std::next(lane);
   }
-  queue.state = offered.empty() ? State::Idle : State::Open;
+  return offered;
+}
+
+void Lanes::deliver(Partition receiver, const table::Table& committed) {
+  Undelivered& queue = undelivered_[receiver];
+  base::check(queue.requester.state == State::Scheduled, "only a scheduled delivery has a timer");
+  Deliver request{receiver};
+  const std::vector<OutboxId> offered = offer(queue, committed, request);
+  base::check(offered.empty() == queue.lanes.empty(), "each lane has a message to offer");
+  queue.requester.state = offered.empty() ? State::Idle : State::Open;
   if (offered.empty()) return;
   calls_.call(request, [this, receiver, offered](const std::optional<std::string>& reply) {
-    delivered(receiver, offered, reply ? base::numbers::whole<std::size_t>(*reply).value_or(0) : 0);
+    const std::size_t accepted = reply ? base::numbers::whole<std::size_t>(*reply).value_or(0) : 0;
+    delivered(receiver, offered, std::min(accepted, offered.size()));
   });
 }
 
 void Lanes::delivered(Partition receiver, const std::vector<OutboxId>& offered,
                       std::size_t accepted) {
-  Queue<OutboxId>& queue = undelivered_[receiver];
-  for (std::size_t i = 0; i < std::min(accepted, offered.size()); ++i) {
+  Undelivered& queue = undelivered_[receiver];
+  for (std::size_t i = 0; i < accepted; ++i) {
+    const auto [sender, sequence] = offered[i];
+    const auto lane = queue.lanes.find(sender);
     // The shard may have lost the sender's partition since the request.
-    if (queue.entries.empty() || queue.entries.front() != offered[i]) continue;
-    queue.entries.pop_front();
-    if (push(unacknowledged_[offered[i].partition], offered[i].sequence))
-      acknowledgements_.set(offered[i].partition, box_.now() + kAcknowledgementDelay);
+    if (lane == queue.lanes.end() || lane->second.front() != sequence) continue;
+    lane->second.pop_front();
+    if (lane->second.empty()) queue.lanes.erase(lane);
+    Unacknowledged& done = unacknowledged_[sender];
+    done.sequences.push_back(sequence);
+    if (done.requester.schedule(done.sequences.size() == 1))
+      acknowledgements_.set(sender, box_.now() + kAcknowledgementDelay);
   }
-  if (close(queue, accepted > 0))
+  // A lane has had its turn if it got a message accepted, or if it was first and got none.
+  queue.next_sender =
+      static_cast<Partition>(offered[accepted > 0 ? accepted - 1 : 0].partition + 1);
+  queue.offered_max = std::clamp(2 * (accepted < offered.size() ? accepted : queue.offered_max),
+                                 kOfferedMessagesMin, kDeliveryMessagesMax);
+  if (queue.requester.close(accepted > 0, !queue.lanes.empty()))
     deliveries_.set(
-        receiver, box_.now() + (accepted > 0 ? base::Duration() : request_backoff(queue.failures)));
+        receiver,
+        box_.now() + (accepted > 0 ? base::Duration() : request_backoff(queue.requester.failures)));
 }
 
 /// An acknowledgement stays true if its partition moves, and the router finds the new shard.
 void Lanes::acknowledge(Partition sender) {
-  Queue<std::uint64_t>& queue = unacknowledged_[sender];
-  base::check(queue.state == State::Scheduled, "only a scheduled acknowledgement has a timer");
-  base::check(!queue.entries.empty(), "an acknowledgement is scheduled for some message");
-  queue.state = State::Open;
-  const auto count =
-      static_cast<std::ptrdiff_t>(std::min(queue.entries.size(), kAcknowledgementsMax));
-  const Acknowledge request{sender, {queue.entries.begin(), queue.entries.begin() + count}};
+  Unacknowledged& queue = unacknowledged_[sender];
+  std::deque<std::uint64_t>& sequences = queue.sequences;
+  base::check(queue.requester.state == State::Scheduled,
+              "only a scheduled acknowledgement has a timer");
+  base::check(!sequences.empty(), "an acknowledgement is scheduled for some message");
+  queue.requester.state = State::Open;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(sequences.size(), kAcknowledgementsMax));
+  const Acknowledge request{sender, {sequences.begin(), sequences.begin() + count}};
   calls_.call(request, [this, sender, count, &queue](const std::optional<std::string>& reply) {
-    base::check(count <= std::ssize(queue.entries), "only its reply ends an acknowledgement");
-    if (reply) queue.entries.erase(queue.entries.begin(), queue.entries.begin() + count);
-    if (close(queue, reply.has_value()))
+    base::check(count <= std::ssize(queue.sequences), "only its reply ends an acknowledgement");
+    if (reply) queue.sequences.erase(queue.sequences.begin(), queue.sequences.begin() + count);
+    if (queue.requester.close(reply.has_value(), !queue.sequences.empty()))
       acknowledgements_.set(
-          sender, box_.now() + (reply ? kAcknowledgementDelay : request_backoff(queue.failures)));
+          sender,
+          box_.now() + (reply ? kAcknowledgementDelay : request_backoff(queue.requester.failures)));
   });
 }
 

@@ -39,7 +39,7 @@ bool TaskQueue::is_legal(State from, State to) {
     case State::Failed:
       return to == State::BackingOff || to == State::Reporting;
     case State::BackingOff:
-      return to == State::Ready || to == State::Reporting;
+      return to == State::BackingOff || to == State::Ready || to == State::Reporting;
     case State::Reporting:
       break;
   }
@@ -159,14 +159,19 @@ void TaskQueue::back_off(OutboxId id, Entry& entry) {
         base::Severity::Warning,
         fmt::format("attempt {} of task {} ({}-{}) will be repeated: {}", entry.attempts,
                     schema_.shown_task(entry.name), id.partition, id.sequence, entry.result.text));
-  calls_.call(Finish{id.partition, id.sequence, entry.result},
-              [](const std::optional<std::string>&) {});
   // Without jitter, a task would always be repeated together with one that kills their worker.
   const base::Duration delay = backoff(entry.attempts, kFirstRetryDelay, kRetryDelayMax);
   const std::uint64_t jitter =
       base::fnv1a(fmt::format("{}/{}/{}", entry.attempts, id.sequence, id.partition)) % 251;
-  enter(id, entry, State::BackingOff,
-        box_.now() + delay - delay * static_cast<std::int64_t>(jitter) / 1000);
+  const base::Time due = box_.now() + delay - delay * static_cast<std::int64_t>(jitter) / 1000;
+  // Otherwise tasks that fail faster than their shard takes the reports would fill the memory.
+  enter(id, entry, State::BackingOff);
+  calls_.call(Finish{id.partition, id.sequence, entry.result},
+              [this, id, due](const std::optional<std::string>&) {
+                const auto found = tasks_.find(id);
+                if (found != tasks_.end() && found->second.state == State::BackingOff)
+                  enter(id, found->second, State::BackingOff, due);
+              });
 }
 
 void TaskQueue::report(OutboxId id, Entry& entry) {

@@ -7,7 +7,7 @@
 //   Ready       waits for its turn among the tasks with the same name
 //   Running     until an attempt ends, or its timeout passes
 //   Failed      the attempt has failed or timed out, which has yet to be logged
-//   BackingOff  waits before its next attempt
+//   BackingOff  waits until the failure is reported, and for the time of its next attempt
 //   Reporting   has a result, which is repeated until the task has left the outbox
 //
 // A task goes round from Ready to BackingOff, in this order. An attempt that has timed out may

@@ -1,5 +1,6 @@
 #include "entities/relay.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -171,6 +172,48 @@ TEST_F(EntityRelay, ALargeBacklogNamesItsMethodsAndTheEntityThatStandsOut) {
             (cluster::CapacityUse{shares[0].bytes + shares[1].bytes, 1000}));
   EXPECT_TRUE(relay->status(shard.stored, {}).backlog_shares.empty());
   EXPECT_EQ(relay->deadline(), base::kNever);
+}
+
+TEST_F(EntityRelay, ALongLaneDelaysNoOtherToTheSameReceiver) {
+  ASSERT_NE(partition_of("a"), partition_of("c"));
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends.assign(1000, {{"Box", "b"}, "take", "[]"});
+  });
+  shard.request("Box/a/act");
+  run_for(50ms);
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[1]"}};
+  });
+  shard.request("Box/c/act");
+  run_for(50ms);
+  EXPECT_NE(shard.state("b").find("take[1]"), std::string::npos);
+  run_for(1s);
+  EXPECT_EQ(std::ranges::count(shard.state("b"), ';'), 1001);
+}
+
+TEST_F(EntityRelay, ABlockedLaneDelaysNoOtherToTheSameReceiver) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends = {{{"Box", "b"}, "take", "[]"}};
+  });
+  shard.start(2);
+  for (const char* key : {"a", "d"}) shard.request(std::string("Box/") + key + "/act");
+  shard.start(1);  // It accepts nothing from version 2.
+  run_for(1s);
+  shard.request("Box/c/act");
+  run_for(5s);
+  EXPECT_EQ(shard.state("b"), "take[];");
+}
+
+TEST_F(EntityRelay, AFailedTaskRunsAgainOnlyOnceTheReportOfItsFailureHasEnded) {
+  start_task("a");
+  run_for(50ms);
+  silent = {partition_of("a")};
+  runner->attempts.at(0).second({TaskResult::End::Failed, "boom"});
+  run_for(1s);
+  EXPECT_EQ(runner->attempts.size(), 1U);
+  repeat_reply("ok ");
+  run_for(50ms);
+  EXPECT_EQ(runner->attempts.size(), 2U);
 }
 
 TEST_F(EntityRelay, ATaskThatTimesOutRunsAgainAndItsFirstResultCounts) {
