@@ -7,11 +7,12 @@
 namespace ovid::entities {
 
 PartitionCalls::~PartitionCalls() {
-  for (const auto& [partition, connection] : connections_) calls_.disconnect(connection.client);
+  for (const auto& [key, connection] : connections_) calls_.disconnect(connection.client);
 }
 
 void PartitionCalls::call(const Request& request, OnReply on_reply) {
-  const auto [place, is_new] = connections_.try_emplace(partition_of(request));
+  const auto queue = static_cast<cluster::BackgroundQueue>(request.index());
+  const auto [place, is_new] = connections_.try_emplace({partition_of(request), queue});
   Connection& connection = place->second;
   const auto on_result = [&connection](const cluster::Result& result) {
     base::check(!connection.waiting.empty(), "each request has one result");
@@ -21,7 +22,7 @@ void PartitionCalls::call(const Request& request, OnReply on_reply) {
         result.outcome == cluster::Outcome::Replied ? parse_reply(result.text) : std::nullopt;
     first(reply && reply->status == Status::Ok ? std::optional(reply->text) : std::nullopt);
   };
-  if (is_new) connection.client = calls_.connect(agent_, on_result, cluster::Calls::kReplyTimeout);
+  if (is_new) connection.client = calls_.connect_background(agent_, on_result, queue);
   connection.waiting.push_back(std::move(on_reply));
   calls_.call(connection.client, text_of(request));
 }

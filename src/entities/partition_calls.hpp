@@ -1,7 +1,8 @@
 #pragma once
 
-// A relay's requests to the partitions of its application. Each partition has a connection of its
-// own, so that one which is moving or unavailable holds up no other.
+// A relay's requests to the partitions of its application. They are background calls, which the box
+// paces. Each partition has a connection for each kind of request, so that one which is moving or
+// unavailable holds up no other, and the kinds and partitions take turns.
 
 #include <algorithm>
 #include <chrono>
@@ -11,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cluster/layout/calls.hpp"
 #include "entities/requests.hpp"
@@ -57,7 +59,7 @@ class PartitionCalls {
 
   cluster::Calls& calls_;
   const std::string agent_;
-  std::map<Partition, Connection> connections_;
+  std::map<std::pair<Partition, cluster::BackgroundQueue>, Connection> connections_;
 };
 
 }  // namespace ovid::entities

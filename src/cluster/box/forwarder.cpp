@@ -39,6 +39,7 @@ std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, agent::SlotRa
 }
 
 bool Forwarder::withdraw(std::uint64_t number) {
+  pacer_.close(number, false);
   reads_.erase(number);
   const auto call = writes_.extract(number);
   return call && call.mapped().transmitted;
@@ -50,6 +51,7 @@ void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
   if (call == calls.end()) return;
   const Ticket ticket = call->second.ticket;
   calls.erase(call);
+  pacer_.close(number, true);
   on_result_(ticket, std::move(result));
 }
 
@@ -85,6 +87,8 @@ void Forwarder::receive(Results&& results) {
     enter_session(results.session, results.incarnation == box_.incarnation);
   if (!is_open_) return;
   executed_ = std::max(executed_, results.executed);
+  for (const auto& [number, cost] : results.costs)
+    pacer_.measure(number, cost, results.senders, box_.now());
   for (auto& [number, result] : results.results) finish(writes_, number, std::move(result));
   if (results.refused == attempt_) start_over();
 }
@@ -108,6 +112,7 @@ void Forwarder::review() {
 }
 
 void Forwarder::tick() {
+  pacer_.tick();
   probes_ |= box_.now() >= sent_at_ + kProbeInterval;
 }
 

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/box/pacer.hpp"
 #include "cluster/replica/context.hpp"
 
 namespace ovid::cluster {
@@ -20,13 +21,15 @@ namespace ovid::cluster {
 class Forwarder {
  public:
   /// Identifies a call to the owner: a client, and the position among its calls.
-  using Ticket = std::pair<base::ClientId, std::uint64_t>;
+  using Ticket = Pacer::Ticket;
   using OnResult = std::function<void(Ticket, Result)>;
 
   Forwarder(Context& box, GroupId group, OnResult on_result, std::pmr::memory_resource& memory);
 
   /// Returns the call's number. Borrows the text until the result, or withdraw().
   std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
+  /// The owner holds and opens its background calls there. The forwarder closes them.
+  Pacer& pacer() { return pacer_; }
   /// Makes flush() open the session without a write, as long as slots are moving.
   void open_session() { wants_session_ = true; }
   /// Whether the call may take effect all the same.
@@ -70,6 +73,7 @@ class Forwarder {
   std::optional<Leadership> leader_;
   base::Time heard_at_{};
   std::uint64_t last_number_ = 0;
+  Pacer pacer_;
 
   OpenCalls writes_;
   std::uint64_t session_ = 0;  // the latest one that the group has had for this box

@@ -6,6 +6,7 @@ cluster_box_files = files(
   'generations.cpp',
   'listeners.cpp',
   'operator_requests.cpp',
+  'pacer.cpp',
   'peers.cpp',
   'relays.cpp',
   'replicas.cpp',

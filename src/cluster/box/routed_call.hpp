@@ -4,6 +4,8 @@
 // its state, through the function that is named here:
 //
 //   state        next state    function    when
+//   Waiting      Held          hold()      it is a background call, and its shard is known
+//   Held         Waiting       wait()      its turn has come, or that shard no longer exists
 //   Waiting      Forwarded     forward()   its shard is known, and CallOrder lets it go
 //   Forwarded    Downloading   download()  the reply is too large for one message
 //   Forwarded,   Waiting       wait()      it was redirected, it is a read that needs the log,
@@ -28,6 +30,10 @@ namespace ovid::cluster {
 class RoutedCall {
  public:
   struct Waiting {};
+  /// The pacer of this group has its ticket.
+  struct Held {
+    GroupId group = 0;
+  };
   /// The forwarder of this group has it, under this number.
   struct Forwarded {
     GroupId group = 0;
@@ -42,11 +48,20 @@ class RoutedCall {
   RoutedCall(std::pmr::string text, base::Time now) : request(std::move(text)), timer(now) {}
 
   bool is_waiting() const { return std::holds_alternative<Waiting>(state_); }
+  /// Returns 0 in the other states.
+  GroupId held_for() const {
+    const Held* const held = std::get_if<Held>(&state_);
+    return held ? held->group : 0;
+  }
   /// Null in the other states.
   const Forwarded* forwarded() const { return std::get_if<Forwarded>(&state_); }
   bool is_downloading() const { return std::holds_alternative<Downloading>(state_); }
   bool is_finished() const { return std::holds_alternative<Finished>(state_); }
 
+  void hold(GroupId group) {
+    base::check(is_waiting(), "a call waits for one turn at a time");
+    state_ = Held{group};
+  }
   void forward(Forwarded to) {
     base::check(is_waiting(), "a call is with one group at a time");
     state_ = to;
@@ -83,7 +98,7 @@ class RoutedCall {
   bool needs_log = false;  ///< although it is read-only
 
  private:
-  std::variant<Waiting, Forwarded, Downloading, Finished> state_;
+  std::variant<Waiting, Held, Forwarded, Downloading, Finished> state_;
 };
 
 }  // namespace ovid::cluster

@@ -76,6 +76,13 @@ base::ClientId Router::connect(std::string agent, OnResult on_result, base::Dura
   return id;
 }
 
+base::ClientId Router::connect_background(std::string agent, OnResult on_result,
+                                          BackgroundQueue queue) {
+  const base::ClientId id = connect(std::move(agent), std::move(on_result), kReplyTimeout);
+  clients_.at(id).queue = queue;
+  return id;
+}
+
 /// The pool takes linear time for larger blocks, and would hide dangling views from the sanitizer.
 std::pmr::memory_resource* Router::memory_for(std::size_t bytes) {
   return bytes < kPooledBytesMax && !kIsSanitized ? &pool_ : std::pmr::new_delete_resource();
@@ -160,8 +167,11 @@ void Router::review() {
   if (std::exchange(reviewed_, box_.latest.version) == box_.latest.version) return;
   std::erase_if(forwarders_,
                 [&](const auto& each) { return !box_.latest.groups.contains(each.first); });
-  for (auto& [id, client] : clients_)
+  for (auto& [id, client] : clients_) {
+    for (RoutedCall& call : client.calls)
+      if (call.held_for() != 0 && !forwarders_.contains(call.held_for())) call.wait();
     if (!client.calls.empty()) mark_changed(id, client);
+  }
 }
 
 base::Time Router::deadline() const {
@@ -217,10 +227,23 @@ void Router::flush() {
     if (found != clients_.end() && !found->second.calls.empty() && box_.latest.grid != 0)
       dispatch(id, found->second);
   }
+  for (auto& [group, each] : forwarders_) release_held(group, each.pacer());
   for (auto& [group, each] : forwarders_) each.flush();
 }
 
-void Router::dispatch(base::ClientId id, Client& client) {
+/// A client has one call held at a time, and its next one goes to the end of the queue.
+void Router::release_held(GroupId group, Pacer& pacer) {
+  while (const auto ticket = pacer.release()) {
+    const auto found = clients_.find(ticket->first);
+    if (found == clients_.end() || ticket->second < found->second.first) continue;
+    RoutedCall& call = found->second.at(*ticket);
+    if (call.held_for() != group) continue;
+    call.wait();
+    dispatch(found->first, found->second, group);
+  }
+}
+
+void Router::dispatch(base::ClientId id, Client& client, GroupId turn) {
   if (client.order.is_behind(box_.latest.version)) return;
   const Kind* kind = kind_of(client);
   for (std::size_t i = 0; i < std::min(client.calls.size(), kClientWindow); ++i) {
@@ -228,7 +251,7 @@ void Router::dispatch(base::ClientId id, Client& client) {
     if (call.is_waiting()) {
       try {
         if (kind)
-          send({id, client.first + i}, client, *kind);
+          send({id, client.first + i}, client, *kind, std::exchange(turn, 0));
         else
           call.finish({Outcome::NotExecuted, unknown_agent(box_.latest, client.agent)});
       } catch (const std::exception& error) {
@@ -237,7 +260,8 @@ void Router::dispatch(base::ClientId id, Client& client) {
       }
       if (call.is_finished()) mark_changed(id, client);
     }
-    if (call.is_waiting() || (call.exclusive && !call.is_finished())) return;
+    if (call.is_waiting() || call.held_for() != 0) return;
+    if (call.exclusive && !call.is_finished()) return;
   }
 }
 
@@ -250,7 +274,7 @@ Assignment Router::next_owner(const Client& client, RoutedCall& call, const Kind
                           call.redirected != 0 ? std::optional(call.slots) : std::nullopt);
 }
 
-void Router::send(Ticket ticket, Client& client, const Kind& kind) {
+void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn) {
   RoutedCall& call = client.at(ticket);
   const Assignment owner = next_owner(client, call, kind);
   const bool is_part = owner.slots != call.scope->slots;
@@ -272,13 +296,19 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind) {
       owner.moving && !as_read && move && move->from == owner.group)
     ensure_forwarder(move->to).open_session();
   if (owner.moving || call.redirected >= box_.latest.version || awaits_reads) return;
+  Forwarder& via = ensure_forwarder(owner.group);
+  if (client.queue && turn != owner.group) {
+    via.pacer().hold(ticket, *client.queue);
+    return call.hold(owner.group);
+  }
 
   const std::string_view text =
       is_part ? call.parts->narrow(kind, call.request, owner.slots) : call.request;
   call.slots = owner.slots;
   call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
                                is_losing_slots(box_.latest, owner.group));
-  const std::uint64_t number = ensure_forwarder(owner.group).add(ticket, text, call.slots, as_read);
+  const std::uint64_t number = via.add(ticket, text, call.slots, as_read);
+  if (client.queue) via.pacer().open(number, *client.queue, text.size(), box_.now());
   call.forward({owner.group, number, as_read});
   client.order.add(as_read, box_.latest.version);
 }
@@ -357,6 +387,7 @@ void Router::restart_timers(Client& client) {
 void Router::expire(Ticket ticket, Client& client, bool is_moving) {
   RoutedCall& call = client.at(ticket);
   if (call.is_finished() || call.is_downloading()) return;
+  if (call.held_for() != 0) return restart_timers(client);
   const base::Time now = box_.now();
   if (is_moving && call.is_waiting()) call.timer.note_moving(now);
   const GroupId group = call.forwarded() ? call.forwarded()->group : 0;

@@ -4,8 +4,8 @@
 // has committed its refusal, so it executes at most once although sessions do not move with slots.
 //
 // routed_call.hpp lists the states of a call. The router moves calls between them, and leaves the
-// rules to CallOrder, CallParts (splitting), ReplyDownloads (large replies), and CallTimer and
-// FailFast (timeouts).
+// rules to CallOrder, CallParts (splitting), ReplyDownloads (large replies), Pacer (background
+// calls), and CallTimer and FailFast (timeouts).
 
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <memory_resource>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,8 @@ class Router final : public Calls {
   explicit Router(Context& box) : box_(box) {}
 
   base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override;
+  base::ClientId connect_background(std::string agent, OnResult on_result,
+                                    BackgroundQueue queue) override;
   void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void disconnect(base::ClientId client) override;
@@ -75,6 +78,7 @@ class Router final : public Calls {
     CallOrder order{};
     base::Time progress_at{};  // when a group last responded to it
     FailFast fail_fast{};
+    std::optional<BackgroundQueue> queue{};
   };
 
   /// The call at this position begins, or has this result.
@@ -85,10 +89,12 @@ class Router final : public Calls {
   Forwarder& ensure_forwarder(GroupId group);
   const Kind* kind_of(const Client& client) const;
 
-  void dispatch(base::ClientId id, Client& client);
+  /// With `turn`, the first waiting call may go to that group without being held.
+  void dispatch(base::ClientId id, Client& client, GroupId turn = 0);
+  void release_held(GroupId group, Pacer& pacer);
   Assignment next_owner(const Client& client, RoutedCall& call, const Kind& kind) const;
-  /// Forwards or finishes a waiting call, or leaves it waiting.
-  void send(Ticket ticket, Client& client, const Kind& kind);
+  /// Forwards, holds or finishes a waiting call, or leaves it waiting.
+  void send(Ticket ticket, Client& client, const Kind& kind, GroupId turn);
   /// Whether the call may take effect all the same.
   bool withdraw(const RoutedCall& call);
 

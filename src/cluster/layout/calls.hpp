@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "core/agent/level.hpp"
 #include "ovid/base/ids.hpp"
@@ -49,6 +50,9 @@ struct Notice {
 /// wait in the box.
 inline constexpr std::size_t kClientWindow = 64;
 
+/// Tells apart the kinds of background calls, none of which may starve another.
+enum class BackgroundQueue : std::uint8_t {};
+
 /// Used on the loop's thread, inside a turn; the work happens at the end of that turn.
 class Calls {
  public:
@@ -62,6 +66,12 @@ class Calls {
   virtual ~Calls() = default;
   /// A call fails after 2.5 s without progress, or if the agent does not reply within `timeout`.
   virtual base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) = 0;
+  /// Like connect(), for a relay. The calls wait in the box, without a timeout, while their shard
+  /// has enough such work. The clients of one queue take turns.
+  virtual base::ClientId connect_background(std::string agent, OnResult on_result,
+                                            BackgroundQueue /*queue*/) {
+    return connect(std::move(agent), std::move(on_result), kReplyTimeout);
+  }
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
   /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
   virtual void call(base::ClientId client, std::string_view request) = 0;

@@ -86,6 +86,13 @@ void CallTable::finish(BoxNumber box, std::uint64_t number, Result result, Outbo
   session.results.emplace_back(number, std::move(result));
 }
 
+void CallTable::report_cost(BoxNumber box, std::uint64_t number, base::Duration cost,
+                            Outbox out) const {
+  if (!out) return;
+  response(box, out).costs.emplace_back(number,
+                                        std::chrono::floor<std::chrono::microseconds>(cost));
+}
+
 std::optional<std::uint16_t> CallTable::borrow(BoxNumber box, const Request& call,
                                                const std::set<std::uint16_t>& reserved) {
   if (ports_.size() + reserved.size() >= kCallPorts) return std::nullopt;

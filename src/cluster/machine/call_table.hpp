@@ -3,6 +3,7 @@
 // The replicated state of calls from outside: one session for each box, which makes a retransmitted
 // call execute once, and the ports that open calls have borrowed.
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -28,11 +29,15 @@ struct Results {
   std::uint64_t executed = 0;  ///< no call up to this number will be executed any more
   std::uint64_t refused = 0;   ///< if not 0: the later calls of this attempt must be sent again
   std::vector<std::pair<std::uint64_t, Result>> results{};
+  /// Of the internal calls (Kind::is_internal) that have just been executed, by their numbers.
+  std::vector<std::pair<std::uint64_t, std::chrono::microseconds>> costs{};
+  std::uint64_t senders = 0;  ///< with `costs`: how many boxes have lately sent such calls
 
   static auto fields(auto& self) {
     return std::tie(self.group, self.box, self.incarnation, self.session, self.executed,
                     self.refused, self.results);
   }
+  static auto added(auto& self) { return std::tie(self.costs, self.senders); }
 };
 
 struct CallSession {
@@ -78,6 +83,7 @@ class CallTable {
   /// Makes the box send its remaining calls again.
   void refuse(BoxNumber box, Outbox out) const;
   void finish(BoxNumber box, std::uint64_t number, Result result, Outbox out);
+  void report_cost(BoxNumber box, std::uint64_t number, base::Duration cost, Outbox out) const;
 
   /// Nullopt if all ports are reserved or borrowed.
   std::optional<std::uint16_t> borrow(BoxNumber box, const Request& call,

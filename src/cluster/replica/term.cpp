@@ -19,6 +19,8 @@ constexpr int kRetryTicks = 25;
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 /// After such a wait has timed out, no call waits for this long.
 constexpr base::Duration kConnectWaitInterval = std::chrono::seconds(10);
+/// For so long after its last internal call, a box shares the time for background work.
+constexpr base::Duration kSenderTimeout = std::chrono::milliseconds(500);
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -201,6 +203,7 @@ void Term::release_all() {
     results.group = group_;
     for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);
     const BoxNumber caller = results.box;
+    if (!results.costs.empty()) results.senders = count_sender(caller);
     box_.post_results(caller, std::move(results));
   }
   transmitter_.send(outputs.packets);
@@ -210,6 +213,13 @@ void Term::release_all() {
     else
       box_.perform(std::move(effect));
   }
+}
+
+std::uint64_t Term::count_sender(BoxNumber box) {
+  senders_[box] = box_.now();
+  std::erase_if(senders_,
+                [this](const auto& each) { return each.second + kSenderTimeout < box_.now(); });
+  return senders_.size();
 }
 
 void Term::review() {

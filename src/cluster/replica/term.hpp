@@ -100,6 +100,8 @@ class Term {
   bool is_connecting();
   void send_notices();
   void review_voters();
+  /// The box has sent an internal call. Returns the value for Results::senders.
+  std::uint64_t count_sender(BoxNumber box);
 
   Context& box_;
   Applier& applier_;
@@ -111,6 +113,7 @@ class Term {
   Importer importer_;
   Timekeeper timekeeper_;
   std::map<BoxNumber, Listen> listening_;
+  std::map<BoxNumber, base::Time> senders_;  // when each last had an internal call executed
   Outputs outputs_;
   bool has_outputs_ = true;
   std::deque<std::string> pending_;

@@ -97,6 +97,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::size_t bytes_per_round = 0;  // that it can send; 0: unlimited
   std::size_t credit = 0;
   bool muted = false;      // its messages are lost in both directions, and it does not notice
+  bool frozen = false;     // it takes no turns
   base::Duration delay{};  // of the messages from and to it
   base::Time time;
   std::vector<agent::Send> sent;
@@ -111,6 +112,7 @@ class TestGrid {
 
   cluster::Spec spec;
   cluster::FindKind kinds;
+  cluster::MakeRelay make_relay;
   cluster::Tuning tuning{.chunk_bytes = 4096, .snapshot_bytes = 4096, .retained_bytes = 2048};
   char stepping = 0;
   std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
@@ -135,7 +137,8 @@ class TestGrid {
            .tuning = tuning,
            .open_death_record = [this, name] { return deaths[name]; },
            .read_clocks = [this, name] { return read_clocks(name); },
-           .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels});
+           .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels,
+           .make_relay = make_relay});
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
@@ -150,6 +153,20 @@ class TestGrid {
     boxes_[name].muted = true;
     for (const char other : running_)
       if (other != name) boxes_[other].step(agent::PeerDown{id(name)});
+  }
+  /// A muted or frozen box takes a turn without its sessions, and then gets new ones.
+  void reconnect(char name) {
+    TestBox& box = boxes_[stepping = name];
+    box.muted = box.frozen = false;
+    for (const char other : running_)
+      if (other != name) box.step(agent::PeerDown{id(other)});
+    box.step(agent::Timer{agent::kTurnEnd});
+    box.sent.clear();
+    for (const char other : running_) {
+      if (other == name || boxes_[other].muted) continue;
+      box.step(agent::PeerUp{id(other)});
+      boxes_[other].step(agent::PeerUp{id(name)});
+    }
   }
   void cut(char one, char other) {
     cuts_.insert({{one, other}, {other, one}});
@@ -182,7 +199,7 @@ class TestGrid {
         TestBox& box = boxes_[stepping = name];
         box.time += std::chrono::milliseconds(10);
         box.sync();
-        box.step(agent::Timer{agent::kTurnEnd});
+        if (!box.frozen) box.step(agent::Timer{agent::kTurnEnd});
       }
       deliver();
     }
@@ -191,12 +208,12 @@ class TestGrid {
     for (int rounds = 0; !holds(); ++rounds, run(10)) require(rounds < 3000, "no progress", line);
   }
 
-  Pending begin(char at, const std::string& request, const std::string& agent = "x") {
+  Pending begin(char at, const std::string& request, const std::string& agent = "x",
+                base::Duration timeout = std::chrono::seconds(5)) {
     Pending result = std::make_shared<Pending::element_type>();
     cluster::Calls& calls = boxes_[at].supervisor->calls();
     calls.call(calls.connect(
-                   agent, [result](cluster::Result done) { *result = std::move(done); },
-                   std::chrono::seconds(5)),
+                   agent, [result](cluster::Result done) { *result = std::move(done); }, timeout),
                request);
     return result;
   }

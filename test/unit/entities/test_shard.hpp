@@ -44,6 +44,7 @@ class ScriptedApplication final : public Application {
   void on_act(const std::function<void(Outcome&)>& change) {
     behaviors["act"] = [change](const Event&, Environment&, Outcome& outcome) { change(outcome); };
   }
+  void set_concurrency(std::uint32_t count) { schema_.tasks.front().concurrency = count; }
   void throws_in(const std::string& method) {
     behaviors[method] = [](const Event&, Environment&, Outcome&) {
       throw std::runtime_error("boom");
@@ -54,12 +55,12 @@ class ScriptedApplication final : public Application {
   std::function<std::string(const StoredArguments&)> check_arguments;
 
  private:
-  const Schema schema_{{{"Box",
-                         "Box",
-                         {{"act", "act", Schema::Access::Public},
-                          {"state", "state", Schema::Access::Query},
-                          {"take", "take"}}}},
-                       {{"work", "work", std::chrono::seconds(10), 2}}};
+  Schema schema_{{{"Box",
+                   "Box",
+                   {{"act", "act", Schema::Access::Public},
+                    {"state", "state", Schema::Access::Query},
+                    {"take", "take"}}}},
+                 {{"work", "work", std::chrono::seconds(10), 2}}};
 };
 
 class TestShard final : public agent::AsValues, public table::Access {

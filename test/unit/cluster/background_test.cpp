@@ -1,0 +1,197 @@
+// The background work of an application shares its shards with calls, and large steps commit.
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "../entities/test_shard.hpp"
+#include "probe.hpp"
+#include <gtest/gtest.h>
+
+#include "entities/kind.hpp"
+#include "entities/relay.hpp"
+
+namespace ovid::test::background {
+namespace {
+
+using namespace std::chrono_literals;
+using entities::Event;
+using entities::Outcome;
+
+struct HeldTasks final : entities::TaskRunner {
+  void start(const entities::TaskAttempt& /*attempt*/, OnResult on_result) override {
+    running.push_back(std::move(on_result));
+  }
+  void end_all(const entities::TaskResult& result) {
+    for (const OnResult& each : std::exchange(running, {})) each(result);
+  }
+
+  std::vector<OnResult> running;
+};
+
+/// Agent "x" is an application whose handlers take 1 ms on the clock of their box.
+struct ApplicationGrid : ProbeGrid {
+  explicit ApplicationGrid(std::uint16_t shards = 1, std::uint16_t replicas = 3)
+      : ProbeGrid("probe", false, "") {
+    code->set_concurrency(10'000);
+    kinds =
+        app::kind_finder({entities::kind_of("application", code, 1, 1), app::kind_of_ovid("kvs")});
+    make_relay = [this](cluster::Relay::Parts parts) {
+      return entities::make_relay(std::move(parts), code, tasks);
+    };
+    tuning = {};
+    spec.agents["x"].type = "application";
+    spec.agents["x"].logging = cluster::Logging::Keyed;
+    place("abc", replicas, shards);
+    for (const char* method : {"act", "take", "done", "ring"}) on(method, {});
+    start("abc");
+    run(3000);
+  }
+
+  void on(const std::string& method, const std::function<void(const Event&, Outcome&)>& change) {
+    code->behaviors[method] = [this, change](const Event& event, entities::Environment&,
+                                             Outcome& outcome) {
+      clock_errors[stepping].monotonic += 1ms;
+      ++runs[event.method];
+      outcome.state = "1";
+      if (change) change(event, outcome);
+    };
+  }
+  /// Runs one step of this entity with this outcome.
+  void act(const std::string& key, const std::function<void(Outcome&)>& change) {
+    on("act", [&](const Event& event, Outcome& outcome) {
+      if (event.entity.key == key) change(outcome);
+    });
+    same(call('a', "Box/" + key + "/act"), "ok null");
+    on("act", {});
+  }
+  void fan_out(const std::string& from, int count, const std::string& method = "take") {
+    act(from, [&](Outcome& outcome) {
+      for (int i = 0; i < count; ++i)
+        outcome.sends.push_back({{"Box", std::to_string(i)}, method, "[]"});
+    });
+  }
+  void start_tasks(int count) {
+    act("owner", [&](Outcome& outcome) {
+      for (int i = 0; i < count; ++i)
+        outcome.tasks.push_back({"work", "[]", entities::Continuation{"done", "[]"}});
+    });
+    until([&] { return std::ssize(tasks->running) == count; });
+  }
+  /// Returns the longest time in ms that a call or a query takes, through each box in turn.
+  std::int64_t slowest_call() {
+    base::Duration slowest{};
+    for (const char box : {'a', 'b', 'c'})
+      for (const char* method : {"/act", "/state"}) {
+        const base::Time began = now();
+        contains(call(box, std::string("Box/other-") + box + method), "ok ");
+        slowest = std::max(slowest, now() - began);
+      }
+    return slowest / 1ms;
+  }
+
+  const std::shared_ptr<entities::ScriptedApplication> code =
+      std::make_shared<entities::ScriptedApplication>();
+  const std::shared_ptr<HeldTasks> tasks = std::make_shared<HeldTasks>();
+  std::map<std::string, int> runs;  // by method
+};
+
+/// A message and a sync each take 10 ms of the grid's time, so an idle shard needs up to 100 ms.
+constexpr std::int64_t kCallMsMax = 200;
+
+TEST(Background, AFanOutDelaysNeitherCallsNorABackup) {
+  ApplicationGrid grid;
+  grid.fan_out("list", 2500);
+  grid.run(200);
+  EXPECT_LE(grid.slowest_call(), kCallMsMax);
+  bool has_image = false;
+  grid['a'].supervisor->backup(grid.group('a'), [&](const auto& image) { has_image = !!image; });
+  grid.run(kCallMsMax);
+  EXPECT_TRUE(has_image);
+  EXPECT_LT(grid.runs["take"], 2500);
+  grid.until([&] { return grid.runs["take"] == 2500; });
+}
+
+TEST(Background, SeveralSendingShardsShareOneReceiver) {
+  ApplicationGrid grid(3);
+  grid.on("ring", [](const Event& event, Outcome& outcome) {
+    for (int i = 0; i < 300; ++i)
+      outcome.sends.push_back({{"Box", event.entity.key + "-" + std::to_string(i)}, "take", "[]"});
+  });
+  grid.fan_out("list", 12, "ring");
+  grid.run(300);
+  EXPECT_LE(grid.slowest_call(), kCallMsMax);
+  EXPECT_LT(grid.runs["take"], 3600);
+  grid.until([&] { return grid.runs["take"] == 3600; });
+}
+
+TEST(Background, TasksThatEndTogetherDelayNoCall) {
+  ApplicationGrid grid;
+  grid.on("take", [](const Event&, Outcome& outcome) {
+    outcome.tasks.assign(4, {"work", "[]", entities::Continuation{"done", "[]"}});
+  });
+  grid.fan_out("list", 400);
+  grid.until([&] { return grid.tasks->running.size() == 1600; });
+  grid.tasks->end_all({.text = "1"});
+  EXPECT_LE(grid.slowest_call(), kCallMsMax);
+  EXPECT_LT(grid.runs["done"], 1600);
+  grid.until([&] { return grid.runs["done"] == 1600; });
+}
+
+TEST(Background, SendsGetAFairShareOfAShardThatCallsSaturate) {
+  ApplicationGrid grid;
+  grid.fan_out("list", 2500);
+  std::vector<TestGrid::Pending> clients(100);
+  for (int round = 0; round < 150; ++round, grid.run(10))
+    for (TestGrid::Pending& each : clients)
+      if (!each || *each) each = grid.begin('b', "Box/other/act");
+  ASSERT_LT(grid.runs["take"], 2500);
+  EXPECT_GT(3 * grid.runs["take"], grid.runs["act"]);
+  EXPECT_GT(3 * grid.runs["act"], grid.runs["take"]);
+}
+
+TEST(Background, EndlessLoopsOfSendsStarveNeitherTaskResultsNorTimers) {
+  ApplicationGrid grid;
+  grid.start_tasks(200);
+  grid.on("take", [](const Event& event, Outcome& outcome) {
+    outcome.sends = {{event.entity, "take", "[]"}};
+  });
+  grid.fan_out("list", 1000);
+  grid.act("clock", [](Outcome& outcome) { outcome.timers = {{"ring", "[]", 200ms}}; });
+  const int before = grid.runs["take"];
+  grid.tasks->end_all({.text = "1"});
+  grid.until([&] { return grid.runs["done"] == 200; });
+  EXPECT_GT(grid.runs["take"] - before, 50);
+  EXPECT_LT(grid.runs["take"] - before, 800);
+  EXPECT_EQ(grid.runs["ring"], 1);
+}
+
+TEST(Background, AnUnavailableShardDelaysNoSendsToAnother) {
+  ApplicationGrid grid(2, 1);
+  const auto box_of = [&](const std::string& key) {
+    const std::uint16_t slot = entities::slot_of(entities::partition_of(key));
+    const auto owner = grid.layout().owner("x", {slot, static_cast<std::uint16_t>(slot + 1)});
+    return static_cast<char>('a' + grid.layout().groups.at(owner.group).boxes.front());
+  };
+  std::map<char, std::vector<std::string>> keys;
+  for (int i = 0; i < 400; ++i) keys[box_of(std::to_string(i))].push_back(std::to_string(i));
+  ASSERT_EQ(keys.size(), 2U);
+  const auto& [near, reachable] = *keys.begin();
+  const std::string far(1, keys.rbegin()->first);
+  ASSERT_NE(far, "a");
+  grid.kill(far);
+  grid.fan_out(reachable.front(), 400);
+  grid.run(1500);
+  EXPECT_EQ(grid.runs["take"], std::ssize(keys.at(near)));
+  grid.run(12'000);
+  grid.start(far);
+  grid.until([&] { return grid.runs["take"] == 400; });
+}
+
+}  // namespace
+}  // namespace ovid::test::background
