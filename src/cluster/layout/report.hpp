@@ -126,6 +126,7 @@ struct ReplicaStatus {
   std::string failing{};               ///< see FailureStreaks::text
   std::string warning{};               ///< see Executor::warning
   std::optional<KeyedStatus> keyed{};  ///< while it runs a Relay
+  base::Duration stall{};              ///< that has lately cost it a large batch; see StallWatch
 
   bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
   bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
@@ -137,7 +138,7 @@ struct ReplicaStatus {
   }
   static auto added(auto& self) {
     return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time,
-                    self.warning, self.keyed);
+                    self.warning, self.keyed, self.stall);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/replica/stall_watch.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::cluster {
@@ -42,13 +43,14 @@ bool Election::awaits_successor(const ReplicaStatus& own) const {
 }
 
 Election::Survey Election::survey(const ReplicaStatus& own) const {
-  Survey seen;
+  Survey seen{.stall = own.stall};
   std::size_t healthier = 0;
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id) continue;
     seen.peers[box] = ElectionPriority::from_wire(peer->priority);
     (is_stopping(box_.up, box) ? seen.stopping_peer_leads : seen.staying_peer_leads) |= peer->leads;
+    seen.stall = std::max(seen.stall, std::min(peer->stall, StallWatch::kReportedMax));
     seen.peer_follows |= peer->follows;
     seen.lags |= peer->applied > own.applied + kCandidateLagMax;
     if (peer->is_ready() && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
@@ -84,7 +86,7 @@ bool Election::yields_to_better_disks(const ReplicaStatus& own, const Survey& se
 ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& seen,
                                        const Candidate& candidate) const {
   using Readiness = ElectionPriority::Readiness;
-  if (!candidate.fit || !own.votes(box_.self) || !seen.sees_majority ||
+  if (!candidate.fit || !own.votes(box_.self) || !(seen.sees_majority || candidate.stalled) ||
       yields_to_better_disks(own, seen))
     return {Readiness::Ineligible};
   if (seen.lags || box_.stopping) return {Readiness::LastResort};
@@ -104,6 +106,11 @@ void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
   worse_disk_since_ = seen.has_worse_disk ? std::min(worse_disk_since_, now) : base::kNever;
   eligible_since_ = own.is_eligible() ? std::min(eligible_since_, now) : base::kNever;
   if (has_new_ballot || seen.lags || !own.follows || !seen.sees_all) steady_since_ = now;
+  // A new leader may stall before it has reported that it leads.
+  if (has_new_ballot || seen.staying_peer_leads)
+    awaited_ = {own.ballot.leader.value, now + 2 * seen.stall};
+  else if (seen.stopping_peer_leads)
+    awaited_ = {};
   if (own.leads || own.follows) {
     campaigns_ = 0;
     backoff_until_ = {};
@@ -118,6 +125,8 @@ Election::Action Election::decide(const ReplicaStatus& own, const Survey& seen,
                                   const Candidate& candidate) const {
   if (!own.is_eligible()) return candidate.campaigning ? Action::Resign : Action::None;
   if (candidate.campaigning || box_.now() < backoff_until_) return Action::None;
+  // A silent leader may be busy with a large step, which a successor would only repeat.
+  if (box_.now() < awaited_.until && !box_.up.contains(awaited_.box)) return Action::None;
   const bool starts = has_leader(own, seen) ? takes_over(own, candidate) : fills_vacancy(own, seen);
   return starts ? Action::Campaign : Action::None;
 }

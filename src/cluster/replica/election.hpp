@@ -24,8 +24,9 @@ class Election {
   struct Candidate {
     bool campaigning = false;  ///< or leading
     bool led_last = false;
-    bool warm = false;  ///< it can lead without restarting the agent
-    bool fit = true;    ///< it needs no snapshot, and its disk keeps up
+    bool warm = false;     ///< it can lead without restarting the agent
+    bool fit = true;       ///< it needs no snapshot, and its disk keeps up
+    bool stalled = false;  ///< it leads, and its own stall may have ended its sessions
   };
 
   Election(Context& box, GroupId group) : box_(box), group_(group), started_at_(box.now()) {}
@@ -46,6 +47,12 @@ class Election {
     bool peer_follows = false;    // so there is a leader, though perhaps out of reach
     bool lags = false;            // far behind a peer
     bool has_worse_disk = false;  // than a majority of the voters, which are ready to lead
+    base::Duration stall{};       // the longest that a voter reports
+  };
+  /// The owner of the highest ballot. While its box is down, no campaign starts before `until`.
+  struct Awaited {
+    BoxNumber box = 0;
+    base::Time until{};
   };
 
   Survey survey(const ReplicaStatus& own) const;
@@ -73,6 +80,7 @@ class Election {
   base::Time defers_until_ = base::kNever;      // to better candidates, in a vacancy
   base::Time backoff_until_{};                  // no campaign starts earlier
   int campaigns_ = 0;                           // since there was a leader; they double both waits
+  Awaited awaited_;
 };
 
 }  // namespace ovid::cluster

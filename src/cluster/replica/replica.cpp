@@ -285,6 +285,7 @@ void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
 }
 
 void Replica::run_election(Running& run) {
+  if (run.term && run.applier.machine().is_keyed()) stalls_.note_progress(monotonic());
   for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
     update_term(run);
     reporter_.update(parts_of(run));
@@ -295,9 +296,9 @@ void Replica::run_election(Running& run) {
     const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
                           !store_.is_backlogged();
     const bool is_warm = run.applier.warm() || run.applier.machine().is_keyed();
-    action = election_.review(
-        reporter_.status(),
-        {is_campaigning, reporter_.last_leader() == box_.self, is_warm, may_lead && keeps_up});
+    action = election_.review(reporter_.status(),
+                              {is_campaigning, reporter_.last_leader() == box_.self, is_warm,
+                               may_lead && keeps_up, stalls_.has_stalled(monotonic())});
     if (action == Election::Action::Campaign) log_.campaign();
     if (action == Election::Action::Resign) log_.resign();
   }
@@ -324,6 +325,7 @@ void Replica::update_term(Running& run) {
 
 void Replica::end_term() {
   if (!term()) return;
+  stalls_.note_end_of_term(term()->has_uncommitted_batches(), monotonic());
   term()->release_all();
   term()->reads().cancel();
   running()->term.reset();
@@ -331,7 +333,8 @@ void Replica::end_term() {
 
 StatusReporter::Parts Replica::parts_of(const Running& run) const {
   base::check(first_snapshot_.passed(), "a replica reports only durable state");
-  return {run.applier, run.tail, log_, gate_.status(run.applier), run.term ? &*run.term : nullptr};
+  return {run.applier, run.tail, log_, gate_.status(run.applier), run.term ? &*run.term : nullptr,
+          stalls_};
 }
 
 const ReplicaStatus& Replica::report() {
@@ -371,16 +374,21 @@ void Replica::tick() {
   log_.tick(run->position(), run->term.has_value());
 }
 
+std::vector<std::string> Replica::take_proposals(Running& run) {
+  std::vector<std::string> commands = run.term->take_proposals();
+  std::size_t bytes = 0;
+  for (const std::string& each : commands) bytes += each.size();
+  if (run.applier.machine().is_keyed()) stalls_.note_batch(bytes, monotonic());
+  return commands;
+}
+
 bool Replica::turn() {
   write_snapshot(box_.settings.tuning.chunk_bytes);
   Running* run = durable();
   if (!run) return false;
   log_.fire_due_timers();
-  if (run->term) {
-    run->term->release();
-    if (!steps_down(*run))
-      for (std::string& command : run->term->take_proposals()) log_.propose(std::move(command));
-  }
+  if (run->term) run->term->release();
+  log_.propose(run->term && !steps_down(*run) ? take_proposals(*run) : std::vector<std::string>());
   if (run->term && steps_down(*run) && !run->term->has_uncommitted_batches()) {
     log_.resign();
     end_term();

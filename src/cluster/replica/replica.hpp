@@ -25,6 +25,7 @@
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replica_store.hpp"
 #include "cluster/replica/replicated_log.hpp"
+#include "cluster/replica/stall_watch.hpp"
 #include "cluster/replica/status_reporter.hpp"
 #include "cluster/replica/term.hpp"
 #include "cluster/replica/version_gate.hpp"
@@ -129,6 +130,8 @@ class Replica {
   void run_election(Running& run);
   void update_term(Running& run);
   void end_term();
+  std::vector<std::string> take_proposals(Running& run);
+  base::Duration monotonic() const { return box_.clocks.own().monotonic; }
   /// Whether it stops proposing, and then leading.
   bool steps_down(const Running& run) const {
     return shutdown_ || gate_.has_successor(run.applier);
@@ -147,6 +150,7 @@ class Replica {
   CatchUp catch_up_{box_, group_};
   std::optional<Shutdown> shutdown_;
   Election election_{box_, group_};
+  StallWatch stalls_;
   VersionGate gate_{box_, group_};
   Uploads uploads_{box_};
   MoveRelay relay_{box_, group_};

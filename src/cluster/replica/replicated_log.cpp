@@ -18,6 +18,8 @@ constexpr std::size_t kNoCheckpoint = std::size_t{1} << 60;
 /// Added to the retransmission timeouts of Paxos. A session loses nothing, so on a long path
 /// earlier copies would only fill the link.
 constexpr base::Duration kResendDelay = std::chrono::seconds(1);
+/// So much may be undecided, or else about as much as has been decided in the last tick.
+constexpr std::size_t kUndecidedBytesMin = std::size_t{512} << 10;
 
 }  // namespace
 
@@ -52,7 +54,7 @@ void ReplicatedLog::enter_epoch(const LogPosition& at) {
   std::vector<paxos::MemberId> members;
   for (const auto& [box, id] : at.voters) members.push_back({box});
   member_.reconfigure(std::move(members), at.epoch, *this);
-  votes_.clear();
+  asked_.clear();
 }
 
 void ReplicatedLog::keep(std::string_view records) {
@@ -62,8 +64,27 @@ void ReplicatedLog::keep(std::string_view records) {
 void ReplicatedLog::set(paxos::Alarm alarm, base::Duration min, base::Duration max) {
   if (alarm == paxos::Alarm::Lead) return;  // the election decides that
   const bool resends = alarm == paxos::Alarm::Retry || alarm == paxos::Alarm::Gap;
-  alarms_.set(alarm,
-              box_.now() + box_.between(min, max) + (resends ? kResendDelay : base::Duration()));
+  const base::Duration delay = box_.between(min, max) + (resends ? kResendDelay : base::Duration());
+  if (alarm == paxos::Alarm::Retry) resend_delay_ = delay;
+  alarms_.set(alarm, box_.now() + delay);
+}
+
+void ReplicatedLog::apply(paxos::Slot slot, const paxos::Command& command) {
+  if (leader().phase() == paxos::Leader::Phase::Active) {
+    decided_bytes_ += command.size();
+    // While slots are decided in order, the later ones are still on their way.
+    if (leader().busy()) alarms_.set(paxos::Alarm::Retry, box_.now() + resend_delay_);
+  }
+  on_decision_(slot);
+}
+
+void ReplicatedLog::propose(std::vector<std::string> commands) {
+  for (std::string& each : commands) unproposed_.push_back(std::move(each));
+  if (leader().phase() != paxos::Leader::Phase::Active) unproposed_.clear();
+  for (; !unproposed_.empty() &&
+         leader().undecided_bytes() < std::max(kUndecidedBytesMin, decided_bytes_ / 2);
+       unproposed_.pop_front())
+    member_.propose(std::move(unproposed_.front()), *this);
 }
 
 void ReplicatedLog::send(const std::vector<paxos::MemberId>& to, const paxos::Message& message) {
@@ -73,6 +94,8 @@ void ReplicatedLog::send(const std::vector<paxos::MemberId>& to, const paxos::Me
     return;
   std::set<BoxNumber> receivers;
   for (const paxos::MemberId each : to) receivers.insert(each.value);
+  if (const auto* request = std::get_if<paxos::P2a>(&message))
+    for (const BoxNumber box : receivers) record_request(box, request->proposal);
   if (const auto* decision = std::get_if<paxos::Decision>(&message)) {
     receivers.merge(box_.latest.groups.at(group_).hosts());  // also those that do not vote yet
     receivers.erase(box_.self);
@@ -92,20 +115,22 @@ void ReplicatedLog::send(const std::vector<paxos::MemberId>& to, const paxos::Me
     (is_vote && is_stored_) ? box_.post_durably(box, text) : box_.post(box, text);
 }
 
-void ReplicatedLog::record_vote(BoxNumber from, const paxos::P2b& vote) {
-  if (vote.promised != vote.ballot) return;
-  Votes& votes = votes_[from];
-  if (votes.ballot != vote.ballot || votes.end != vote.slot) votes = {vote.ballot, vote.slot};
-  votes.end = vote.slot + 1;
+/// A voter that is not connected, or is in another epoch, drops the request.
+void ReplicatedLog::record_request(BoxNumber to, const paxos::PValue& proposal) {
+  if (!greeted_.contains({to, epoch()})) return;
+  Asked& asked = asked_[to];
+  if (asked.ballot != proposal.ballot || proposal.slot < asked.first || proposal.slot > asked.end)
+    asked = {proposal.ballot, proposal.slot, proposal.slot};
+  asked.end = std::max(asked.end, proposal.slot + 1);
 }
 
-/// Nullopt unless the box is known to have the command. A ballot proposes one command for a slot,
-/// so this replica's own acceptance shows which one the box has voted for.
+/// Nullopt unless the box has been sent the command, which then arrives first. A ballot proposes
+/// one command for a slot, so this replica's own acceptance shows which one that was.
 std::optional<Chosen> ReplicatedLog::reference_for(BoxNumber box,
                                                    const paxos::Decision& decision) const {
-  const auto votes = votes_.find(box);
-  if (votes == votes_.end()) return std::nullopt;
-  const auto& [ballot, first, end] = votes->second;
+  const auto asked = asked_.find(box);
+  if (asked == asked_.end()) return std::nullopt;
+  const auto& [ballot, first, end] = asked->second;
   if (decision.slot < first || decision.slot >= end) return std::nullopt;
   const paxos::Command* const proposed = member_.acceptor().find(ballot, decision.slot);
   if (!proposed || *proposed != decision.command) return std::nullopt;
@@ -132,8 +157,6 @@ bool ReplicatedLog::receive(BoxNumber from, const Consensus& message, const LogP
           [&](const auto&) { return shares_epoch(from, message.sender, message.epoch, at); },
       },
       letter->message);
-  if (const auto* vote = std::get_if<paxos::P2b>(&letter->message); vote && counts)
-    record_vote(from, *vote);
   if (counts) member_.receive(*letter, *this);
   return true;
 }
@@ -166,6 +189,7 @@ base::Rope ReplicatedLog::applied_slots(const Fetch& fetch, const LogPosition& a
 }
 
 void ReplicatedLog::campaign() {
+  unproposed_.clear();
   campaign_.first = member_.learner().next();
   member_.campaign(*this);
   campaign_.ballot.arm(*box_.platform);
@@ -208,6 +232,7 @@ void ReplicatedLog::review(const LogPosition& at) {
 }
 
 void ReplicatedLog::tick(const LogPosition& at, bool leads) {
+  decided_bytes_ /= 2;
   if (std::exchange(applied_at_tick_, at.next) == at.next) return;
   leads ? member_.ring(paxos::Alarm::Lead, *this) : write_decisions();
 }

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -65,7 +66,9 @@ class ReplicatedLog final : private paxos::Outside {
   // Leading.
   void campaign();
   void resign() { member_.resign(); }
-  void propose(std::string command) { member_.propose(std::move(command), *this); }
+  /// Appends the commands to those that wait, and proposes as many as the links carry in about a
+  /// tick. So the other messages of the box are not queued behind all parts of a large batch.
+  void propose(std::vector<std::string> commands);
   /// Reporting its own ballot would depose the leader, while the campaign still waits for the disk.
   bool is_ballot_pending() const;
 
@@ -78,8 +81,8 @@ class ReplicatedLog final : private paxos::Outside {
   base::Time next_timer() const { return alarms_.next(); }
 
  private:
-  /// The latest run of consecutive slots that a voter has accepted from this replica.
-  struct Votes {
+  /// The latest run of consecutive slots that this replica has asked a voter to accept.
+  struct Asked {
     paxos::Ballot ballot{};
     paxos::Slot first = 0;
     paxos::Slot end = 0;
@@ -94,10 +97,10 @@ class ReplicatedLog final : private paxos::Outside {
   void keep(std::string_view records) override;
   void keep_only(std::string_view records) override { keep(records); }
   void set(paxos::Alarm alarm, base::Duration min, base::Duration max) override;
-  void apply(paxos::Slot slot, const paxos::Command& /*command*/) override { on_decision_(slot); }
+  void apply(paxos::Slot slot, const paxos::Command& command) override;
   void count_state(std::string_view name) override { box_.count_state(name); }
 
-  void record_vote(BoxNumber from, const paxos::P2b& vote);
+  void record_request(BoxNumber to, const paxos::PValue& proposal);
   std::optional<Chosen> reference_for(BoxNumber box, const paxos::Decision& decision) const;
   void greet_voters(const LogPosition& at);
   bool is_campaign_stale(const LogPosition& at) const;
@@ -111,8 +114,11 @@ class ReplicatedLog final : private paxos::Outside {
   base::Timers<paxos::Alarm> alarms_;
   Campaign campaign_;                                      // the latest
   std::set<std::pair<BoxNumber, std::uint64_t>> greeted_;  // connected voters, and their epoch
-  std::map<BoxNumber, Votes> votes_;                       // of this epoch
+  std::map<BoxNumber, Asked> asked_;                       // of this epoch
   paxos::Slot applied_at_tick_ = 0;
+  std::deque<std::string> unproposed_;  // of the latest campaign's ballot
+  std::size_t decided_bytes_ = 0;       // halved in each tick
+  base::Duration resend_delay_{};       // with which the alarm Retry was last set
 };
 
 }  // namespace ovid::cluster

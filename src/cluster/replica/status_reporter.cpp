@@ -35,7 +35,8 @@ void StatusReporter::update(const Parts& parts) {
              .connected = state.channels.connected(),
              .code = parts.code,
              .time = time_status(box_, applier),
-             .warning = warning_};
+             .warning = warning_,
+             .stall = parts.stalls.report(box_.clocks.own().monotonic)};
   if (status_.problem.empty()) status_.problem = applier.move_problem();
   status_.cause = state.cause;
   if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;

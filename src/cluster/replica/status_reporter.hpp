@@ -10,6 +10,7 @@
 #include "cluster/replica/applier.hpp"
 #include "cluster/replica/log_tail.hpp"
 #include "cluster/replica/replicated_log.hpp"
+#include "cluster/replica/stall_watch.hpp"
 #include "cluster/replica/term.hpp"
 
 namespace ovid::cluster {
@@ -23,6 +24,7 @@ class StatusReporter {
     const ReplicatedLog& log;
     CodeStatus code;
     const Term* term;  ///< null unless it leads
+    const StallWatch& stalls;
   };
 
   StatusReporter(Context& box, GroupId group, ReplicaId id)

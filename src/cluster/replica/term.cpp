@@ -222,6 +222,21 @@ std::uint64_t Term::count_sender(BoxNumber box) {
   return senders_.size();
 }
 
+/// A large batch may take seconds, in which the boxes would take the group for unavailable. Each
+/// part that is decided shows that it has a majority.
+void Term::report_progress() {
+  const bool is_slow = !proposed_.empty() && proposed_.front().at + kTick < box_.now();
+  if (!is_slow || recent_.back() == applier_.position().next) return;
+  const auto& sessions = applier_.machine().state().calls.sessions();
+  for (const auto& [box, report] : box_.up) {
+    const auto session = sessions.find(box);
+    box_.post_results(box,
+                      session == sessions.end()
+                          ? Results{group_, box}
+                          : Results{group_, box, session->second.incarnation, session->second.id});
+  }
+}
+
 void Term::review() {
   has_outputs_ = true;  // a peer may have a new leader
   raise_level();
@@ -261,6 +276,7 @@ void Term::review_voters() {
 }
 
 void Term::tick() {
+  report_progress();
   recent_.push_back(applier_.position().next);
   if (recent_.size() > kCaughtUpTicks) recent_.pop_front();
   reads_.tick();

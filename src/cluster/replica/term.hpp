@@ -102,6 +102,7 @@ class Term {
   void review_voters();
   /// The box has sent an internal call. Returns the value for Results::senders.
   std::uint64_t count_sender(BoxNumber box);
+  void report_progress();
 
   Context& box_;
   Applier& applier_;

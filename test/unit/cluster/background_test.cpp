@@ -193,5 +193,62 @@ TEST(Background, AnUnavailableShardDelaysNoSendsToAnother) {
   grid.until([&] { return grid.runs["take"] == 400; });
 }
 
+/// The handler sets a timer that sends so many bytes to its own entity, and then calls `then`.
+void plan_large_step(ApplicationGrid& grid, std::size_t bytes, const std::function<void()>& then) {
+  constexpr std::size_t kSends = 32;
+  grid.on("ring", [=](const Event& event, Outcome& outcome) {
+    const std::string arguments = "[\"" + std::string(bytes / kSends, 'x') + "\"]";
+    outcome.sends.assign(kSends, {event.entity, "take", arguments});
+    then();
+  });
+  grid.act("large", [](Outcome& outcome) { outcome.timers = {{"ring", "[]", 100ms}}; });
+  grid.until([&] { return grid.runs["ring"] > 0; });
+}
+
+TEST(LargeStep, CrossesASlowNetworkOnceAndFailsNoCall) {
+  constexpr std::size_t kBytes = 4'000'000;
+  ApplicationGrid grid;
+  grid['a'].bytes_per_round = 20'000;
+  std::size_t sent = 0;
+  plan_large_step(grid, kBytes, [&] { sent = grid['a'].sent_bytes; });
+  const auto write = grid.begin('b', "Box/other/act", "x", cluster::Calls::kReplyTimeout);
+  const auto read = grid.begin('c', "Box/other/state", "x", cluster::Calls::kReplyTimeout);
+  std::size_t queued_max = 0;
+  grid.until([&] {
+    std::size_t queued = 0;
+    for (const agent::Send& each : grid['a'].sent) queued += each.contents.size();
+    queued_max = std::max(queued_max, queued);
+    return grid.runs["take"] > 0;
+  });
+  EXPECT_LT(grid['a'].sent_bytes - sent, kBytes * 22 / 10);
+  EXPECT_LT(queued_max, 2'000'000U);
+  EXPECT_EQ(grid.await(write), "ok null");
+  contains(grid.await(read), "ok ");
+  EXPECT_EQ(grid.runs["ring"], 1);
+}
+
+TEST(LargeStep, ThatStallsEachLeaderCommitsAfterAFewFailovers) {
+  constexpr auto kStall = 2s;
+  ApplicationGrid grid;
+  std::map<char, base::Time> stalled;
+  plan_large_step(grid, 1'000'000, [&] {
+    grid.clock_errors[grid.stepping].monotonic += kStall;
+    grid[grid.stepping].frozen = grid[grid.stepping].muted = true;
+    stalled[grid.stepping] = grid.now();
+  });
+  // The second leader stalls before the first has reported why it was deposed.
+  for (; grid.runs["take"] < 32 && grid.runs["ring"] < 6; grid.run(10))
+    std::erase_if(stalled, [&](const auto& each) {
+      const auto& [box, since] = each;
+      if (grid.now() == since + 600ms) grid.mute(box);
+      if (grid.now() < since + kStall) return false;
+      grid.clock_errors[box].monotonic -= kStall;
+      grid.reconnect(box);
+      return true;
+    });
+  EXPECT_EQ(grid.runs["take"], 32);
+  EXPECT_LE(grid.runs["ring"], 3);
+}
+
 }  // namespace
 }  // namespace ovid::test::background
