@@ -73,6 +73,19 @@ void CallMeter::Method::add(const Run& latest) {
   streak = latest.run.has_failed ? streak + 1 : 0;
 }
 
+void CallMeter::record_failure(Method& method, std::uint16_t entity, std::string_view error) const {
+  method.failed_at = settings_.now();
+  method.add({method.failed_at, {{}, entity, true, settings_.running_code()}});
+  method.error = base::truncated(error, kMeteredErrorBytesMax);
+}
+
+void CallMeter::record_timeout(const Event& event, std::string_view error) {
+  if (!event.has_caller()) return;  // It is parked, which the status shows.
+  Method& method = method_named(event.entity.type, event.method);
+  method.is_called = true;
+  record_failure(method, static_cast<std::uint16_t>(base::text_hash(event.entity.key)), error);
+}
+
 ApplicationFigures CallMeter::figures() const {
   const base::Time now = settings_.now();
   ApplicationFigures all{settings_.version};
@@ -121,10 +134,7 @@ void MeteredCall::end(CallOutcome outcome, std::string_view error) {
   // NotYet is left out, because the polls of one client would hide a query that fails for all.
   if (outcome == CallOutcome::Ok || outcome == CallOutcome::Refused)
     method_->add({now, {.entity = entity_}});
-  if (outcome != CallOutcome::Failed) return;
-  method_->add({now, {{}, entity_, true, meter_->settings_.running_code()}});
-  method_->error = base::truncated(error, kMeteredErrorBytesMax);
-  method_->failed_at = now;
+  if (outcome == CallOutcome::Failed) meter_->record_failure(*method_, entity_, error);
 }
 
 void MeteredCall::count() {

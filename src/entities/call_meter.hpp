@@ -16,6 +16,7 @@
 
 namespace ovid::entities {
 
+struct Event;
 struct Schema;
 
 /// A box has one for each application, and uses it on the loop's thread.
@@ -32,6 +33,9 @@ class CallMeter {
   explicit CallMeter(Settings settings);
 
   ApplicationFigures figures() const;
+  /// Records a handler on this box that has exceeded its deadline, because its caller has probably
+  /// given up by then. This counts as a failed run, but not as a call.
+  void record_timeout(const Event& event, std::string_view error);
 
  private:
   friend class MeteredCall;
@@ -54,6 +58,7 @@ class CallMeter {
   };
 
   Method& method_named(std::string_view type, std::string_view method);
+  void record_failure(Method& method, std::uint16_t entity, std::string_view error) const;
 
   const Settings settings_;
   std::vector<std::vector<Method>> methods_;  // in the order of the schema

@@ -42,7 +42,7 @@ class Forecast {
     if (!event) return true;
     const bool is_executed = event->cause == Event::Cause::Query ||
                              (!step_.access.is_read() && !step_.is_backlogged() &&
-         KeyedCall(step_, *event, call->idempotency_key).is_new());
+                              KeyedCall(step_, *event, call->idempotency_key).is_new());
     return !is_executed || add_event(std::move(*event));
   }
 

@@ -50,7 +50,7 @@ enum class Space : table::Space {
   // Level 5 writes these instead of the last two.
   CompactReply,     ///< a digest of the entity and the idempotency key: CompactReply
   ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
-  Dropped,     ///< sequence: Tombstone; from level 5 on
+  Dropped,          ///< sequence: Tombstone; from level 5 on
 };
 
 /// A partition has none until it needs a sequence number or the time.

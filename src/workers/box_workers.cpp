@@ -1,6 +1,7 @@
 #include "workers/box_workers.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <system_error>
 
@@ -16,6 +17,8 @@
 
 namespace ovid::workers {
 namespace {
+
+constexpr std::chrono::seconds kReportedHandlerTime{5};
 
 /// Returns "shop" for "python:shop".
 std::string program_of(const std::string& type) {
@@ -59,6 +62,9 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   if (!setup->program.checks_json)
     parts.bind = std::bind_front(&entities::Signatures::bind,
                                  entities::Signatures(kind.application->schema()));
+  parts.on_timeout = [this, agent = key.first](const auto& event, const std::string& error) {
+    if (on_timeout_) on_timeout_(agent, event, error);
+  };
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
 }
 
@@ -120,8 +126,16 @@ void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std:
         .push_back(fmt::format("the {} worker of {} {}", role, name,
                                obstacle.empty() ? "is starting" : obstacle));
   };
-  for (const auto& [key, worker] : handlers_)
+  for (const auto& [key, worker] : handlers_) {
     add(worker->restarts(), "handler", program_of(key.second), led_types.contains(key.second));
+    if (const entities::Event* event = worker->running_for(kReportedHandlerTime)) {
+      const entities::Schema& schema = app::kind_of(kinds_, key.second).application->schema();
+      warnings.push_back(fmt::format("{} waits for {}.{}, which has been running for over {} s",
+                                     key.first, schema.shown(event->entity).type,
+                                     schema.shown_method(event->entity.type, event->method),
+                                     kReportedHandlerTime.count()));
+    }
+  }
   for (const auto& [key, worker] : tasks_) add(worker->restarts(), "task", key.first, false);
 }
 

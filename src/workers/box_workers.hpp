@@ -18,6 +18,10 @@
 #include "ovid/app/agent_kinds.hpp"
 #include "ovid/base/severity.hpp"
 
+namespace ovid::entities {
+struct Event;
+}
+
 namespace ovid::workers {
 
 class HandlerWorker;
@@ -27,6 +31,10 @@ class TaskWorker;
 class BoxWorkers final : public net::Source {
  public:
   using Log = std::function<void(base::Severity, const std::string&)>;
+  /// Takes the name of the agent, the event of a handler that has exceeded its deadline, and the
+  /// error.
+  using OnTimeout =
+      std::function<void(const std::string&, const entities::Event&, const std::string&)>;
 
   BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
 
@@ -36,6 +44,7 @@ class BoxWorkers final : public net::Source {
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
   /// Starts the workers that this box needs, and ends those that nothing uses any more.
   void follow(const cluster::Spec& spec, const std::string& box);
+  void on_timeout(OnTimeout observer) { on_timeout_ = std::move(observer); }
   /// Starts no further attempt of a task. For a box that shuts down.
   void stop() { is_stopped_ = true; }
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
@@ -58,6 +67,7 @@ class BoxWorkers final : public net::Source {
 
   const app::AgentKinds& kinds_;
   const Log log_;
+  OnTimeout on_timeout_;  // may be empty
   net::Epoll epoll_;
   std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
   std::map<Key, std::shared_ptr<TaskWorker>> tasks_;

@@ -164,9 +164,13 @@ ServiceBox::ServiceBox(const Parts& parts)
   parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));
   parts_.loop.add(*this);
   parts_.loop.add(parts_.workers);
+  parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error) {
+    if (entities::CallMeter* meter = meters_.find(agent)) meter->record_timeout(event, error);
+  });
 }
 
 ServiceBox::~ServiceBox() {
+  parts_.workers.on_timeout({});
   parts_.loop.remove(parts_.workers);
   parts_.loop.remove(*this);
 }

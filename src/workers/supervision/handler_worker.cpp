@@ -73,6 +73,7 @@ void HandlerWorker::fail(RunId id, const RequestQueue::Failure& failure) {
       run.progress = failed_run(
           fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime));
       open_breaker(run);
+      if (parts_.on_timeout) parts_.on_timeout(run.input.event, failure.text);
       break;
     case RequestQueue::Failure::Kind::Deaths:
       run.progress = failed_run(failure.text);
@@ -154,6 +155,11 @@ bool HandlerWorker::is_running(RunId id) const {
 bool HandlerWorker::is_late() const {
   return !queue_.empty() && (queue_.busy_since() == base::kNever ||
                              parts_.now() >= queue_.busy_since() + kHandlerWaitMax);
+}
+
+const entities::Event* HandlerWorker::running_for(base::Duration time) const {
+  if (queue_.busy_since() > parts_.now() - time) return nullptr;
+  return &runs_.at(queue_.first()).input.event;
 }
 
 std::size_t HandlerWorker::runs_ahead_max() const {

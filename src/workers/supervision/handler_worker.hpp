@@ -29,6 +29,8 @@ class HandlerWorker : public entities::HandlerRunner {
     std::function<std::string(const Restarts&)> explain_obstacle;
     /// If set, rewrites the arguments for the worker, and returns why they do not fit.
     std::function<std::string(entities::Event&)> bind{};
+    /// If set, gets the event and the error of each handler that exceeds its deadline.
+    std::function<void(const entities::Event&, const std::string&)> on_timeout{};
   };
 
   explicit HandlerWorker(Parts parts);
@@ -45,6 +47,8 @@ class HandlerWorker : public entities::HandlerRunner {
   /// Call it when the process has sent or printed something, and at the deadline.
   void work(base::Time now) { queue_.work(now); }
   base::Time deadline() const { return queue_.deadline(); }
+  /// Returns the event whose handler has been running for at least this long, or else null.
+  const entities::Event* running_for(base::Duration time) const;
   const Restarts& restarts() const { return queue_.restarts(); }
 
  private:

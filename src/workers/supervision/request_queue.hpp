@@ -55,6 +55,7 @@ class RequestQueue {
   base::Time deadline() const;
 
   bool empty() const { return requests_.empty(); }
+  Id first() const { return requests_.front().id; }
   /// Returns the process, which may be null, or not ready.
   Process* process() const { return process_.get(); }
   /// Returns since when the process has been busy with the first request, or else kNever.

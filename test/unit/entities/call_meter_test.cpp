@@ -52,6 +52,16 @@ TEST_F(CallMetering, EachEndOfACallHasItsOutcome) {
   EXPECT_EQ(counted("Order.größe", "not_executed"), 1U);
 }
 
+TEST_F(CallMetering, ATimeoutIsAFailedRunEvenIfItsCallerHasGivenUp) {
+  call("Order/1/place", {cluster::Outcome::Unknown, "timeout"});
+  meter.record_timeout({Event::Cause::Call, {"Purchase", "1"}, "buy", "[]"}, "too slow");
+  meter.record_timeout({Event::Cause::Timer, {"Purchase", "1"}, "expire", "[]"}, "parked");
+  EXPECT_EQ(meter.figures().methods.size(), 1U);
+  EXPECT_EQ(figures("Order.place").streak, 1U);
+  EXPECT_EQ(figures("Order.place").error, "too slow");
+  EXPECT_EQ(counted("Order.place", "failed"), 0U);
+}
+
 TEST_F(CallMetering, NamesComeFromTheCodeAndNeverFromClients) {
   for (const char* text : {"Purchase/1/buy", "Order/a%2Fb/place?idempotency_key=k {\"a\":\"/\"}",
                            "%4Frder/1/place", "Order/1/gr%C3%B6%C3%9Fe?query"})
