@@ -47,8 +47,8 @@ class Lanes {
     State state = State::Idle;
     std::uint32_t failures = 0;
   };
-  /// The messages for one receiver. Its lanes take turns, so that a long or blocked one holds up
-  /// no other.
+  /// The messages for one receiver. Its lanes take turns, so that a long or blocked one stops no
+  /// other.
   struct Undelivered {
     std::map<Partition, std::deque<std::uint64_t>> lanes{};  // by sender; none is empty
     Partition next_sender = 0;

@@ -169,7 +169,7 @@ void Router::review() {
                 [&](const auto& each) { return !box_.latest.groups.contains(each.first); });
   for (auto& [id, client] : clients_) {
     for (RoutedCall& call : client.calls)
-      if (call.held_for() != 0 && !forwarders_.contains(call.held_for())) call.wait();
+      if (call.held_for() != 0) call.wait();  // Its slots may have moved.
     if (!client.calls.empty()) mark_changed(id, client);
   }
 }
@@ -231,7 +231,7 @@ void Router::flush() {
   for (auto& [group, each] : forwarders_) each.flush();
 }
 
-/// A client has one call held at a time, and its next one goes to the end of the queue.
+/// A client's next call goes to the end of the queue, so clients take turns.
 void Router::release_held(GroupId group, Pacer& pacer) {
   while (const auto ticket = pacer.release()) {
     const auto found = clients_.find(ticket->first);

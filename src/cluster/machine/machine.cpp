@@ -149,9 +149,10 @@ void Machine::on(const Requests& requests) {
     delivering_ = name_of(requests, call);
     const std::uint64_t executed = state_.calls.sessions().at(requests.box).executed;
     const base::Duration cost_before = cost_;
-    if (state_.calls.admit(requests.box, call.number, results(),
-                           rules_of(state_.level).counted_result_bytes_min))
-      deliver_call(requests.box, call, executed);
+    if (!state_.calls.admit(requests.box, call.number, results(),
+                            rules_of(state_.level).counted_result_bytes_min))
+      continue;
+    deliver_call(requests.box, call, executed);
     if (!is_complete_) return;
     if (out_ && is_keyed() && wiring_->find_kind(wiring_->agent.type)->is_internal(call.text))
       state_.calls.report_cost(requests.box, call.number, cost_ - cost_before, results());

@@ -86,7 +86,10 @@ bool Election::yields_to_better_disks(const ReplicaStatus& own, const Survey& se
 ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& seen,
                                        const Candidate& candidate) const {
   using Readiness = ElectionPriority::Readiness;
-  if (!candidate.fit || !own.votes(box_.self) || !(seen.sees_majority || candidate.stalled) ||
+  // Without a bound, a leader that keeps stalling could hold on to a minority for ever.
+  const bool awaits_sessions =
+      candidate.stalled && box_.now() - StallWatch::kReportedMax < minority_since_;
+  if (!candidate.fit || !own.votes(box_.self) || !(seen.sees_majority || awaits_sessions) ||
       yields_to_better_disks(own, seen))
     return {Readiness::Ineligible};
   if (seen.lags || box_.stopping) return {Readiness::LastResort};
@@ -104,6 +107,7 @@ void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
   const base::Time now = box_.now();
   const bool has_new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
   worse_disk_since_ = seen.has_worse_disk ? std::min(worse_disk_since_, now) : base::kNever;
+  minority_since_ = seen.sees_majority ? base::kNever : std::min(minority_since_, now);
   eligible_since_ = own.is_eligible() ? std::min(eligible_since_, now) : base::kNever;
   if (has_new_ballot || seen.lags || !own.follows || !seen.sees_all) steady_since_ = now;
   // A new leader may stall before it has reported that it leads.

@@ -80,6 +80,7 @@ class Election {
   base::Time defers_until_ = base::kNever;      // to better candidates, in a vacancy
   base::Time backoff_until_{};                  // no campaign starts earlier
   int campaigns_ = 0;                           // since there was a leader; they double both waits
+  base::Time minority_since_ = base::kNever;    // it has seen no majority
   Awaited awaited_;
 };
 

@@ -375,6 +375,7 @@ void Replica::tick() {
 }
 
 std::vector<std::string> Replica::take_proposals(Running& run) {
+  if (!run.term->has_uncommitted_batches()) stalls_.note_commit();
   std::vector<std::string> commands = run.term->take_proposals();
   std::size_t bytes = 0;
   for (const std::string& each : commands) bytes += each.size();
@@ -388,7 +389,8 @@ bool Replica::turn() {
   if (!run) return false;
   log_.fire_due_timers();
   if (run->term) run->term->release();
-  log_.propose(run->term && !steps_down(*run) ? take_proposals(*run) : std::vector<std::string>());
+  log_.propose(run->term && !steps_down(*run) ? take_proposals(*run) : std::vector<std::string>(),
+               run->applier.machine().is_keyed());
   if (run->term && steps_down(*run) && !run->term->has_uncommitted_batches()) {
     log_.resign();
     end_term();

@@ -78,11 +78,11 @@ void ReplicatedLog::apply(paxos::Slot slot, const paxos::Command& command) {
   on_decision_(slot);
 }
 
-void ReplicatedLog::propose(std::vector<std::string> commands) {
+void ReplicatedLog::propose(std::vector<std::string> commands, bool is_gradual) {
   for (std::string& each : commands) unproposed_.push_back(std::move(each));
   if (leader().phase() != paxos::Leader::Phase::Active) unproposed_.clear();
-  for (; !unproposed_.empty() &&
-         leader().undecided_bytes() < std::max(kUndecidedBytesMin, decided_bytes_ / 2);
+  const std::size_t window = std::max(kUndecidedBytesMin, decided_bytes_ / 2);
+  for (; !unproposed_.empty() && (!is_gradual || leader().undecided_bytes() < window);
        unproposed_.pop_front())
     member_.propose(std::move(unproposed_.front()), *this);
 }
@@ -124,8 +124,9 @@ void ReplicatedLog::record_request(BoxNumber to, const paxos::PValue& proposal) 
   asked.end = std::max(asked.end, proposal.slot + 1);
 }
 
-/// Nullopt unless the box has been sent the command, which then arrives first. A ballot proposes
-/// one command for a slot, so this replica's own acceptance shows which one that was.
+/// Nullopt unless the box has been sent the command, which arrives first unless the session
+/// has ended. A ballot proposes one command for a slot, so this replica's own acceptance shows
+/// which one that was.
 std::optional<Chosen> ReplicatedLog::reference_for(BoxNumber box,
                                                    const paxos::Decision& decision) const {
   const auto asked = asked_.find(box);

@@ -66,9 +66,10 @@ class ReplicatedLog final : private paxos::Outside {
   // Leading.
   void campaign();
   void resign() { member_.resign(); }
-  /// Appends the commands to those that wait, and proposes as many as the links carry in about a
-  /// tick. So the other messages of the box are not queued behind all parts of a large batch.
-  void propose(std::vector<std::string> commands);
+  /// Appends the commands to those that wait. If `is_gradual`, it proposes only as many as the
+  /// links carry in about a tick, so that the box's other messages do not wait behind a large
+  /// batch.
+  void propose(std::vector<std::string> commands, bool is_gradual);
   /// Reporting its own ballot would depose the leader, while the campaign still waits for the disk.
   bool is_ballot_pending() const;
 

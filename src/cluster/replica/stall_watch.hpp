@@ -19,18 +19,22 @@ class StallWatch {
  public:
   /// The box is running, and the replica leads.
   void note_progress(base::Duration now) {
-    if (progress_at_ && now - *progress_at_ >= kStallMin)
-      stall_ = {has_stalled(*progress_at_) ? stall_->began : *progress_at_, now};
+    if (progress_at_ && now - *progress_at_ >= kStallMin) {
+      const Stall before = has_stalled(*progress_at_) ? *stall_ : Stall{*progress_at_};
+      stall_ = {before.began, now, before.length + (now - *progress_at_)};
+    }
     progress_at_ = now;
   }
   void note_batch(std::size_t bytes, base::Duration now) {
     note_progress(now);
     if (bytes >= kLargeBatchBytes) large_batch_at_ = now;
   }
+  /// All batches of the term are committed, so none of them can be lost.
+  void note_commit() { large_batch_at_.reset(); }
   void note_end_of_term(bool loses_batches, base::Duration now) {
     note_progress(now);
     if (loses_batches && has_stalled(now) && large_batch_at_ >= stall_->began) {
-      reported_ = std::clamp(stall_->ended - stall_->began, report(now), kReportedMax);
+      reported_ = std::clamp(stall_->length, report(now), kReportedMax);
       reported_at_ = now;
     }
     progress_at_.reset();
@@ -57,8 +61,9 @@ class StallWatch {
 
   /// It includes the stalls that have followed at once.
   struct Stall {
-    base::Duration began;
-    base::Duration ended;
+    base::Duration began{};
+    base::Duration ended{};
+    base::Duration length{};  // without the time in between
   };
 
   std::optional<base::Duration> progress_at_;  // in this term
