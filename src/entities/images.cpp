@@ -165,7 +165,8 @@ class ImageDecoder {
       read_event(timer_in(record.key), pending_);
     } else if (space == Space::Parked) {
       const auto parked = cluster::decode_stored<Parked>(record.value);
-      read_event(parked.message.event, parked.error.empty() ? pending_ : failed_);
+      const bool has_failed = !parked.error.empty() && parked.code != Parked::kNotRun;
+      read_event(parked.message.event, has_failed ? failed_ : pending_);
     } else if (space == Space::Outbox) {
       const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
       if (const auto* open = std::get_if<OpenTask>(&outgoing))
@@ -179,7 +180,7 @@ class ImageDecoder {
     DecodingReport report{pending_.text("the entities, timers, sends and tasks")};
     if (const std::string text = failed_.text("the parked events"); !text.empty())
       report.warnings.push_back(text);
-    // Code that can check arguments objects to those of a method without a name.
+    // A program that checks arguments rejects a nameless method; an older library accepts anything.
     if (has_arguments_ && application_.arguments_error({.json = "[]"}).empty())
       report.warnings.emplace_back(
           "the arguments of timers, sends and tasks were not checked, because the program cannot "

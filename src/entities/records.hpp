@@ -47,10 +47,10 @@ enum class Space : table::Space {
   Parked,      ///< entity, queue, sequence: Parked
   Reply,       ///< entity, idempotency key: RecordedReply
   ReplyIndex,  ///< deadline, and the rest of a reply's key: nothing
-  // Level 5 writes these instead of the last two.
+  // Level 5 adds the following spaces. The first two replace Reply and ReplyIndex.
   CompactReply,     ///< a digest of the entity and the idempotency key: CompactReply
   ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
-  Dropped,          ///< sequence: Tombstone; from level 5 on
+  Dropped,          ///< sequence: Tombstone
 };
 
 /// A partition has none until it needs a sequence number or the time.

@@ -218,8 +218,7 @@ bool repair_generations(table::Table& table, Partition partition, base::Duration
     // New calls may still join this generation, so it is not closed before its end.
     const std::chrono::seconds ahead(static_cast<std::int32_t>(id - generation_ending_at(now)));
     const base::Duration end = std::chrono::floor<std::chrono::seconds>(now) + ahead;
-    table.put(generation_key(partition, id, lacks_clock ? now : end),
-              cluster::encode(ReplyGeneration{}));
+    table.put(generation_key(partition, id, end), cluster::encode(ReplyGeneration{}));
   }
   return has_replies;
 }

@@ -30,7 +30,6 @@ bool accept_tombstone(ShardStep& step, Partition partition, std::string_view off
 }
 
 void erase_tombstone(ShardStep& step, Partition partition, std::uint64_t sequence) {
-  if (usage_of(step.records.table(), Space::Dropped).entries == 0) return;
   if (std::string key = tombstone_key(partition, sequence); step.records.table().find(key))
     step.records.erase(std::move(key));
 }

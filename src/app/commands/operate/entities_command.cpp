@@ -364,13 +364,29 @@ class EntitiesCommand {
                                        timers && sends ? " and " : "",
                                        sends ? base::counted(unsent, "send") : ""));
     }
+    if (sends && timers) require_droppable_sends();
     if (sends) pause_.emplace(client_, options_.agent);
     // Timers go first, because one that fires meanwhile may send.
     if (timers) print_items(Visit::Subject::Timers, Visit::Action::Drop);
     if (sends && print_items(Visit::Subject::Messages, Visit::Action::Drop) > 0)
       print_error("warning: a send that had arrived, or was in flight, may still take effect\n");
     pause_.reset();
+    if (sends && filter_.sequence == 0)
+      if (const std::size_t left = count_of(Visit::Subject::Messages); left > 0)
+        print_error(fmt::format("warning: {} arose meanwhile; if a loop survives, drop again\n",
+                                base::counted(left, "matching send")));
     return end_drop(timers, sends);
+  }
+
+  /// Drops a send that cannot exist, which fails below level 5 before any timer is gone.
+  void require_droppable_sends() {
+    const cluster::Result result = call({.subject = Visit::Subject::Messages,
+                                         .action = Visit::Action::Drop,
+                                         .sequence = std::uint64_t{1} << 47});
+    if (const auto reply = entities::parse_reply(result.text);
+        result.outcome == cluster::Outcome::Replied && reply &&
+        reply->status != entities::Status::Ok)
+      throw base::CannotStart(reply->text);
   }
 
   int end_drop(bool timers, bool sends) const {
