@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "entities/json_parts.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -69,6 +70,13 @@ void append_quoted(std::string& to, std::string_view text) {
     plain = special + 1;
   }
   to += '"';
+}
+
+/// Returns a lower bound on the bytes that JSON has once its escape sequences are decoded.
+std::size_t decoded_bytes_min(std::string_view json) {
+  constexpr std::size_t kEscapeBytesMax = 6;
+  const auto escapes = static_cast<std::size_t>(std::ranges::count(json, '\\'));
+  return json.size() - std::min(json.size(), escapes * (kEscapeBytesMax - 1));
 }
 
 double protocol_seconds(base::Duration duration) {
@@ -251,6 +259,36 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
 } catch (const nlohmann::json::exception& error) {
   return {entities::Outcome::End::Failed,
           fmt::format("the worker's reply is malformed: {}", error.what())};
+}
+
+std::string error_for_excess(std::string_view line) {
+  // The names of an effect's fields, and its entity's type, do not count towards the limit.
+  constexpr std::size_t kUncountedBytesMax = 320;
+  constexpr std::size_t kEffectBytesMin = 128;  // as checked_outcome() counts
+  if (line.size() <= entities::kJsonBytesMax) return {};
+  std::size_t effect_bytes = 0;
+  std::string error;
+  std::string kept;
+  bool has_returned = false;
+  for (const auto& [name, value] : entities::json_parts(line)) {
+    if (name == "id" || name == "used_time" || name == "choices")
+      kept += fmt::format(R"("{}":{},)", name, value);
+    has_returned |= name == "result" && value != "null";
+    if ((name == "state" || name == "result") &&
+        decoded_bytes_min(value) > entities::kEffectsBytesMax)
+      error = fmt::format("the {} has over {} bytes; the limit is {}", name,
+                          entities::kEffectsBytesMax, entities::kJsonBytesMax);
+    if (name != "sends" && name != "timers" && name != "tasks") continue;
+    for (const entities::JsonPart& effect : entities::json_parts(value))
+      effect_bytes += kEffectBytesMin +
+                      std::max(decoded_bytes_min(effect.value), kUncountedBytesMax) -
+                      kUncountedBytesMax;
+  }
+  if (effect_bytes > entities::kEffectsBytesMax)
+    error =
+        fmt::format("the sum of the sends, timers and tasks has at least {} bytes; the limit is {}",
+                    effect_bytes, entities::kEffectsBytesMax);
+  return has_returned && !error.empty() ? fmt::format(R"({{{}"error":"{}"}})", kept, error) : "";
 }
 
 bool has_used_time(const nlohmann::json& reply) {

@@ -4,6 +4,7 @@
 // (docs/internals/worker-protocol.md).
 
 #include <string>
+#include <string_view>
 
 #include <nlohmann/json.hpp>
 
@@ -22,6 +23,9 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input);
 /// within its strings.
 entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
                              bool is_checked = false);
+/// Returns a short reply with an error, if this line has an outcome that is certain to exceed the
+/// limits; otherwise an empty string. Parsing such a line could stall a box until it is deposed.
+std::string error_for_excess(std::string_view line);
 bool has_used_time(const nlohmann::json& reply);
 
 /// `type` is "task" or "fake".

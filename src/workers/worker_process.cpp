@@ -257,7 +257,8 @@ bool WorkerProcess::read_replies() {
 }
 
 void WorkerProcess::receive(std::string_view line) try {
-  auto reply = nlohmann::json::parse(line);
+  const std::string error = setup_.role == Role::Handlers ? error_for_excess(line) : "";
+  auto reply = nlohmann::json::parse(error.empty() ? line : error);
   const auto answered = open_.extract(reply.at("id").get<std::uint64_t>());
   if (answered.empty()) return reject("has replied to no open request: " + base::shown(line));
   answered.mapped()(reply);

@@ -3,7 +3,6 @@ import json
 import random
 import threading
 import time
-from json.encoder import encode_basestring_ascii as _quoted
 from typing import Any
 
 from ._application import Application, Outcome
@@ -15,6 +14,7 @@ _LINE_BYTES_MAX = 64 * 2**20
 _SLOW_SECONDS = 2
 _FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
                  End.INVALID: "invalid", End.FAILED: "error"}
+_quoted = json.JSONEncoder().encode
 _NAME_OF_SEVERITY = {number: name for name, number in SEVERITIES.items()}
 
 

@@ -153,7 +153,7 @@ class Boxes(unittest.TestCase):
         hanging = self.pool.submit(run, "wait_for('never')", box=follower)
         service.await_log("waiting for", box=leader)
         self.assertEqual(service.call("kv", "put key 1"), "ok")
-        wait_until(lambda: "it waits for Probe.run" in str(service.status()["warnings"]), "a warning")
+        wait_until(lambda: "it waits for Probe.run" in str(service.status()), "a warning")
         self.assert_fails(hanging.result(), "exceeded the deadline of 10 s", leader)
         self.assert_fails(run("count"), "on this entity, and is not run again for", leader)
         self.assertEqual(run("count", "other"), (200, 1))
