@@ -104,7 +104,10 @@ void BackupChecker::stepped(const cluster::Machine& machine, const cluster::Inpu
   if (event && group.is_replaced)
     run_.fail("a group of " + group.agent + " that a restore has replaced still executes \"" +
               cluster::text_of(input) + "\"");
-  if (event && wiring.plan.paused)
+  const auto* call = event ? std::get_if<agent::Delivery>(event) : nullptr;
+  const auto passes_pause =
+      wiring.plan.paused && call ? wiring.find_kind(wiring.agent.type)->passes_pause : nullptr;
+  if (event && wiring.plan.paused && !(passes_pause && passes_pause(call->contents)))
     run_.fail("a paused group of " + group.agent + " executes \"" + cluster::text_of(input) + "\"");
   group.is_used |= event && std::holds_alternative<agent::Delivery>(*event);
 }
