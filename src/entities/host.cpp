@@ -118,7 +118,7 @@ Reply serve(ShardStep& step, const Deliver& deliver) {
 }
 
 Reply serve(ShardStep& step, const Acknowledge& acknowledge) {
-  if (is_frozen(step)) return {Status::Unavailable, "the shard is frozen for a backup"};
+  if (is_frozen(step)) return {Status::Unavailable, "the shard is frozen for a backup or a drop"};
   for (const std::uint64_t sequence : acknowledge.sequences)
     if (std::string key = outbox_key(acknowledge.partition, sequence);
         step.records.table().find(key))

@@ -62,7 +62,11 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   if (!setup->program.checks_json)
     parts.bind = std::bind_front(&entities::Signatures::bind,
                                  entities::Signatures(kind.application->schema()));
-  parts.on_timeout = [this, agent = key.first](const auto& event, const std::string& error) {
+  // The step that would log the failure never comes if the caller has given up.
+  parts.on_timeout = [this, log, &schema = kind.application->schema(), agent = key.first](
+                         const entities::Event& event, const std::string& error) {
+    log(base::Severity::Warning, fmt::format("hangs in {}/{}", text_of(schema.shown(event.entity)),
+                                             schema.shown_method(event.entity.type, event.method)));
     if (on_timeout_) on_timeout_(agent, event, error);
   };
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));

@@ -22,11 +22,11 @@ ACCOUNTS = [str(each) for each in range(20)]
 
 
 class Bank(Service):
-    def __init__(self, language="python", boxes="a"):
+    def __init__(self, language="python", boxes="a", deadline=2):
         super().__init__({
             "name": "test", "boxes": {box: f"127.0.0.1:{5401 + i}" for i, box in enumerate(boxes)},
             "agents": {"bank": {"type": TYPES[language], "replicas": len(boxes), "shards": 2,
-                                "attrs": {"handler_seconds": 2}},
+                                "attrs": {"handler_seconds": deadline}},
                        "kv": {"type": "kvs", "replicas": len(boxes)}}})
         shutil.copytree(pathlib.Path(__file__).with_name("faulty_bank"), self.directory,
                         ignore=None if language == "go" else shutil.ignore_patterns("ovid"),
@@ -90,7 +90,6 @@ def test_a_bank_keeps_its_money_while_handlers_hang_crash_and_are_killed(languag
                 service.pay(bank, "1", "0", 5, fault="crash")
             service.pay(bank, "2", "hanging", 7, later="hang")
             service.pay(bank, "2", "crashing", 11, later="crash")
-            assert service.call("kv", "put key 1") == "ok"
             wait_until(lambda: len(service.parked()) == 2, "the parked sends")
             for _ in range(3):
                 service.kill_workers()
@@ -113,6 +112,20 @@ def test_a_bank_keeps_its_money_while_handlers_hang_crash_and_are_killed(languag
                          if process.poll() is None}
 
 
+def test_a_box_serves_its_store_while_a_python_handler_hangs():
+    with Bank(deadline=3600) as service, concurrent.futures.ThreadPoolExecutor() as pool:
+        service.start_all()
+        bank = service.connect()
+        hanging = pool.submit(service.pay, bank, "a", "b", 5, fault="hang")
+        service.await_log("handler worker: hang")
+        assert service.call("kv", "put key 1") == "ok"
+        assert not hanging.done()
+        (service.directory / "armed").unlink()
+        service.kill_workers()
+        hanging.result()
+        wait_until(lambda: service.is_balanced(bank), "the balances")
+
+
 def test_a_python_worker_that_restarts_has_the_code_of_its_box():
     with Bank() as service:
         module = service.directory / "bank.py"
@@ -131,5 +144,5 @@ def test_a_python_worker_that_restarts_has_the_code_of_its_box():
         assert bank.call_by_name("Account", "a", "balance") == 321
         with pytest.raises(ovid.HandlerFailed):
             service.pay(bank, "a", "b", 1, fault="crash")
-        service.await_log('bank.py", line 13 in misbehave')
+        service.await_log('bank.py", line 14 in misbehave')
         assert not service.status()["warnings"]

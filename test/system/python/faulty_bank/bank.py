@@ -7,6 +7,7 @@ import ovid
 
 def misbehave(fault: str) -> None:
     if fault and os.path.exists("armed"):
+        print(fault)
         libc = ctypes.PyDLL(None)  # It keeps the interpreter's lock, like a loop in C.
         while fault == "hang":
             libc.sleep(60)
