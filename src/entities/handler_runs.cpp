@@ -21,8 +21,8 @@ HandlerRuns::~HandlerRuns() {
   for (const Run& run : early_) runner_->abandon(run.id);
 }
 
-Handled HandlerRuns::handle(const Event& event, std::optional<StoredState> state,
-                            Environment& environment, bool is_read) {
+HandlerResult HandlerRuns::handle(const Event& event, std::optional<StoredState> state,
+                                  Environment& environment, bool is_read) {
   if (!runner_) return run_handler(*application_, event, state ? &*state : nullptr, environment);
   const HandlerInput input{event, std::move(state), environment.peek_time()};
   pending_.reset();

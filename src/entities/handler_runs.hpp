@@ -19,7 +19,7 @@
 
 namespace ovid::entities {
 
-using Handled = std::variant<Outcome, Suspended, Pending, Unavailable>;
+using HandlerResult = std::variant<Outcome, Suspended, Pending, Unavailable>;
 
 class HandlerRuns {
  public:
@@ -34,8 +34,8 @@ class HandlerRuns {
   void use(std::shared_ptr<HandlerRunner> runner) { runner_ = std::move(runner); }
 
   /// A read starts no run that would have to wait for another.
-  Handled handle(const Event& event, std::optional<StoredState> state, Environment& environment,
-                 bool is_read);
+  HandlerResult handle(const Event& event, std::optional<StoredState> state,
+                       Environment& environment, bool is_read);
   /// Starts a run that a later call of handle() may use.
   void run_ahead(HandlerInput input);
   std::size_t runs_ahead_max() const { return runner_ ? runner_->runs_ahead_max() : 0; }

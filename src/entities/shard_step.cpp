@@ -56,7 +56,7 @@ std::optional<Outcome> ShardStep::run(const Event& event) {
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
   StepEnvironment environment(*this, partition);
-  Handled handled =
+  HandlerResult handled =
       runs.handle(event, records.get<StoredState>(prefix_of(Space::Entity, event.entity)),
                   environment, access.is_read());
   auto* const suspended = std::get_if<Suspended>(&handled);

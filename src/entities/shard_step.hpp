@@ -96,7 +96,7 @@ class ShardStep {
 
   int handlers_ = 0;           // that have finished
   bool is_suspended_ = false;  // The current handler has failed without being run.
-  std::optional<Handled> interruption_;
+  std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
 };
 
