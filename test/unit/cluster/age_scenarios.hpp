@@ -74,7 +74,8 @@ class AgingGrid : public ProbeGrid {
   /// Requires that `now` has advanced as much as the Unix time, or up to 1 s less.
   void require_whole_age(int line = __builtin_LINE()) {
     for (const auto& [key, then] : first_) {
-      const base::Duration gain = advance_of(key) - (last_.unix_time - then.unix_time);
+      const base::Duration advance = advance_of(key);  // This sets `last_`.
+      const base::Duration gain = advance - (last_.unix_time - then.unix_time);
       require(gain <= std::chrono::milliseconds(20) && gain > -std::chrono::seconds(1),
               key + " has gained " + std::to_string(base::in_ms(gain)) + " ms", line);
     }
