@@ -11,7 +11,8 @@ from ._native import End, Question
 from ._step import SEVERITIES
 
 _LINE_BYTES_MAX = 64 * 2**20
-_SLOW_SECONDS = 2
+_TICK_SECONDS = 0.5
+_SLOW_TICKS = 2
 _FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
                  End.INVALID: "invalid", End.FAILED: "error"}
 _quoted = json.JSONEncoder().encode
@@ -81,11 +82,11 @@ class HandlerWorker:
         threading.Thread(target=self._print_slow_handlers, name="watchdog", daemon=True).start()
 
     def _print_slow_handlers(self) -> None:
-        printed = None
+        watched, ticks = self._request, 0
         while True:
-            request = self._request
-            time.sleep(_SLOW_SECONDS)
-            if request and request is self._request and request is not printed:
-                printed = request
-                write(2, "{entity_type}/{entity_key}/{method}".format_map(request)
-                      + f" has been running for over {_SLOW_SECONDS} s, at:\n{handler_stack()}")
+            time.sleep(_TICK_SECONDS)
+            ticks = ticks + 1 if watched is self._request else 0
+            watched = self._request
+            if watched and ticks == _SLOW_TICKS:
+                write(2, "{entity_type}/{entity_key}/{method}".format_map(watched)
+                      + f" has blocked its application for over a second, at:\n{handler_stack()}")
