@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
@@ -194,6 +195,28 @@ GenerationId KeyedCall::join_generation() {
 
 base::Duration expire_replies(ShardStep& step) {
   return ReplyExpiry(step).run();
+}
+
+void preserve_replies(cluster::Image& image, base::Duration unix_time) {
+  const base::Duration age = unix_time - image.time.unix_time;
+  if (image.time.unix_time == base::Duration() || age <= base::Duration()) return;
+  const table::Table before(image.values);
+  table::Table after = before;
+  std::vector<std::pair<std::string, std::string_view>> postponed;
+  for (const Space index : {Space::ReplyIndex, Space::ReplyGeneration})
+    before.scan(prefix_of(index), {}, [&](table::Table::Entry entry) {
+      // An open generation gets its lifetime only when the restored group closes it.
+      if (index == Space::ReplyGeneration &&
+          !cluster::decode_stored<ReplyGeneration>(entry.value).is_closed)
+        return true;
+      after.put(entry.key, std::nullopt);
+      postponed.emplace_back(
+          index_key(index, indexed_key(index, entry.key), deadline_in(entry.key) + age),
+          entry.value);
+      return true;
+    });
+  for (const auto& [key, value] : postponed) after.put(key, value);
+  if (!postponed.empty()) image.values = after.pages();
 }
 
 bool repair_generations(table::Table& table, Partition partition, base::Duration now,

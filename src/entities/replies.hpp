@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/layout/settings.hpp"
 #include "entities/records.hpp"
 
 namespace ovid::entities {
@@ -47,6 +48,10 @@ class KeyedCall {
 /// Does a bounded part of the expiry that is due, at most once in a step of the host's timer.
 /// Returns the time until it has to be called again, or Duration::max() if there are no replies.
 base::Duration expire_replies(ShardStep& step);
+
+/// Gives the replies of an image the lifetimes that they had left when it was taken, although the
+/// time of a restored group advances by the image's age. `unix_time` is the present one.
+void preserve_replies(cluster::Image& image, base::Duration unix_time);
 
 /// Makes sure that every CompactReply of a salvaged partition will expire. `now` is the time of the
 /// partition, and `lacks_clock` says that its header was lost. Returns whether it has such replies.

@@ -265,5 +265,28 @@ TEST(EntityTransaction, ReadsItsOwnChangesBeforeAndAfterItCopiesTheTable) {
   EXPECT_EQ(shard.stored.first(prefix_of(Space::Sent))->key, key(1));
 }
 
+TEST(EntityReplies, ARestoreKeepsTheRemainingLifetimeOfAKeyAtEveryLevel) {
+  for (const agent::Level level : {agent::Level{4}, agent::Level{5}}) {
+    TestShard source;
+    source.log_level = level;
+    use_key(source, "old");
+    source.advance(40min);
+    use_key(source, "new");
+    cluster::Image image{.values = source.stored.pages(), .time = source.peek_time()};
+    preserve_replies(image, image.time.unix_time + 48h);
+    TestShard restored;
+    restored.stored = table::Table(image.values);
+    restored.elapsed = source.elapsed + 48h;
+    restored.start();
+    restored.advance(19min);
+    EXPECT_TRUE(remembers_key(restored, "old")) << level;
+    restored.advance(40min);
+    EXPECT_FALSE(remembers_key(restored, "old")) << level;
+    EXPECT_TRUE(remembers_key(restored, "new")) << level;
+    restored.advance(10min);
+    EXPECT_FALSE(remembers_key(restored, "new")) << level;
+  }
+}
+
 }  // namespace
 }  // namespace ovid::entities

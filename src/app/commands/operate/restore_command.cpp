@@ -1,6 +1,7 @@
 #include "app/commands/operate/restore_command.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "entities/images.hpp"
+#include "entities/replies.hpp"
 #include "kinds/service_spec.hpp"
 #include "operator/changes.hpp"
 #include "operator/restore.hpp"
@@ -105,10 +107,12 @@ int run_restore(const OperatorOptions& options) {
   std::string summary;
   std::vector<std::string> applications;
   std::vector<std::string> had_scripts;
-  for (const RestoredAgent& each : order.agents) {
+  for (RestoredAgent& each : order.agents) {
     summary += fmt::format("restored {}: {}\n", each.agent, format_size(bytes_in(each.images)));
     if (target_application(each.type, restoring(each.agent, options))) {
       applications.push_back(each.agent);
+      for (cluster::Image& image : each.images)
+        entities::preserve_replies(image, std::chrono::system_clock::now().time_since_epoch());
       summary += with_complete_commands(
           fmt::format("{0} is paused; inspect it, and then run `ovid resume FILE {0}`\n",
                       each.agent),
