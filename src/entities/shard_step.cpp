@@ -239,8 +239,10 @@ bool ShardStep::retry(const std::string& key, Parked parked) {
 }
 
 void ShardStep::wake_within(base::Duration delay) {
-  // If the timer's deadline is unknown, it fires now, so that no earlier deadline is missed.
-  delay = wakes_at ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
+  // The timer fires now if its deadline is unknown, so that no earlier deadline is missed. It also
+  // does after a postponed step, whose time lies in the past.
+  const bool is_known = wakes_at && !runs.is_repetition();
+  delay = is_known ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
   const base::Duration at = effects.step_time().elapsed + delay;
   if (wakes_at && *wakes_at <= at) return;
   wakes_at = at;

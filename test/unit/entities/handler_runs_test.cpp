@@ -123,6 +123,15 @@ TEST_F(EntityRunner, ATimerWhoseHandlerIsLateStaysDue) {
   EXPECT_EQ(shard.state("a"), "act;quick[];slow[];");
 }
 
+TEST_F(EntityRunner, ALateHandlerDoesNotDelayTheNextTimerByItsOwnDuration) {
+  set_timers({{"slow", "[]", 1s}, {"next", "[]", 5s}});
+  make_slow("slow");
+  shard.advance(1500ms);
+  runner->finish();
+  shard.wake();  // The group repeats the step at its old time, however long it has waited.
+  EXPECT_EQ(shard.wakes_at, shard.elapsed);
+}
+
 TEST_F(EntityRunner, TheHandlersOfOtherEntitiesStartAheadOfTheirSteps) {
   ASSERT_EQ(shard.request("Box/k/act?idempotency_key=used"), "ok null");
   runner->started.clear();
