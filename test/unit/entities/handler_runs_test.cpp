@@ -48,7 +48,7 @@ class EntityRunner : public testing::Test {
     }
     return text_of(Deliver{partition_of(sends.front().first), {messages.begin(), messages.end()}});
   }
-  void set_timers(std::vector<TimerChange> timers) {
+  void set_timers(const std::vector<TimerChange>& timers) {
     shard.application->on_act([=](Outcome& outcome) { outcome.timers = timers; });
     ASSERT_EQ(shard.request("Box/a/act"), "ok null");
     shard.application->behaviors.clear();
