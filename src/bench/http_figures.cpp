@@ -26,6 +26,8 @@ constexpr int kHttpClients = 64;
 constexpr std::int64_t kCounterKeys = 10'000;
 /// Idempotency keys last so briefly that they expire as fast as a run adds them.
 constexpr std::chrono::seconds kKeyLifetime{1};
+/// Under this load a call to Restate may take over a second, and its key must outlast it.
+constexpr std::chrono::seconds kRestateKeyLifetime{5};
 constexpr const char* kAddOne = R"({"amount":1})";
 
 constexpr std::string_view kPythonCounter = R"py(import ovid
@@ -168,10 +170,11 @@ HttpSamples measure_without_keys(const Choice& choice, const Servers& servers) {
 
 /// The warm-up begins only after the servers have forgotten a key.
 template <class Servers>
-HttpSamples measure_with_keys(const Choice& choice, const Servers& servers) {
+HttpSamples measure_with_keys(const Choice& choice, const Servers& servers,
+                              std::chrono::seconds lifetime) {
   HttpLoad load = start_additions(servers.ports(), true);
   HttpCall repeated = check_repetition(servers.ports());
-  load.run_many_clients(2 * kKeyLifetime);
+  load.run_many_clients(lifetime + std::chrono::seconds(1));
   repeated.expected = "2";
   repeat_until_success(servers.ports().front(), repeated);
   HttpSamples samples = measure_many_clients(choice, servers, load, "keyed", "call");
@@ -181,9 +184,11 @@ HttpSamples measure_with_keys(const Choice& choice, const Servers& servers) {
 
 /// `start` returns new servers, whose keys have the given lifetime, or for 0 their default.
 template <class Start>
-HttpSamples measure_counters(const Choice& choice, const Start& start) {
+HttpSamples measure_counters(const Choice& choice, std::chrono::seconds lifetime,
+                             const Start& start) {
   HttpSamples samples = measure_without_keys(choice, start(std::chrono::seconds(0)));
-  for (Row& row : measure_with_keys(choice, start(kKeyLifetime))) samples.push_back(std::move(row));
+  for (Row& row : measure_with_keys(choice, start(lifetime), lifetime))
+    samples.push_back(std::move(row));
   return samples;
 }
 
@@ -221,7 +226,7 @@ struct HttpContender {
 HttpContender ovid_counters(const Choice& choice, const std::string& name, const std::string& type,
                             const std::string& code) {
   return {name, [choice, type, code] {
-            return measure_counters(choice, [&](std::chrono::seconds key_lifetime) {
+            return measure_counters(choice, kKeyLifetime, [&](std::chrono::seconds key_lifetime) {
               return ServiceGrid(choice,
                                  {.application = type, .code = code, .key_lifetime = key_lifetime});
             });
@@ -230,9 +235,10 @@ HttpContender ovid_counters(const Choice& choice, const std::string& name, const
 
 HttpContender restate_counters(const Choice& choice, int partitions) {
   return {fmt::format("Restate, {} partitions", partitions), [&choice, partitions] {
-            return measure_counters(choice, [&](std::chrono::seconds key_lifetime) {
-              return RestateCluster(choice, partitions, key_lifetime);
-            });
+            return measure_counters(choice, kRestateKeyLifetime,
+                                    [&](std::chrono::seconds key_lifetime) {
+                                      return RestateCluster(choice, partitions, key_lifetime);
+                                    });
           }};
 }
 
