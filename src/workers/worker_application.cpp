@@ -36,6 +36,12 @@ std::string worker_trouble(const std::string& name, const std::string& predicate
   return fmt::format("the program {} {}", name, predicate);
 }
 
+/// Returns an empty string if the reply has no error.
+std::string error_text_in(nlohmann::json reply) {
+  const nlohmann::json& error = reply["error"];
+  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+}
+
 /// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
 std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
                                             const WorkerProcess::Setup& setup) {
@@ -197,24 +203,22 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
 
 std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
                                               const entities::StoredState& state) {
-  const nlohmann::json error = ask({{"type", "decode"},
-                                    {"entity_type", entity.type},
-                                    {"entity_key", entity.key},
-                                    {"state", state.json},
-                                    {"state_version", state.version}})["error"];
-  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+  return error_text_in(ask({{"type", "decode"},
+                            {"entity_type", entity.type},
+                            {"entity_key", entity.key},
+                            {"state", state.json},
+                            {"state_version", state.version}}));
 }
 
 std::string WorkerApplication::arguments_error(const entities::StoredArguments& arguments) {
   using Use = entities::StoredArguments::Use;
   // An earlier library would reply with an error, as to any unknown request.
   if (hello().value("decodes_arguments", nlohmann::json()) != true) return {};
-  const nlohmann::json error = ask(
-      {{"type", "decode_arguments"},
-       {"entity_type", arguments.type},
-       {arguments.use == Use::Task ? "name" : "method", arguments.name},
-       {arguments.use == Use::Continuation ? "context" : "arguments", arguments.json}})["error"];
-  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+  return error_text_in(
+      ask({{"type", "decode_arguments"},
+           {"entity_type", arguments.type},
+           {arguments.use == Use::Task ? "name" : "method", arguments.name},
+           {arguments.use == Use::Continuation ? "context" : "arguments", arguments.json}}));
 }
 
 entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attempt,
