@@ -283,7 +283,10 @@ void RespSession::complete(cluster::Result result) {
   const OpenCall completed = open_.pop_front();
   const bool executed = result.outcome == Outcome::Replied || result.outcome == Outcome::Unknown;
   if (withheld_ && completed.writes && executed) release(false);
-  if (result.outcome != Outcome::Replied && server_.is_isolated()) begin_closing();
+  // A request that spans shards is the client's error, and says nothing about this box.
+  const bool has_failed =
+      result.outcome != Outcome::Replied && result.outcome != Outcome::CrossShard;
+  if (has_failed && server_.is_isolated()) begin_closing();
   const bool replied = result.outcome == Outcome::Replied && result.text.ends_with("\r\n");
   std::string text = replied ? std::move(result.text) : failure_reply(result);
   switch (completed.purpose) {

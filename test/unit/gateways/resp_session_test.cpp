@@ -84,6 +84,13 @@ TEST_F(IsolatedBox, ClosesAfterAFailedPipelineButNotWhileIdle) {
   EXPECT_TRUE(session_.finished());
 }
 
+TEST_F(IsolatedBox, StaysOpenAfterARequestThatSpansShards) {
+  reach_majority(false);
+  after_sending("RENAME a b\n");
+  EXPECT_EQ(after_result(cluster::Outcome::CrossShard), "-CROSSSLOT");
+  EXPECT_FALSE(session_.finished());
+}
+
 TEST_F(IsolatedBox, ClosesAfterASentinelRequest) {
   reach_majority(false);
   EXPECT_EQ(after_sending("PING\n"), "+PONG");
