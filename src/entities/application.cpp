@@ -4,6 +4,7 @@
 #include <exception>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
@@ -15,6 +16,7 @@ namespace {
 /// What each send, timer and task counts towards kEffectsBytesMax, besides its texts.
 constexpr std::size_t kEffectOverheadBytes = 128;
 constexpr std::size_t kReasonBytesMax = 4096;
+constexpr std::size_t kTaskErrorBytesMax = 1024;
 
 template <typename Item>
 const Item* item_with(const std::vector<Item>& items, std::string Item::*member,
@@ -79,7 +81,7 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
     return oversized("the result", outcome.text.size(), kJsonBytesMax);
   if (event.cause == Event::Cause::Query)
     return outcome.deletes || !outcome.sends.empty() || !outcome.timers.empty() ||
-                   !outcome.tasks.empty()
+                   !outcome.tasks.empty() || !outcome.cancellations.empty()
                ? "a query must have no effects"
                : "";
   if (!outcome.deletes && outcome.state.size() > kJsonBytesMax)
@@ -88,6 +90,7 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
   for (const Send& send : outcome.sends) limits.add(send, schema);
   for (const TimerChange& timer : outcome.timers) limits.add(timer);
   for (const Task& task : outcome.tasks) limits.add(task);
+  for (const auto& [name, arguments] : outcome.cancellations) limits.add("task", name, arguments);
   return limits.violation();
 }
 
@@ -178,6 +181,29 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
   return {.end = outcome.end,
           .text = base::truncated(outcome.text, kReasonBytesMax),
           .log = std::move(outcome.log)};
+}
+
+TaskResult checked_result(TaskResult result) {
+  if (!result.ends_task()) result.text = base::truncated(result.text, kTaskErrorBytesMax);
+  if (result.text.size() <= kJsonBytesMax) return result;
+  if (result.end == TaskResult::End::Returned)
+    return {TaskResult::End::Unstorable,
+            oversized("the result", result.text.size(), kJsonBytesMax)};
+  const auto reason = nlohmann::json::parse(result.text, nullptr, false);
+  return refusal(base::truncated(reason.is_string() ? reason.get<std::string>() : result.text,
+                                 kReasonBytesMax));
+}
+
+TaskResult refusal(std::string_view reason) {
+  return {TaskResult::End::Refused,
+          nlohmann::json(reason).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+}
+
+TaskResult giving_up(std::uint32_t failures, std::string_view error) {
+  if (failures == 0)
+    return refusal(fmt::format("gave up at its deadline{}{}", error.empty() ? "" : ": ", error));
+  return refusal(fmt::format("gave up after {} failed attempt{}: {}", failures,
+                             failures == 1 ? "" : "s", error));
 }
 
 std::optional<Event> event_after(const EntityId& entity, const Task& task,

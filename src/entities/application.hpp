@@ -69,6 +69,12 @@ struct Schema {
     std::string stored_name;
     base::Duration timeout{};       ///< After it, another attempt begins.
     std::uint32_t concurrency = 1;  ///< the most attempts of a shard that have not timed out
+    /// The task gives up once this many of its attempts have failed, timed out or crashed.
+    std::optional<std::uint32_t> attempts{};
+    /// It also gives up this long after the step that has started it.
+    std::optional<base::Duration> give_up_after{};
+
+    bool may_give_up() const { return attempts || give_up_after; }
   };
 
   const Type* type_named(std::string_view wanted) const;
@@ -140,12 +146,21 @@ struct Task {
   std::string name;
   std::string arguments;
   std::optional<Continuation> then{};       ///< gets the result
-  std::optional<Continuation> otherwise{};  ///< gets the reason of a refusal
+  std::optional<Continuation> otherwise{};  ///< gets the reason of a refusal, or for giving up
 
   static auto fields(auto& self) {
     return std::tie(self.name, self.arguments, self.then, self.otherwise);
   }
   auto operator<=>(const Task&) const = default;
+};
+
+/// Removes the entity's tasks with this name and these arguments, compared as bytes.
+struct TaskCancellation {
+  std::string name;
+  std::string arguments;
+
+  static auto fields(auto& self) { return std::tie(self.name, self.arguments); }
+  auto operator<=>(const TaskCancellation&) const = default;
 };
 
 /// The arguments of pending work, as earlier code has encoded them.
@@ -184,6 +199,8 @@ struct Outcome {
   std::vector<TimerChange> timers{};  ///< in order
   std::vector<Task> tasks{};
   std::vector<LogLine> log{};
+  /// These apply to the tasks of earlier steps, and so before `tasks` start.
+  std::vector<TaskCancellation> cancellations{};
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
@@ -191,6 +208,7 @@ struct Outcome {
     return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
                     self.tasks, self.log);
   }
+  static auto added(auto& self) { return std::tie(self.cancellations); }
   bool operator==(const Outcome&) const = default;
 };
 
@@ -214,16 +232,30 @@ struct TaskAttempt {
   std::string arguments;
   std::uint32_t number = 1;
   base::Duration timeout{};
+  bool has_crashed = false;  ///< An earlier attempt has ended a worker that ran nothing else.
 };
 
+/// How an attempt has ended. A box of 0.5.0 takes each `end` after Failed for Failed.
 struct TaskResult {
-  enum class End : std::uint8_t { Returned, Refused, Failed };
+  enum class End : std::uint8_t {
+    Returned,
+    Refused,
+    Failed,       ///< It has thrown or timed out.
+    Unstorable,   ///< It has returned a value that cannot be stored.
+    Crashed,      ///< It has ended a worker that ran nothing else.
+    Interrupted,  ///< It was cut off, or has to wait, through no known fault of its own.
+    Expired,      ///< This ends no attempt: a relay has found that `give_up_after` has passed.
+  };
   End end = End::Returned;
   std::string text{};  ///< the result, or the reason of a refusal, as JSON; or else the error
+  std::optional<base::Duration> retry_after{};  ///< replaces the back-off before the next attempt
 
-  /// Returns whether no further attempt follows. An unknown `end` in a request counts as Failed.
+  /// Returns whether `text` is the argument of a continuation.
   bool ends_task() const { return end == End::Returned || end == End::Refused; }
+  /// Returns whether the task has done its work, and so must not be repeated.
+  bool is_final() const { return ends_task() || end == End::Unstorable; }
   static auto fields(auto& self) { return std::tie(self.end, self.text); }
+  static auto added(auto& self) { return std::tie(self.retry_after); }
   auto operator<=>(const TaskResult&) const = default;
 };
 
@@ -261,6 +293,14 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
                     Environment& environment);
 /// Applies the limits to the outcome of a handler, as run_handler() does.
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
+
+/// Applies the limits to what a task has returned or thrown. A result that is too large becomes
+/// End::Unstorable, and a reason or an error is shortened.
+TaskResult checked_result(TaskResult result);
+/// Returns the refusal with this reason, which may be any text.
+TaskResult refusal(std::string_view reason);
+/// Returns the refusal that ends a task which gives up. `error` is empty if no attempt has ended.
+TaskResult giving_up(std::uint32_t failures, std::string_view error);
 
 /// Returns the event that the end of a task causes, or nullopt if the entity has not asked for one.
 std::optional<Event> event_after(const EntityId& entity, const Task& task,

@@ -6,15 +6,13 @@
 #include <set>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
-#include "core/base/shown.hpp"
 #include "entities/inspection.hpp"
 #include "entities/replies.hpp"
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
+#include "entities/task_steps.hpp"
 #include "entities/tombstones.hpp"
 
 namespace ovid::entities {
@@ -29,15 +27,8 @@ constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
 constexpr base::Duration kTimerRetryDelay = std::chrono::seconds(1);
 /// Such retries are this far apart, so that any number of them leaves time for other work.
 constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
-/// Results may exceed the capacity by this much. Without a bound, a result that starts the next
-/// task could fill the memory.
-constexpr std::size_t kResultReserveBytes = std::size_t{64} << 20;
 constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
 constexpr int kParkedVisitsPerStep = 4096;
-
-Reply limit_reached(std::string_view what, std::string_view attribute) {
-  return {Status::Unavailable, fmt::format("{}; see the attribute {}", what, attribute)};
-}
 
 Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
   const std::optional<Outcome> outcome = step.run(event);
@@ -129,40 +120,7 @@ Reply serve(ShardStep& step, const Acknowledge& acknowledge) {
 }
 
 Reply serve(ShardStep& step, const Finish& finish) {
-  std::string key = outbox_key(finish.partition, finish.sequence);
-  const auto outgoing = step.records.get<Outgoing>(key);
-  const OpenTask* open = outgoing ? std::get_if<OpenTask>(&*outgoing) : nullptr;
-  if (!open) {
-    step.effects.count_state("second result of a task ignored");
-    return {};
-  }
-  std::string index = task_key(open->entity, finish.sequence);
-  TaskProgress progress = step.records.get<TaskProgress>(index).value_or(TaskProgress{});
-  if (!finish.result.ends_task()) {
-    ++progress.failures;
-    progress.error = finish.result.text;
-    step.records.put(std::move(index), progress);
-    return {};
-  }
-  if (Limits::used_bytes(step.records.table()) >= step.host.limits.capacity + kResultReserveBytes)
-    return limit_reached("the shard is full", Limits::kCapacity);
-  step.records.erase(std::move(key));
-  step.records.erase(std::move(index));
-  Message message{.from = open->entity, .sequence = finish.sequence};
-  step.observe({Observation::Kind::Ended, message});
-  if (progress.is_orphan) return {};
-  if (auto event = event_after(open->entity, open->task, finish.result)) {
-    message.event = *std::move(event);
-    step.dispatch(message, Capacity::Waived);
-  } else if (finish.result.end == TaskResult::End::Refused) {
-    const Schema& schema = step.host.application->schema();
-    step.effects.write_log(
-        base::Severity::Warning,
-        fmt::format("{}: task {} was refused, and no method takes its refusal: {}",
-                    text_of(schema.shown(open->entity)), schema.shown_task(open->task.name),
-                    base::shown(finish.result.text)));
-  }
-  return {};
+  return finish_attempt(step, finish);
 }
 
 Reply serve(ShardStep& step, const Freeze& freeze) {
@@ -281,7 +239,7 @@ void wake(ShardStep& step) {
 
 Host::Host(std::shared_ptr<Application> application, std::uint32_t version, std::uint32_t code_hash,
            const config::Attributes& attributes)
-    : state_{std::move(application), version, std::uint64_t{version} << 32 | code_hash,
+    : state_{std::move(application), version, cluster::code_id(version, code_hash),
              Limits(attributes)},
       runs_(state_.application, state_.limits.handler_deadline.value_or(
                                     state_.application->worker().handler_deadline)) {

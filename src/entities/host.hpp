@@ -26,7 +26,7 @@ namespace ovid::entities {
 struct HostState {
   std::shared_ptr<Application> application;
   std::uint32_t version;
-  std::uint64_t code;  ///< identifies the version and the hash of the code; never 0
+  std::uint64_t code;  ///< see cluster::code_id()
   Limits limits;
   std::uint64_t incarnation = 0;  ///< makes the ids of tasks unique, also across restores
   /// The elapsed time for which the agent's only timer is set; nullopt if that is unknown.

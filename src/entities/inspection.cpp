@@ -7,6 +7,7 @@
 
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/task_steps.hpp"
 #include "entities/tombstones.hpp"
 
 namespace ovid::entities {
@@ -29,8 +30,9 @@ bool applies_to(Action action, Subject subject) {
       return action == Action::List;
     case Subject::Timers:
     case Subject::Messages:
-    case Subject::Tasks:
       return action == Action::List || action == Action::Drop;
+    case Subject::Tasks:
+      return action <= Action::Refuse;
     case Subject::Parked:
       return action == Action::List || action == Action::Drop || action == Action::Retry;
   }
@@ -44,7 +46,8 @@ std::uint64_t timer_sequence(std::string_view key) {
 }
 
 /// Reads one record of the subject, with the stored names.
-std::optional<Item> item_of(const table::Table& table, Subject subject, table::Table::Entry entry) {
+std::optional<Item> item_of(const table::Table& table, Subject subject, table::Table::Entry entry,
+                            std::uint64_t code) {
   if (subject == Subject::Entities) {
     auto state = cluster::decode_stored<StoredState>(entry.value);
     return Item{
@@ -87,6 +90,9 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
   const std::uint64_t sequence = sequence_in(entry.key);
   const TaskProgress progress =
       read_record<TaskProgress>(table, task_key(open.entity, sequence)).value_or(TaskProgress{});
+  const auto waiting = [&](const std::optional<Continuation>& next) {
+    return next && !progress.is_orphan ? next->method : "";
+  };
   return Item{.entity = open.entity,
               .sequence = sequence,
               .method = open.task.name,
@@ -94,7 +100,10 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
               .unix_time = open.unix_time,
               .task_id = open.id,
               .failures = progress.failures,
-              .error = progress.error};
+              .error = progress.error,
+              .is_parked = progress.is_parked(code),
+              .then = waiting(open.task.then),
+              .otherwise = waiting(open.task.otherwise)};
 }
 
 /// The code may have lost a type of which entities or parked events remain.
@@ -151,7 +160,7 @@ class Visitor {
         return false;
       }
       read_ += entry.key.size() + entry.value.size();
-      const auto item = item_of(table, visit_.subject, entry);
+      const auto item = item_of(table, visit_.subject, entry, step_.host.code);
       if (!item || !matches(*item)) return true;
       Item shown = with_current_names(*item);
       if (!has_method(shown, visit_.method)) return true;
@@ -178,6 +187,9 @@ class Visitor {
   }
 
   bool matches(const Item& item) const {
+    if (visit_.subject == Subject::Tasks && !item.is_parked &&
+        (visit_.only_parked || visit_.action == Action::Retry))
+      return false;
     return (type_.empty() || item.entity.type == type_) &&
            (visit_.key.empty() || item.entity.key == visit_.key) &&
            (visit_.sequence == 0 || item.sequence == visit_.sequence);
@@ -194,10 +206,11 @@ class Visitor {
           {Observation::Kind::Dropped, {.event = timer_in(key), .from = item.entity}});
     }
     if (visit_.subject == Subject::Tasks) {
-      step_.records.erase(std::move(key));
-      step_.records.erase(task_key(item.entity, item.sequence));
-      return step_.observe(
-          {Observation::Kind::Dropped, {.from = item.entity, .sequence = item.sequence}});
+      const auto open = std::get<OpenTask>(cluster::decode_stored<Outgoing>(entry.value));
+      if (visit_.action == Action::Drop) return drop_task(step_, open, item.sequence);
+      if (visit_.action == Action::Retry) return retry_task(step_, open, item.sequence);
+      bytes_ += entry.value.size() + visit_.reason.size();
+      return refuse_task(step_, open, item.sequence, visit_.reason);
     }
     auto parked = cluster::decode_stored<Parked>(entry.value);
     if (visit_.action == Action::Drop) {
@@ -214,6 +227,8 @@ class Visitor {
     item.method = visit_.subject == Subject::Tasks
                       ? schema_.shown_task(item.method)
                       : schema_.shown_method(receiver.type, item.method);
+    for (std::string* next : {&item.then, &item.otherwise})
+      *next = schema_.shown_method(item.entity.type, *next);
     item.entity = schema_.shown(std::move(item.entity));
     item.peer = schema_.shown(std::move(item.peer));
     return item;
@@ -254,7 +269,7 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!visit.key.empty() && !schema.type_named(visit.type) &&
       !has_records_of(step.records.table(), visit.type))
     return std::get<Reply>(event_of({{visit.type, visit.key}}, schema));
-  if (visit.action == Action::Retry) step.runs.reset_breakers();
+  if (visit.action == Action::Retry && visit.subject == Subject::Parked) step.runs.reset_breakers();
   return {Status::Ok, cluster::encode(Visitor(step, visit).run())};
 }
 

@@ -6,9 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/layout/planner.hpp"
+#include "cluster/layout/relay.hpp"
 #include "entities/records.hpp"
 #include "ovid/config/agent_type.hpp"
 
@@ -34,6 +37,9 @@ struct Limits {
     all.push_back(all.back());
     all.back().name = kHandlerTime;
     all.back().max = 3600;
+    all.push_back(all.back());
+    all.back().name = cluster::kDrainTimeAttribute;
+    all.back().min = 0;
     return all;
   }
 
@@ -79,5 +85,9 @@ struct Limits {
   base::Duration reply_lifetime = std::chrono::hours(1);
   std::optional<base::Duration> handler_deadline;  ///< The default depends on the language.
 };
+
+inline Reply limit_reached(std::string_view what, std::string_view attribute) {
+  return {Status::Unavailable, std::string(what) + "; see the attribute " + std::string(attribute)};
+}
 
 }  // namespace ovid::entities

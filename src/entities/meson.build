@@ -1,5 +1,6 @@
 entities_files = files(
   'application.cpp',
+  'attempts.cpp',
   'backlog_census.cpp',
   'blake2b.cpp',
   'call.cpp',
@@ -21,6 +22,7 @@ entities_files = files(
   'shard_step.cpp',
   'signature.cpp',
   'task_queue.cpp',
+  'task_steps.cpp',
   'tombstones.cpp',
   'trace.cpp',
   'transaction.cpp',

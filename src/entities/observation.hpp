@@ -19,6 +19,8 @@ struct Observation {
     Handled,  ///< The handler has run. Its effects have happened if it has returned.
     Dropped,  ///< An operator has dropped the event, or the task with this sequence.
     Ended,    ///< The task with this sequence has ended. An event for its result may follow.
+    GaveUp,   ///< The same, for a task that has given up. `outcome.text` is the reason, as JSON.
+    Refused,  ///< An operator has refused the task. An event with `outcome.text` may be pending.
   };
   Kind kind = Kind::Handled;
   Message message{};  ///< A call has only the event.

@@ -15,17 +15,12 @@
 #include <utility>
 
 #include "cluster/layout/calls.hpp"
+#include "cluster/layout/report.hpp"
 #include "entities/requests.hpp"
 
 namespace ovid::entities {
 
-/// Names a message or a task in the outbox.
-struct OutboxId {
-  Partition partition = 0;
-  std::uint64_t sequence = 0;
-
-  auto operator<=>(const OutboxId&) const = default;
-};
+using cluster::OutboxId;
 
 /// Returns `first` after one failure, and twice as much after each further one, up to `limit`.
 inline base::Duration backoff(std::uint32_t failures, base::Duration first, base::Duration limit) {

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -107,12 +108,30 @@ struct Tombstone {
   static auto fields(auto& self) { return std::tie(self.from, self.to, self.number); }
 };
 
+/// A leader of 0.5.0 drops the added members, and then repeats a parked task.
 struct TaskProgress {
-  bool is_orphan = false;  ///< Its entity was deleted, and so does not get the result.
-  std::uint32_t failures = 0;
-  std::string error{};  ///< of the latest attempt that has failed or timed out
+  /// A task is parked once it has crashed this many workers with the same code.
+  static constexpr std::uint32_t kCrashesMax = 3;
 
+  bool is_orphan = false;      ///< Its entity was deleted, and so does not get the result.
+  std::uint32_t failures = 0;  ///< the attempts that count towards Schema::Task::attempts
+  std::string error{};         ///< of the latest attempt that has ended
+  std::uint32_t attempts = 0;  ///< the highest number of an attempt that has ended
+  std::uint32_t crashes = 0;
+  std::uint64_t crashed_code = 0;  ///< the HostState::code that `crashes` refers to
+  bool is_unstorable = false;      ///< It has returned a result that cannot be stored.
+  // These two are in the time of the partition.
+  std::optional<base::Duration> since{};     ///< Schema::Task::give_up_after counts from here.
+  std::optional<base::Duration> retry_at{};  ///< No attempt begins earlier.
+
+  bool is_parked(std::uint64_t code) const {
+    return is_unstorable || (crashed_code == code && crashes >= kCrashesMax);
+  }
   static auto fields(auto& self) { return std::tie(self.is_orphan, self.failures, self.error); }
+  static auto added(auto& self) {
+    return std::tie(self.attempts, self.crashes, self.crashed_code, self.is_unstorable, self.since,
+                    self.retry_at);
+  }
 };
 
 /// An event whose handler has failed, or a send that waits behind such a one.
@@ -124,10 +143,12 @@ struct Parked {
   std::uint64_t code = 0;  ///< the HostState::code that has failed on it; 0 if it may run
   std::string error{};     ///< empty if it has never run
   base::Duration unix_time{};
+  std::string task{};  ///< for a result, a digest of its task's name and arguments
 
   static auto fields(auto& self) {
     return std::tie(self.message, self.code, self.error, self.unix_time);
   }
+  static auto added(auto& self) { return std::tie(self.task); }
 };
 
 struct RecordedReply {

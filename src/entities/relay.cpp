@@ -8,6 +8,7 @@
 #include "entities/backlog_census.hpp"
 #include "entities/lanes.hpp"
 #include "entities/limits.hpp"
+#include "entities/task_queue.hpp"
 #include "entities/transaction.hpp"
 
 namespace ovid::entities {
@@ -20,21 +21,43 @@ class ShardRelay final : public cluster::Relay {
  public:
   ShardRelay(Parts box, std::shared_ptr<const Application> application,
              std::shared_ptr<TaskRunner> runner)
-      : box_(std::move(box)), application_(std::move(application)), runner_(std::move(runner)) {}
+      : box_(std::move(box)),
+        application_(std::move(application)),
+        attempts_(std::make_unique<Attempts>(box_, std::move(runner))) {}
 
-  void work(const table::Table& committed, const cluster::SlotSet& served) override {
-    if (served != served_) follow(served);
+  void work(const View& shard) override {
+    const table::Table& committed = shard.committed;
+    if (shard.served != served_ || shard.is_draining != is_draining_) follow(shard);
     const std::uint64_t changes = usage_of(committed, Space::Outbox).changes;
     has_unread_ |= std::exchange(changes_, changes) != changes;
     if (has_unread_) read_outbox(committed);
     lanes_.work(committed);
-    tasks_.work(committed);
+    attempts_->work(shard.claims);
+    tasks_.work(shard);
     census_.work(committed, box_.now());
   }
 
   base::Time deadline() const override {
     if (has_unread_) return box_.now();
-    return std::min({lanes_.deadline(), tasks_.deadline(), census_.deadline()});
+    return std::min(
+        {lanes_.deadline(), attempts_->deadline(), tasks_.deadline(), census_.deadline()});
+  }
+
+  const cluster::Drain& attempts() const override { return *attempts_; }
+
+  std::unique_ptr<cluster::Drain> retire(base::Duration drain_time) override {
+    for (std::size_t each = 0; each < kPartitions; ++each)
+      attempts_->hand_over(static_cast<Partition>(each), drain_time);
+    return std::move(attempts_);
+  }
+
+  bool has_ended(OutboxId id, const table::Table& committed) const override {
+    if (!serves(id.partition) || committed.find(outbox_key(id.partition, id.sequence)))
+      return false;
+    // A leader that has been deposed without knowing it lacks the latest tasks.
+    const auto header =
+        read_record<PartitionHeader>(committed, prefix_of(Space::Header, id.partition));
+    return header && id.sequence <= header->sequence;
   }
 
   cluster::KeyedStatus status(const table::Table& committed,
@@ -43,14 +66,16 @@ class ShardRelay final : public cluster::Relay {
     const table::Table::Usage& outbox = usage_of(committed, Space::Outbox);
     const std::size_t tasks =
         std::min(usage_of(committed, Space::TaskIndex).entries, outbox.entries);
-    cluster::KeyedStatus status{.entities = usage_of(committed, Space::Entity).entries,
-                                .timers = usage_of(committed, Space::Timer).entries,
-                                .messages = outbox.entries - tasks,
-                                .tasks = tasks,
-                                .parked = usage_of(committed, Space::Parked).entries,
-                                .backlog_bytes = outbox.bytes,
-                                .oldest_task = tasks_.oldest(committed),
-                                .is_backlogged = limits.is_backlogged(committed)};
+    cluster::KeyedStatus status{
+        .entities = usage_of(committed, Space::Entity).entries,
+        .timers = usage_of(committed, Space::Timer).entries,
+        .messages = outbox.entries - tasks,
+        .tasks = tasks,
+        .parked = usage_of(committed, Space::Parked).entries + tasks_.parked(),
+        .backlog_bytes = outbox.bytes,
+        .oldest_task = tasks_.oldest(committed),
+        .is_backlogged = limits.is_backlogged(committed),
+        .parked_tasks = tasks_.parked()};
     if (limits.is_full(committed)) status.exhausted.emplace_back(Limits::kCapacity);
     if (status.is_backlogged) status.exhausted.emplace_back(Limits::kBacklog);
     if (!limits.may_park(committed)) status.exhausted.emplace_back(Limits::kParked);
@@ -73,14 +98,19 @@ class ShardRelay final : public cluster::Relay {
     return cluster::covers(served_, {slot, static_cast<std::uint16_t>(slot + 1)});
   }
 
-  void follow(const cluster::SlotSet& served) {
-    served_ = served;
+  void follow(const View& shard) {
+    served_ = shard.served;
+    is_draining_ = shard.is_draining;
     has_unread_ = true;
     for (std::size_t each = 0; each < kPartitions; ++each) {
       const auto partition = static_cast<Partition>(each);
-      if (serves(partition) || std::exchange(read_[partition], 0) == 0) continue;
-      lanes_.forget(partition);
+      if (serves(partition) && !is_draining_) {
+        attempts_->keep(partition);
+        continue;
+      }
+      attempts_->hand_over(partition, shard.drain_time);
       tasks_.forget(partition);
+      if (!serves(partition) && std::exchange(read_[partition], 0) != 0) lanes_.forget(partition);
     }
   }
 
@@ -117,7 +147,7 @@ class ShardRelay final : public cluster::Relay {
         if (dropped && sequence >= sequence_in(dropped->key)) return false;
         base::check(sequence > last, "a relay reads each record of the outbox once");
         last = sequence;
-        add({partition, last}, entry.value, committed);
+        add({partition, last}, entry.value);
         return --left > 0;
       });
       if (!dropped || left == 0) return;
@@ -126,28 +156,26 @@ class ShardRelay final : public cluster::Relay {
     }
   }
 
-  void add(OutboxId id, std::string_view record, const table::Table& committed) {
+  void add(OutboxId id, std::string_view record) {
     base::check(serves(id.partition), "a relay acts only for partitions that its shard serves");
     const auto outgoing = cluster::decode_stored<Outgoing>(record);
     if (const auto* message = std::get_if<Message>(&outgoing))
       return lanes_.add(id, partition_of(message->event.entity.key));
-    const auto& open = std::get<OpenTask>(outgoing);
-    tasks_.add(id, open,
-               read_record<TaskProgress>(committed, task_key(open.entity, id.sequence))
-                   .value_or(TaskProgress{}));
+    if (!is_draining_) tasks_.add(id, std::get<OpenTask>(outgoing));
   }
 
   const Parts box_;
   const std::shared_ptr<const Application> application_;
-  const std::shared_ptr<TaskRunner> runner_;
+  std::unique_ptr<Attempts> attempts_;
   PartitionCalls calls_{box_.calls, box_.agent};
   Lanes lanes_{box_, calls_};
-  TaskQueue tasks_{box_, calls_, application_->schema(), *runner_};
+  TaskQueue tasks_{box_, calls_, application_->schema(), *attempts_};
   mutable BacklogCensus census_{application_->schema()};  // Only status() knows the limit.
   cluster::SlotSet served_;
   std::array<std::uint64_t, kPartitions> read_{};  // the last sequence number, by partition
   std::uint64_t changes_ = 0;                      // of the outbox, when it was last read
   bool has_unread_ = false;
+  bool is_draining_ = false;
 };
 
 }  // namespace

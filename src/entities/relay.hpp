@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "cluster/layout/relay.hpp"
-#include "entities/task_queue.hpp"
+#include "entities/task_runner.hpp"
 
 namespace ovid::entities {
 

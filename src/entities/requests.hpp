@@ -35,14 +35,18 @@ struct Acknowledge {
   static auto fields(auto& self) { return std::tie(self.partition, self.sequences); }
 };
 
-/// Reports the end of an attempt. The first one that has not failed ends the task.
+/// Reports the end of an attempt. The first result or refusal ends the task (task_steps.hpp).
 struct Finish {
   static constexpr std::string_view kName = "finish";
   Partition partition = 0;
   std::uint64_t sequence = 0;
   TaskResult result{};
+  // A box of 0.5.0 neither sends nor reads these two.
+  std::string task_id{};      ///< tells the task from one with the same sequence before a restore
+  std::uint32_t attempt = 0;  ///< its number, so that a repeated report counts once
 
   static auto fields(auto& self) { return std::tie(self.partition, self.sequence, self.result); }
+  static auto added(auto& self) { return std::tie(self.task_id, self.attempt); }
 };
 
 /// Makes the shard that has the partition refuse deliveries and acknowledgements for a while, so
@@ -60,9 +64,9 @@ struct Freeze {
 struct Visit {
   static constexpr std::string_view kName = "visit";
   enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
-  /// Retry applies only to parked events, and Drop to all but entities. Both list what they have
-  /// changed.
-  enum class Action : std::uint8_t { List, Retry, Drop };
+  /// Retry applies to parked events and parked tasks, Drop to all but entities, and Refuse to
+  /// tasks. They list what they have changed. A box of 0.5.0 rejects Refuse, and Retry for tasks.
+  enum class Action : std::uint8_t { List, Retry, Drop, Refuse };
   Partition partition = 0;  ///< with `from`, the cursor
   std::string from{};
   Subject subject = Subject::Entities;
@@ -73,12 +77,14 @@ struct Visit {
   std::uint64_t sequence = 0;
   /// Selects timers and messages; see has_method(). A box of 0.5.0 ignores it, and drops neither.
   std::string method{};
+  bool only_parked = false;  ///< Selects tasks. A box of 0.5.0 ignores it, and has no parked ones.
+  std::string reason{};      ///< of a refusal
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
                     self.sequence);
   }
-  static auto added(auto& self) { return std::tie(self.method); }
+  static auto added(auto& self) { return std::tie(self.method, self.only_parked, self.reason); }
 };
 
 /// A record as operators see it, with the current names of types, methods and tasks.
@@ -97,12 +103,17 @@ struct Item {
   std::uint32_t failures = 0;
   std::string error{};      ///< empty for a send that only waits behind a parked one
   bool is_pending = false;  ///< A parked event will run as soon as it is first in its queue.
+  bool is_parked = false;   ///< A task gets no further attempt; `error` says why.
+  /// These are the methods that wait for a task; empty if there is none, or its entity was deleted.
+  std::string then{};
+  std::string otherwise{};
 
   static auto fields(auto& self) {
     return std::tie(self.entity, self.sequence, self.cause, self.peer, self.method, self.json,
                     self.version, self.unix_time, self.task_id, self.failures, self.error,
                     self.is_pending);
   }
+  static auto added(auto& self) { return std::tie(self.is_parked, self.then, self.otherwise); }
 };
 
 /// Returns whether a timer or a message has this method, which is METHOD, TYPE.METHOD or empty.

@@ -8,6 +8,7 @@
 #include "core/agent/callers.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
+#include "entities/task_steps.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -109,6 +110,7 @@ bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity c
 }
 
 std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
+  cancel_tasks(*this, entity, outcome.cancellations);
   const std::size_t count = outcome.sends.size() + outcome.tasks.size();
   const std::uint64_t first =
       count > 0 ? records.take_sequences(partition_of(entity.key), count) : 0;
@@ -144,7 +146,7 @@ void ShardStep::write_task(const EntityId& entity, const Task& task, std::uint64
   std::string id = fmt::format("{:016x}-{}-{}", host.incarnation, own, sequence);
   records.put(outbox_key(own, sequence),
               Outgoing{OpenTask{entity, task, std::move(id), records.unix_time()}});
-  records.put(task_key(entity, sequence), TaskProgress{});
+  records.put(task_key(entity, sequence), TaskProgress{.since = records.now(own)});
 }
 
 void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
@@ -184,7 +186,7 @@ void ShardStep::remove_entity(const EntityId& entity) {
   });
 }
 
-bool ShardStep::dispatch(const Message& message, Capacity capacity) {
+bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* task) {
   base::check(!message.event.has_caller(), "a call is answered, and never parked");
   const auto may_park = [&] {
     return capacity == Capacity::Waived || host.limits.may_park(records.table());
@@ -192,7 +194,7 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity) {
   if (records.table().first(queue_of(message))) {
     if (!may_park()) return false;
     effects.count_state("send queued behind a parked one");
-    park(message, nullptr);
+    park(message, nullptr, task);
     return true;
   }
   const std::optional<Outcome> outcome = run(message.event);
@@ -200,16 +202,15 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity) {
   if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
   if (!may_park()) return false;
   report_failure(message, *outcome);
-  park(message, &*outcome);
+  park(message, &*outcome, task);
   return true;
 }
 
-void ShardStep::park(const Message& message, const Outcome* failure) {
+void ShardStep::park(const Message& message, const Outcome* failure, const Task* task) {
   const std::uint64_t sequence = records.take_sequences(partition_of(message.event.entity.key), 1);
   Parked parked{.message = message, .unix_time = records.unix_time()};
-  if (failure) {
-    record_failure(parked, *failure);
-  }
+  if (failure) record_failure(parked, *failure);
+  if (task) parked.task = digest_of_task(task->name, task->arguments);
   records.put(with_sequence(queue_of(message), sequence), parked);
   wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
 }

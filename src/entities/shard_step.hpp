@@ -50,8 +50,10 @@ class ShardStep {
              const std::string& idempotency_key = {});
   /// Runs and applies an event that nobody waits for, or parks it if that fails or its queue is not
   /// empty. Returns false, and changes nothing, if a limit forbids that, or if it interrupts the
-  /// step.
-  bool dispatch(const Message& message, Capacity capacity);
+  /// step. `task` is the one whose end has caused the event, if any.
+  bool dispatch(const Message& message, Capacity capacity, const Task* task = nullptr);
+  /// Without a failure, the event may run as soon as it is first in its queue.
+  void park(const Message& message, const Outcome* failure, const Task* task);
   /// Runs the parked event with this key, which is the first of its queue. Returns false if it has
   /// failed again. Changes nothing if it interrupts the step.
   bool retry(const std::string& key, Parked parked);
@@ -90,7 +92,6 @@ class ShardStep {
   void write_task(const EntityId& entity, const Task& task, std::uint64_t sequence);
   void write_timer(const EntityId& entity, const TimerChange& timer);
   void remove_entity(const EntityId& entity);
-  void park(const Message& message, const Outcome* failure);
   void record_failure(Parked& parked, const Outcome& failure);
   void write_log(const Event& event, const Outcome& outcome);
 

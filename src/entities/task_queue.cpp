@@ -1,83 +1,60 @@
 #include "entities/task_queue.hpp"
 
-#include <bit>
+#include <algorithm>
 #include <chrono>
-
-#include <fmt/format.h>
+#include <iterator>
+#include <vector>
 
 #include "core/base/check.hpp"
-#include "core/base/shown.hpp"
-#include "core/base/text_hash.hpp"
+#include "entities/transaction.hpp"
 
 namespace ovid::entities {
 namespace {
 
-constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(100);
-constexpr base::Duration kRetryDelayMax = std::chrono::seconds(30);
 /// A retry lets new tasks go first for this long, so that tasks which hang delay few others.
 constexpr base::Duration kRetryYield = std::chrono::minutes(1);
-constexpr std::size_t kErrorBytesMax = 1024;
+constexpr base::Duration kTaskPollInterval = std::chrono::milliseconds(50);
+constexpr std::size_t kTasksPerSweep = 256;
+/// Any number of tasks may become due together, and must not stall the box.
+constexpr int kReviewsPerTurn = 8192;
 
 }  // namespace
 
-void TaskQueue::add(OutboxId id, const OpenTask& open, const TaskProgress& progress) {
-  const auto [place, is_new] =
-      tasks_.emplace(id, Entry{open.task.name, open.unix_time, progress.failures});
+void TaskQueue::add(OutboxId id, const OpenTask& open) {
+  const auto [place, is_new] = tasks_.emplace(
+      id, Entry{open.task.name, task_key(open.entity, id.sequence), open.id, open.unix_time});
   base::check(is_new, "a task is added once");
   by_age_.emplace(open.unix_time, id);
-  enter(id, place->second, State::Ready);
-}
-
-bool TaskQueue::is_legal(State from, State to) {
-  switch (from) {
-    case State::New:
-      return to == State::Ready;
-    case State::Ready:
-      return to == State::Running || to == State::Reporting;
-    case State::Running:
-      return to == State::Failed || to == State::Reporting;
-    case State::Failed:
-      return to == State::BackingOff || to == State::Reporting;
-    case State::BackingOff:
-      return to == State::BackingOff || to == State::Ready || to == State::Reporting;
-    case State::Reporting:
-      break;
-  }
-  return to == State::Reporting;
-}
-
-TaskQueue::Pool& TaskQueue::leave(OutboxId id, const Entry& entry) {
-  Pool& pool = pools_[entry.name];
-  const bool was_ready = pool.ready.erase({entry.turn, id}) > 0;
-  const bool was_running = pool.running.erase(id) > 0;
-  const bool was_due = due_.erase({entry.due, id}) > 0;
-  base::check(was_ready == (entry.state == State::Ready), "a pool has exactly its ready tasks");
-  base::check(was_running == (entry.state == State::Running),
-              "a pool has exactly its running tasks");
-  base::check(was_due == (entry.due != base::kNever), "each deadline of a task is pending");
-  return pool;
+  enter(id, place->second, State::Waiting, box_.now());
 }
 
 void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
-  base::check(is_legal(entry.state, state), "a task makes only the transitions of task_queue.hpp");
-  Pool& pool = leave(id, entry);
-  entry.state = state;
+  const bool was_due = due_.erase({entry.due, id}) > 0;
+  base::check(was_due == (entry.due != base::kNever), "each deadline of a task is pending");
   entry.due = due;
-  if (state == State::Ready) {
-    entry.turn = box_.now() + (entry.attempts > 0 ? kRetryYield : base::Duration());
-    pool.ready.emplace(entry.turn, id);
-  }
-  if (state == State::Running) pool.running.insert(id);
   if (due != base::kNever) due_.emplace(due, id);
-  may_start_ |= !pool.ready.empty();
+  const State before = std::exchange(entry.state, state);
+  if (before == state) return;
+  Pool& pool = pools_[entry.name];
+  if (before == State::Ready) pool.ready.remove(without_sequence(entry.index), id, entry.turn);
+  if (state == State::Ready) pool.ready.add(without_sequence(entry.index), id, entry.turn);
+  if (before == State::Held) --pool.held;
+  if (state == State::Held) ++pool.held;
+  if (before == State::Parked) {
+    --parked_;
+    by_age_.emplace(entry.started, id);
+  } else if (state == State::Parked) {
+    ++parked_;
+    by_age_.erase({entry.started, id});
+  }
 }
 
 void TaskQueue::remove(OutboxId id) {
-  const Entry& entry = tasks_.at(id);
-  may_start_ |= !leave(id, entry).ready.empty();
+  Entry& entry = tasks_.at(id);
+  enter(id, entry, State::Waiting);
   by_age_.erase({entry.started, id});
   tasks_.erase(id);
-  base::check(by_age_.size() == tasks_.size(), "each task has one age");
+  base::check(by_age_.size() + parked_ == tasks_.size(), "a task is parked or has an age");
 }
 
 void TaskQueue::forget(Partition partition) {
@@ -87,7 +64,9 @@ void TaskQueue::forget(Partition partition) {
 }
 
 base::Time TaskQueue::deadline() const {
-  return may_start_ ? box_.now() : due_.empty() ? base::kNever : due_.begin()->first;
+  if (attempts_.has_settled()) return box_.now();
+  return std::min({due_.empty() ? base::kNever : due_.begin()->first, poll_at_,
+                   unswept_ > 0 ? sweep_at_ : base::kNever});
 }
 
 base::Duration TaskQueue::oldest(const table::Table& committed) const {
@@ -96,97 +75,144 @@ base::Duration TaskQueue::oldest(const table::Table& committed) const {
   return {};
 }
 
-void TaskQueue::work(const table::Table& committed) {
-  while (!due_.empty() && due_.begin()->first <= box_.now()) {
-    const OutboxId id = due_.begin()->second;
-    Entry& entry = tasks_.at(id);
-    if (entry.state == State::Running)
-      ended(id, entry.attempts, {TaskResult::End::Failed, "timed out, but may have happened"});
-    else if (entry.state == State::Failed)
-      back_off(id, entry);
-    else if (entry.state == State::Reporting)
-      report(id, entry);
-    else
-      enter(id, entry, State::Ready);
-  }
-  if (!may_start_) return;
-  for (auto& [name, pool] : pools_) {
-    const Schema::Task* known = schema_.stored_task(name);
-    while (!pool.ready.empty() && (!known || pool.running.size() < known->concurrency))
-      start(std::get<OutboxId>(*pool.ready.begin()), committed);
-  }
-  may_start_ = false;
+void TaskQueue::work(const View& shard) {
+  follow(shard);
+  for (const OutboxId id : attempts_.take_settled()) review(id, shard);
+  for (int left = kReviewsPerTurn; left > 0 && !due_.empty() && due_.begin()->first <= box_.now();
+       --left)
+    review(due_.begin()->second, shard);
+  if (unswept_ > 0 && box_.now() >= sweep_at_) sweep(shard);
+  poll_at_ = base::kNever;
+  if (shard.starts_tasks) start_ready(shard);
 }
 
-void TaskQueue::start(OutboxId id, const table::Table& committed) {
-  const auto stored = committed.find(outbox_key(id.partition, id.sequence));
-  if (!stored) return remove(id);  // An operator has dropped it, or another relay has finished it.
-  const auto open = std::get<OpenTask>(cluster::decode_stored<Outgoing>(*stored));
-  const Schema::Task* known = schema_.stored_task(open.task.name);
-  Entry& entry = tasks_.at(id);
-  enter(id, entry, State::Running, known ? box_.now() + known->timeout : base::kNever);
-  const std::uint32_t attempt = ++entry.attempts;
-  if (!known) return ended(id, attempt, {TaskResult::End::Failed, "this code has no such task"});
-  runner_.start(
-      {open.id, open.entity, open.task.name, open.task.arguments, attempt, known->timeout},
-      [self = std::weak_ptr(self_), id, attempt](TaskResult result) {
-        if (const auto queue = self.lock()) (*queue)->ended(id, attempt, std::move(result));
-      });
+void TaskQueue::follow(const View& shard) {
+  const std::uint64_t changes = usage_of(shard.committed, Space::TaskIndex).changes;
+  if (std::exchange(changes_, changes) != changes) unswept_ = tasks_.size();
+  if (!clock_ || clock_->elapsed != shard.elapsed) {
+    // A new leader may begin with an old timestamp, from which it has derived late deadlines.
+    if (clock_ &&
+        shard.elapsed - clock_->elapsed > box_.now() - clock_->seen_at + kTaskPollInterval)
+      unswept_ = tasks_.size();
+    clock_ = {shard.elapsed, box_.now()};
+  }
+  if (claimed_ == shard.claims.running) return;
+  std::vector<OutboxId> changed;
+  std::ranges::set_symmetric_difference(claimed_, shard.claims.running,
+                                        std::back_inserter(changed));
+  claimed_ = shard.claims.running;
+  for (const OutboxId id : changed) review(id, shard);
 }
 
-/// The runner may call this outside the box's step, so it leaves requests and logging to work().
-void TaskQueue::ended(OutboxId id, std::uint32_t attempt, TaskResult result) {
+void TaskQueue::sweep(const View& shard) {
+  sweep_at_ = box_.now() + kTaskPollInterval;
+  // Running attempts learn of a cancellation at once, however many tasks wait.
+  for (const auto& [name, pool] : pools_)
+    for (const OutboxId id : attempts_.running(name))
+      if (!shard.committed.find(outbox_key(id.partition, id.sequence))) review(id, shard);
+  for (std::size_t left = kTasksPerSweep; left > 0 && unswept_ > 0; --left, --unswept_) {
+    auto next = tasks_.upper_bound(sweep_from_);
+    if (next == tasks_.end()) next = tasks_.begin();
+    if (next == tasks_.end()) continue;
+    sweep_from_ = next->first;
+    review(sweep_from_, shard);
+  }
+}
+
+base::Time TaskQueue::when(base::Duration time, Partition partition, const View& shard) const {
+  const auto header =
+      read_record<PartitionHeader>(shard.committed, prefix_of(Space::Header, partition));
+  return clock_->seen_at +
+         (time - header.value_or(PartitionHeader{}).clock_offset - clock_->elapsed);
+}
+
+void TaskQueue::review(OutboxId id, const View& shard) {
   const auto found = tasks_.find(id);
-  if (found == tasks_.end() || found->second.state == State::Reporting) return;
+  if (found == tasks_.end()) return;
   Entry& entry = found->second;
-  if (result.ends_task() && result.text.size() > kJsonBytesMax)
-    result = {TaskResult::End::Failed, fmt::format("the result has {} bytes; the limit is {}",
-                                                   result.text.size(), kJsonBytesMax)};
-  if (result.ends_task()) {
-    entry.result = std::move(result);
-    return enter(id, entry, State::Reporting, box_.now());
+  if (!shard.committed.find(outbox_key(id.partition, id.sequence))) {
+    if (entry.was_offered) attempts_.cancel(id, entry.task_id);
+    return remove(id);
   }
-  if (entry.state != State::Running || attempt != entry.attempts) return;
-  result.text = base::truncated(result.text, kErrorBytesMax);
-  entry.result = std::move(result);
-  enter(id, entry, State::Failed, box_.now());
+  if (entry.state == State::Expiring) return;
+  const base::Time now = box_.now();
+  const auto progress =
+      read_record<TaskProgress>(shard.committed, entry.index).value_or(TaskProgress{});
+  entry.attempts = std::max({entry.attempts, progress.attempts, progress.failures});
+
+  base::Time expiry = base::kNever;
+  if (const Schema::Task* known = schema_.stored_task(entry.name);
+      known && known->give_up_after && !progress.is_unstorable)
+    expiry =
+        progress.since ? when(*progress.since + *known->give_up_after, id.partition, shard) : now;
+  if (expiry <= now && !attempts_.is_reporting(id)) return expire(id, entry);
+  if (attempts_.contains(id))
+    return enter(id, entry, State::Busy, expiry <= now ? base::kNever : expiry);
+
+  if (claimed_.contains(id) && !entry.held_until) {
+    entry.held_until = now + cluster::with_drain_margin(shard.drain_time);
+    entry.attempts = std::max(entry.attempts, progress.attempts + 1);
+  }
+  if (claimed_.contains(id) && now < *entry.held_until)
+    return enter(id, entry, State::Held, std::min(expiry, *entry.held_until));
+  if (progress.is_parked(box_.code)) return enter(id, entry, State::Parked, expiry);
+  const base::Time retry = progress.retry_at ? when(*progress.retry_at, id.partition, shard) : now;
+  if (retry > now) return enter(id, entry, State::Waiting, std::min(expiry, retry));
+  if (entry.state != State::Ready)
+    entry.turn = now + (progress.failures > 0 ? kRetryYield : base::Duration());
+  enter(id, entry, State::Ready, expiry);
 }
 
-void TaskQueue::back_off(OutboxId id, Entry& entry) {
-  base::check(!entry.result.ends_task(), "only a failed attempt is repeated");
-  if (std::has_single_bit(entry.attempts))
-    box_.log(
-        base::Severity::Warning,
-        fmt::format("attempt {} of task {} ({}-{}) will be repeated: {}", entry.attempts,
-                    schema_.shown_task(entry.name), id.partition, id.sequence, entry.result.text));
-  // Without jitter, a task would always be repeated together with one that kills their worker.
-  const base::Duration delay = backoff(entry.attempts, kFirstRetryDelay, kRetryDelayMax);
-  const std::uint64_t jitter =
-      base::fnv1a(fmt::format("{}/{}/{}", entry.attempts, id.sequence, id.partition)) % 251;
-  const base::Time due = box_.now() + delay - delay * static_cast<std::int64_t>(jitter) / 1000;
-  // Otherwise tasks that fail faster than their shard takes the reports would fill the memory.
-  enter(id, entry, State::BackingOff);
-  calls_.call(Finish{id.partition, id.sequence, entry.result},
-              [this, id, due](const std::optional<std::string>&) {
+/// The shard checks the deadline by its own time, so the task may have to ask again.
+void TaskQueue::expire(OutboxId id, Entry& entry) {
+  enter(id, entry, State::Expiring);
+  calls_.call(Finish{id.partition, id.sequence, {TaskResult::End::Expired}, entry.task_id},
+              [this, id](const std::optional<std::string>& reply) {
                 const auto found = tasks_.find(id);
-                if (found != tasks_.end() && found->second.state == State::BackingOff)
-                  enter(id, found->second, State::BackingOff, due);
+                if (found == tasks_.end() || found->second.state != State::Expiring) return;
+                enter(id, found->second, State::Waiting,
+                      box_.now() + (reply ? kTaskPollInterval : std::chrono::seconds(1)));
               });
 }
 
-void TaskQueue::report(OutboxId id, Entry& entry) {
-  base::check(entry.result.ends_task(), "a task reports the result that ends it");
-  const Finish request{id.partition, id.sequence, entry.result};
-  enter(id, entry, State::Reporting);
-  calls_.call(request, [this, id](const std::optional<std::string>& reply) {
-    const auto found = tasks_.find(id);
-    if (found == tasks_.end()) return;
-    Entry& task = found->second;
-    if (reply)
-      remove(id);
-    else if (task.state == State::Reporting)
-      enter(id, task, State::Reporting, box_.now() + request_backoff(++task.failed_reports));
-  });
+void TaskQueue::start_ready(const View& shard) {
+  for (auto& [name, pool] : pools_) {
+    const Schema::Task* known = schema_.stored_task(name);
+    const std::set<OutboxId>& running = attempts_.running(name);
+    while (!pool.ready.empty() && (!known || running.size() + pool.held < known->concurrency)) {
+      if (known && !attempts_.can_start()) {
+        poll_at_ = box_.now() + kTaskPollInterval;
+        break;
+      }
+      start(pool.ready.next(), shard);
+    }
+  }
+}
+
+void TaskQueue::start(OutboxId id, const View& shard) {
+  review(id, shard);
+  const auto found = tasks_.find(id);
+  if (found == tasks_.end() || found->second.state != State::Ready) return;
+  Entry& entry = found->second;
+  auto open = std::get<OpenTask>(
+      *read_record<Outgoing>(shard.committed, outbox_key(id.partition, id.sequence)));
+  const auto progress = read_record<TaskProgress>(shard.committed, entry.index);
+  const Schema::Task* known = schema_.stored_task(entry.name);
+  const TaskAttempt attempt{entry.task_id,
+                            std::move(open.entity),
+                            entry.name,
+                            std::move(open.task.arguments),
+                            entry.attempts + 1,
+                            known ? known->timeout : base::Duration(),
+                            progress && progress->crashed_code == box_.code};
+  entry.was_offered = true;
+  if (!known)
+    attempts_.fail(id, attempt, "this code has no such task");
+  else if (!attempts_.start(id, attempt))
+    return enter(id, entry, State::Waiting, box_.now() + 2 * kTaskPollInterval);
+  ++entry.attempts;
+  enter(id, entry, State::Busy, entry.due);
+  pools_[entry.name].ready.end_turn(without_sequence(entry.index), box_.now());
 }
 
 }  // namespace ovid::entities

@@ -26,8 +26,9 @@ constexpr std::chrono::milliseconds kWorkerReviewInterval{500};
 TaskWorker::TaskWorker(WorkerProcess::Setup setup, net::Epoll& epoll)
     : setup_(std::move(setup)), epoll_(epoll), restarts_(kTaskWorkerRestartDelayMax, setup_.log) {}
 
-void TaskWorker::start(const entities::TaskAttempt& attempt, OnResult on_result) {
+bool TaskWorker::start(const entities::TaskAttempt& attempt, OnResult on_result) {
   waiting_.emplace_back(attempt, Attempt{net::now() + attempt.timeout, std::move(on_result)});
+  return true;
 }
 
 base::Time TaskWorker::deadline() const {

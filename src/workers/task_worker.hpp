@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "entities/task_queue.hpp"
+#include "entities/task_runner.hpp"
 #include "workers/supervision/restarts.hpp"
 #include "workers/worker_process.hpp"
 
@@ -23,7 +23,7 @@ class TaskWorker final : public entities::TaskRunner {
  public:
   TaskWorker(WorkerProcess::Setup setup, net::Epoll& epoll);
 
-  void start(const entities::TaskAttempt& attempt, OnResult on_result) override;
+  bool start(const entities::TaskAttempt& attempt, OnResult on_result) override;
   void work(base::Time now);
   base::Time deadline() const;
   const Restarts& restarts() const { return restarts_; }

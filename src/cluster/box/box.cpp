@@ -275,17 +275,25 @@ void Box::end_turn() {
   if (stopping) continue_shutdown();
   generations_->persist();
   base::Time next =
-      has_work ? now() : std::min({tick_at_, drain_until_, router_.deadline(), relays_.deadline()});
+      has_work ? now()
+               : std::min({tick_at_, shutdown_until_, router_.deadline(), relays_.deadline()});
   for (const auto& [group, replica] : replicas_.all()) next = std::min(next, replica.deadline());
   if (next >= wake_at_) return;
   wake_at_ = std::max(next, now());
   effects_->timer(kWake, wake_at_ - now(), wake_at_ - now());
 }
 
+bool Box::drain() {
+  draining_since_ = std::min(draining_since_, now());
+  if (!relays_.needs_box(now() - draining_since_)) return true;
+  needs_report_ |= !std::exchange(draining, true);
+  return false;
+}
+
 void Box::shut_down(std::function<bool()> has_requests) {
   if (std::exchange(stopping, true)) return;
   has_requests_ = std::move(has_requests);
-  drain_until_ = now() + kShutdownTimeout;
+  shutdown_until_ = now() + kShutdownTimeout;
   needs_report_ = true;
 }
 
@@ -294,20 +302,20 @@ void Box::continue_shutdown() {
     for (auto& [group, replica] : replicas_.all()) replica.write_decisions();
     applied_at_shutdown_.arm(*platform);
   }
-  if (drain_until_ != base::kNever) {
+  if (shutdown_until_ != base::kNever) {
     const bool is_synced = applied_at_shutdown_.passed();
     const bool is_drained = is_synced && !router_.has_calls() && parked.empty() &&
                             !(has_requests_ && has_requests_()) &&
                             std::ranges::all_of(replicas_.all(), [](const auto& each) {
                               return each.second.is_handed_over();
                             });
-    if (!is_drained && now() < drain_until_) return;
+    if (!is_drained && now() < shutdown_until_) return;
     if (!is_drained) count_state("shutdown timed out");
     if (!is_synced)
       perform(agent::Note{base::Severity::Warning,
                           "the disk is too slow for the shutdown, so this box's directory may "
                           "lack its latest log entries"});
-    drain_until_ = base::kNever;
+    shutdown_until_ = base::kNever;
     router_.close();
   }
   router_.flush();
@@ -340,7 +348,7 @@ bool Box::work(const StoreStamp& stamp) {
   if (needs_review_) review();
   if (!typed_.empty()) feed_terminal();
   for (auto& [group, replica] : replicas_.all()) needs_report_ |= replica.turn();
-  relays_.work();
+  needs_report_ |= relays_.work();
   for (const auto& [peer, fetch] : transfers.take_requests(now())) {
     post(peer, tagged(fetch));
     if (settings.observer) settings.observer->requested(peer, fetch);
@@ -404,6 +412,7 @@ void Box::publish(const StoreStamp& stamp) {
   own.pledged = generations_->pledge() != 0 && layout_written_.passed();
   own.disk = disk_.health();
   own.stopping = stopping;
+  own.draining = draining;
   own.too_old = peers_.too_old();
   if (replicas_.term(latest.controller())) own.clock_offsets = clocks.offsets();
   peers_.publish(own);
@@ -415,6 +424,7 @@ void Box::review() {
   needs_review_ = false;
   peers_.spread_layout();
   backlogged = backlogged_agents(latest, up);
+  relays_.review();
   for (auto& [group, replica] : replicas_.all()) replica.review();
   router_.review();
   if (Term* term = replicas_.term(latest.controller()))

@@ -36,6 +36,7 @@ class Box final : public Supervisor, private Context {
   Reports refreshed_reports() override;
   std::map<GroupId, GroupMetrics> metrics() const override;
   Term* term(GroupId group) override { return replicas_.term(group); }
+  bool drain() override;
   void shut_down(std::function<bool()> has_requests) override;
   bool may_exit() const override { return may_exit_; }
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
@@ -107,8 +108,9 @@ class Box final : public Supervisor, private Context {
   base::Time tick_at_{};
   base::Time wake_at_ = base::kNever;
   std::function<bool()> has_requests_;
-  base::Time drain_until_ = base::kNever;  // set during the first phase of a shutdown
-  Barrier applied_at_shutdown_;            // the decisions until then
+  base::Time draining_since_ = base::kNever;
+  base::Time shutdown_until_ = base::kNever;  // set during the first phase of a shutdown
+  Barrier applied_at_shutdown_;               // the decisions until then
   bool may_exit_ = false;
 };
 

@@ -40,6 +40,10 @@ class Supervisor : public agent::Agent {
   /// For the simulator. Null unless the group's leader is here.
   virtual Term* term(GroupId group) = 0;
 
+  /// Call it in each turn before shut_down(), until it returns true. Meanwhile the box starts no
+  /// task, lets others take over what it leads, and finishes its running tasks, for at most their
+  /// drain time (cluster/layout/relay.hpp). It serves calls as usual.
+  virtual bool drain() = 0;
   /// Begins a planned exit. Other boxes take over what this one leads, the log slots that it has
   /// applied become durable, and open calls get their results. After kShutdownTimeout it stops
   /// waiting, and the remaining calls fail. Callers should accept no more requests. `has_requests`

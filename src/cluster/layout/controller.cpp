@@ -120,6 +120,10 @@ GroupId still_serving(const Layout& layout) {
 }
 
 std::string awaited_retirement(const Layout& layout, const Reports& reports) {
+  for (const auto& [box, report] : reports)
+    if (!layout.change->target.boxes.contains(report.box) && !report.claims.empty())
+      return fmt::format("waiting for the running tasks of box {} before it is removed",
+                         report.box);
   const GroupId group = still_serving(layout);
   if (group == 0) return awaited_messages(layout, reports);
   for (const auto& [box, report] : reports)

@@ -12,6 +12,7 @@
 
 #include "cluster/layout/codec.hpp"
 #include "cluster/layout/fence.hpp"
+#include "cluster/layout/relay.hpp"
 #include "cluster/layout/scripts.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/peers.hpp"
@@ -286,11 +287,13 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
           fmt::format("{} is an application, which needs level {}; run `ovid upgrade` first", name,
                       kKeyedLevel));
   for (const auto& [name, agent] : change.target.agents)
-    if (agent.logging == Logging::Keyed && agent.attributes.has(kHandlerTimeAttribute) &&
-        layout.level < kHandlerTimeLevel)
-      found.push_back(
-          fmt::format("{} has the attribute {}, which needs level {}; run `ovid upgrade` first",
-                      name, kHandlerTimeAttribute, kHandlerTimeLevel));
+    for (const auto& [attribute, level] : {std::pair(kHandlerTimeAttribute, kHandlerTimeLevel),
+                                           std::pair(kDrainTimeAttribute, kDrainLevel)})
+      if (agent.logging == Logging::Keyed && agent.attributes.has(attribute) &&
+          layout.level < level)
+        found.push_back(
+            fmt::format("{} has the attribute {}, which needs level {}; run `ovid upgrade` first",
+                        name, attribute, level));
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));

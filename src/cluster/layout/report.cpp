@@ -118,6 +118,11 @@ bool is_stopping(const Reports& reports, BoxNumber box) {
   return report != reports.end() && report->second.stopping;
 }
 
+bool is_leaving(const Reports& reports, BoxNumber box) {
+  const auto report = reports.find(box);
+  return report != reports.end() && (report->second.stopping || report->second.draining);
+}
+
 std::vector<BoxNumber> boxes_of(const Voters& voters) {
   std::vector<BoxNumber> boxes;
   for (const auto& [box, id] : voters) boxes.push_back(box);

@@ -3,6 +3,7 @@
 // What each box tells all others about itself, when a session begins and whenever it has changed.
 // Elections, catch-up, routing, the controller and `ovid status` all work from these reports.
 
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -90,13 +91,34 @@ struct KeyedStatus {
   std::vector<std::string> exhausted{};
   std::map<std::string, CapacityUse> capacities{};  ///< by attribute
   std::vector<BacklogShare> backlog_shares{};       ///< the largest, while the backlog is large
+  std::uint64_t parked_tasks = 0;                   ///< These count in both `tasks` and `parked`.
 
   static auto fields(auto& self) {
     return std::tie(self.entities, self.timers, self.messages, self.tasks, self.parked,
                     self.backlog_bytes, self.oldest_task, self.is_backlogged, self.exhausted);
   }
-  static auto added(auto& self) { return std::tie(self.capacities, self.backlog_shares); }
+  static auto added(auto& self) {
+    return std::tie(self.capacities, self.backlog_shares, self.parked_tasks);
+  }
   bool operator==(const KeyedStatus&) const = default;
+};
+
+/// Names a message or a task in the outbox of an application.
+struct OutboxId {
+  std::uint8_t partition = 0;
+  std::uint64_t sequence = 0;
+
+  auto operator<=>(const OutboxId&) const = default;
+};
+
+/// What one box does about the tasks of one application; see cluster/box/relays.hpp.
+struct TaskClaims {
+  SlotSet slots{};               ///< for which it may start attempts
+  std::set<OutboxId> running{};  ///< the tasks of other slots whose attempts it is finishing
+  std::set<OutboxId> ended{};    ///< those of any box's `running` that have left its shards
+
+  static auto fields(auto& self) { return std::tie(self.slots, self.running, self.ended); }
+  bool operator==(const TaskClaims&) const = default;
 };
 
 struct ReplicaStatus {
@@ -199,6 +221,9 @@ struct Report {
   std::map<std::string, std::string> script_obstacles{};
   /// The release of each box whose program lacked the grid's level when they last met.
   std::map<std::string, std::string> too_old{};
+  /// It will shut down once its tasks have ended. It serves as usual, but should lead nothing.
+  bool draining = false;
+  std::map<std::string, TaskClaims> claims{};  ///< by agent
 
   static auto fields(auto& self) {
     return std::tie(self.box, self.grid, self.version, self.drained, self.fingerprint, self.stamp,
@@ -206,7 +231,8 @@ struct Report {
   }
   static auto added(auto& self) {
     return std::tie(self.levels, self.disk, self.partial, self.clock_offsets, self.release,
-                    self.level, self.pledged, self.stopping, self.script_obstacles, self.too_old);
+                    self.level, self.pledged, self.stopping, self.script_obstacles, self.too_old,
+                    self.draining, self.claims);
   }
   bool operator==(const Report&) const = default;
 };
@@ -236,6 +262,8 @@ struct Leadership {
 };
 std::optional<Leadership> leadership_of(const Reports& reports, GroupId group);
 bool is_stopping(const Reports& reports, BoxNumber box);
+/// Returns whether the box is draining or stopping.
+bool is_leaving(const Reports& reports, BoxNumber box);
 std::vector<BoxNumber> boxes_of(const Voters& voters);
 /// The replica that has applied the most; null if none with data is up.
 const ReplicaStatus* most_advanced(const Reports& reports, GroupId group);

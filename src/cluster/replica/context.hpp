@@ -120,6 +120,7 @@ class Context : public base::RandomSource {
   agent::Platform* platform = nullptr;
   BoxNumber self = 0;
   std::uint64_t incarnation = 0;
+  bool draining = false;       ///< see Supervisor::drain
   bool stopping = false;       ///< see Supervisor::shut_down
   base::Duration turn_cost{};  ///< of the steps in the current phase; see Box::end_turn
   const Layout& latest = latest_;

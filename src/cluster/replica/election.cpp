@@ -36,7 +36,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
 
 bool Election::awaits_successor(const ReplicaStatus& own) const {
   const bool has_candidate = std::ranges::any_of(survey(own).peers, [this](const auto& peer) {
-    return peer.second.is_ready() && !is_stopping(box_.up, peer.first);
+    return peer.second.is_ready() && !is_leaving(box_.up, peer.first);
   });
   return has_candidate && has_staying_majority(own) &&
          leader_of(box_.up, group_).value_or(box_.self) == box_.self;
@@ -49,7 +49,7 @@ Election::Survey Election::survey(const ReplicaStatus& own) const {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id) continue;
     seen.peers[box] = ElectionPriority::from_wire(peer->priority);
-    (is_stopping(box_.up, box) ? seen.stopping_peer_leads : seen.staying_peer_leads) |= peer->leads;
+    (is_leaving(box_.up, box) ? seen.stopping_peer_leads : seen.staying_peer_leads) |= peer->leads;
     seen.stall = std::max(seen.stall, std::min(peer->stall, StallWatch::kReportedMax));
     seen.peer_follows |= peer->follows;
     seen.lags |= peer->applied > own.applied + kCandidateLagMax;
@@ -65,7 +65,7 @@ Election::Survey Election::survey(const ReplicaStatus& own) const {
 bool Election::has_staying_majority(const ReplicaStatus& own) const {
   const auto staying = std::ranges::count_if(own.voters, [this](const auto& voter) {
     const ReplicaStatus* status = status_of(box_.up, voter.first, group_);
-    return status && status->id == voter.second && !is_stopping(box_.up, voter.first);
+    return status && status->id == voter.second && !is_leaving(box_.up, voter.first);
   });
   return 2 * staying > std::ssize(own.voters);
 }
@@ -92,7 +92,7 @@ ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& s
   if (!candidate.fit || !own.votes(box_.self) || !(seen.sees_majority || awaits_sessions) ||
       yields_to_better_disks(own, seen))
     return {Readiness::Ineligible};
-  if (seen.lags || box_.stopping) return {Readiness::LastResort};
+  if (seen.lags || box_.stopping || box_.draining) return {Readiness::LastResort};
   // A box that keeps restarting would otherwise win every election and never serve a distant voter.
   if (!seen.sees_all && box_.now() < started_at_ + kConnectTimeMax) return {Readiness::Ready};
   const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
@@ -159,7 +159,8 @@ bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const
 /// A working leader is deposed only for the planned one, and only while that costs no restart.
 bool Election::takes_over(const ReplicaStatus& own, const Candidate& candidate) const {
   return candidate.warm && box_.latest.groups.at(group_).prefers_leader_on(box_.self) &&
-         !box_.latest.change && !box_.stopping && box_.now() > steady_since_ + kElectionTimeout &&
+         !box_.latest.change && !box_.stopping && !box_.draining &&
+         box_.now() > steady_since_ + kElectionTimeout &&
          box_.clocks.replies_within(own.voters, kTakeoverRoundTripMax);
 }
 

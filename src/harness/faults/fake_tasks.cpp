@@ -48,18 +48,19 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
         agent_(std::move(agent)),
         application_(std::move(application)) {}
 
-  void start(const entities::TaskAttempt& attempt, OnResult on_result) override {
+  bool start(const entities::TaskAttempt& attempt, OnResult on_result) override {
     all_.on_attempt(*process_.box, agent_, attempt);
     const std::optional<TaskFault> fault = draw_fault(attempt);
     const entities::TaskResult failure{entities::TaskResult::End::Failed, "a simulated fault"};
     entities::TaskResult result = fault == TaskFault::Fails ? failure : execute(attempt);
-    if (fault == TaskFault::Hangs) return;
+    if (fault == TaskFault::Hangs) return true;
     if (fault == TaskFault::LosesResult) result = failure;
     base::Duration at = now() + std::chrono::milliseconds(1 + all_.random_(50));
     if (fault == TaskFault::AnswersLate)
       at = std::min(at + attempt.timeout + std::chrono::milliseconds(all_.random_(500)), quiet());
     process_.answers.emplace(base::Time(at), std::bind_front(std::move(on_result), result));
     run_.world().wake_at({process_.box->number}, process_.answers.begin()->first);
+    return true;
   }
 
  private:

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "entities/task_queue.hpp"
+#include "entities/task_runner.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {

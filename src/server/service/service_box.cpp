@@ -189,8 +189,15 @@ bool ServiceBox::terminate() {
 }
 
 void ServiceBox::read(const Turn& /*turn*/) {
-  if (!is_terminating() || std::exchange(is_shutting_down_, true)) return;
-  notify_systemd("STOPPING=1");
+  if (!is_terminating() || is_shutting_down_) return;
+  if (!std::exchange(is_draining_, true)) notify_systemd("STOPPING=1");
+  is_shutting_down_ = parts_.supervisor.drain();
+  if (!is_shutting_down_) {
+    if (net::now() > signalled_at_ + kRepeatedSignalDelay &&
+        !std::exchange(has_logged_drain_, true))
+      log("waiting for running tasks before the box stops; another signal stops it at once");
+    return;
+  }
   gateways_.shut_down();
   parts_.workers.stop();
   poll_at_ = {};
@@ -351,7 +358,7 @@ void ServiceBox::update_gateways() {
 }
 
 OperatorServer::Condition ServiceBox::condition() const {
-  if (is_shutting_down_) return {{"the box is shutting down"}, {}, false, false};
+  if (is_draining_) return {{"the box is shutting down"}, {}, false, !is_shutting_down_};
   if (!discovery_.reason().empty())
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   rpc::Errors warnings = gateways_.certificate_warnings();

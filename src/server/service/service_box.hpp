@@ -107,6 +107,8 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   base::Time signalled_at_ = base::kNever;
   base::Time exit_at_ = base::kNever;
   base::Time poll_at_ = base::kNever;  // while it shuts down
+  bool is_draining_ = false;           // This precedes the shutdown, and stays set.
+  bool has_logged_drain_ = false;
   bool is_shutting_down_ = false;
   std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;

@@ -24,8 +24,9 @@ using entities::Event;
 using entities::Outcome;
 
 struct HeldTasks final : entities::TaskRunner {
-  void start(const entities::TaskAttempt& /*attempt*/, OnResult on_result) override {
+  bool start(const entities::TaskAttempt& /*attempt*/, OnResult on_result) override {
     running.push_back(std::move(on_result));
+    return true;
   }
   void end_all(const entities::TaskResult& result) {
     for (const OnResult& each : std::exchange(running, {})) each(result);

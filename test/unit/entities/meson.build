@@ -10,5 +10,6 @@ unit_entities = files(
   'replies_test.cpp',
   'signature_test.cpp',
   'table_test.cpp',
+  'tasks_test.cpp',
   'workload_test.cpp',
 )

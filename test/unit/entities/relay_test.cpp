@@ -2,85 +2,21 @@
 
 #include <algorithm>
 #include <chrono>
-#include <deque>
-#include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "test_shard.hpp"
+#include "test_relay.hpp"
 #include <gtest/gtest.h>
 
 #include "core/base/check.hpp"
 #include "entities/lanes.hpp"
+#include "entities/task_queue.hpp"
 
 namespace ovid::entities {
 namespace {
 
 using namespace std::chrono_literals;
-
-class ManualRunner final : public TaskRunner {
- public:
-  void start(const TaskAttempt& attempt, OnResult on_result) override {
-    attempts.emplace_back(attempt, std::move(on_result));
-  }
-  std::deque<std::pair<TaskAttempt, OnResult>> attempts;
-};
-
-/// Connects a relay to the one shard that serves all partitions.
-class EntityRelay : public testing::Test, public cluster::Calls {
- protected:
-  EntityRelay() { fail_over(); }
-  ~EntityRelay() override { relay.reset(); }
-
-  base::ClientId connect(std::string, OnResult on_result, base::Duration) override {
-    clients_[++last_client_] = std::move(on_result);
-    return {last_client_};
-  }
-  void call(base::ClientId client, std::string_view request) override {
-    if (!silent.contains(partition_of(*parse_request(request))))
-      open_.emplace_back(client.value, request);
-  }
-  base::ClientId listen(std::string, OnNotice) override { return {}; }
-  void disconnect(base::ClientId client) override { clients_.erase(client.value); }
-
-  void fail_over() { relay = make_relay(parts, shard.application, runner); }
-  void repeat_reply(const std::string& text) {
-    clients_.at(last_client_)({cluster::Outcome::Replied, text});
-  }
-  void run_for(base::Duration duration) {
-    for (const base::Duration end = shard.elapsed + duration; shard.elapsed < end;) {
-      relay->work(shard.stored, shard.served);
-      for (const auto& [client, request] : std::exchange(open_, {})) {
-        cluster::Result result{cluster::Outcome::Replied, shard.request(std::string_view(request))};
-        if (loses_replies) result = {cluster::Outcome::Unknown};
-        if (clients_.contains(client)) clients_.at(client)(result);
-      }
-      shard.advance(50ms);
-    }
-  }
-  void start_task(const std::string& key) {
-    shard.application->on_act([](Outcome& outcome) {
-      outcome.tasks = {{"work", "[]", Continuation{"done", "[]"}}};
-    });
-    shard.request("Box/" + key + "/act");
-  }
-
-  TestShard shard;
-  const std::shared_ptr<ManualRunner> runner = std::make_shared<ManualRunner>();
-  const cluster::Relay::Parts parts{*this, "app", "type",
-                                    [this] { return base::Time(shard.elapsed); },
-                                    [](base::Severity, const std::string&) {}};
-  std::unique_ptr<cluster::Relay> relay;
-  std::set<Partition> silent;
-  bool loses_replies = false;
-
- private:
-  std::map<std::uint64_t, OnResult> clients_;
-  std::vector<std::pair<std::uint64_t, std::string>> open_;
-  std::uint64_t last_client_ = 0;
-};
 
 TEST_F(EntityRelay, SendsTakeEffectOnceThroughLostRepliesAndFailovers) {
   shard.application->on_act([](Outcome& outcome) {
@@ -120,7 +56,7 @@ TEST_F(EntityRelay, DroppedSendsLeaveTheBacklogAtOnceAndTheirLaneGoesOn) {
     fail_over();
     shard.request("Box/a/act");
     const std::uint64_t before = relay->status(shard.stored, {}).backlog_bytes;
-    if (!has_new_leader) relay->work(shard.stored, shard.served);
+    if (!has_new_leader) work(shard.served);
     shard.request(Visit{
         .subject = Visit::Subject::Messages, .action = Visit::Action::Drop, .method = "spam"});
     EXPECT_EQ(shard.visit(Visit::Subject::Messages).size(), 2U);
@@ -276,8 +212,8 @@ TEST_F(EntityRelay, APartitionThatLeavesAndReturnsWithOpenWorkViolatesNoAssertio
     outcome.tasks = {{"work", "[]", Continuation{"done", "[]"}}};
   });
   shard.request("Box/a/act");
-  relay->work(shard.stored, shard.served);
-  relay->work(shard.stored, {});
+  work(shard.served);
+  work({});
   run_for(1s);
   ASSERT_EQ(runner->attempts.size(), 2U);
   runner->attempts[0].second({.text = "1"});
@@ -304,9 +240,10 @@ TEST_F(EntityRelay, AMessageThatIsAddedOutOfOrderViolatesAnAssertion) {
 TEST_F(EntityRelay, ATaskThatIsAddedTwiceViolatesAnAssertion) {
   const base::CheckTrap trap;
   PartitionCalls calls(*this, "app");
-  TaskQueue tasks(parts, calls, shard.application->schema(), *runner);
-  tasks.add({1, 5}, {}, {});
-  EXPECT_THROW(tasks.add({1, 5}, {}, {}), base::CheckFailed);
+  Attempts attempts(parts, runner);
+  TaskQueue tasks(parts, calls, shard.application->schema(), attempts);
+  tasks.add({1, 5}, {});
+  EXPECT_THROW(tasks.add({1, 5}, {}), base::CheckFailed);
 }
 
 TEST_F(EntityRelay, ASecondResultOfOneRequestViolatesAnAssertion) {

@@ -44,6 +44,7 @@ class ScriptedApplication final : public Application {
   void on_act(const std::function<void(Outcome&)>& change) {
     behaviors["act"] = [change](const Event&, Environment&, Outcome& outcome) { change(outcome); };
   }
+  Schema::Task& task() { return schema_.tasks.front(); }
   void set_concurrency(std::uint32_t count) { schema_.tasks.front().concurrency = count; }
   void throws_in(const std::string& method) {
     behaviors[method] = [](const Event&, Environment&, Outcome&) {

@@ -1,0 +1,241 @@
+#include "entities/task_steps.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
+#include "entities/blake2b.hpp"
+#include "entities/partition_calls.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(100);
+constexpr base::Duration kRetryDelayMax = std::chrono::seconds(30);
+/// Results may exceed the capacity by this much. Without a bound, a result that starts the next
+/// task could fill the memory.
+constexpr std::size_t kResultReserveBytes = std::size_t{64} << 20;
+
+/// One open task during one step. It borrows its arguments.
+class TaskStep {
+ public:
+  TaskStep(ShardStep& step, const OpenTask& open, std::uint64_t sequence)
+      : step_(step),
+        open_(open),
+        id_{partition_of(open.entity.key), sequence},
+        schema_(step.host.application->schema()),
+        known_(schema_.stored_task(open.task.name)),
+        progress_(step.records.get<TaskProgress>(task_key(open.entity, sequence))
+                      .value_or(TaskProgress{})) {}
+
+  Reply finish(const TaskResult& result, std::uint32_t attempt) {
+    if (result.ends_task()) return end(result, Observation::Kind::Ended);
+    if (progress_.is_unstorable) return {};
+    if (result.end == TaskResult::End::Expired) return expire();
+    if (result.end != TaskResult::End::Unstorable) return record_failure(result, attempt);
+    if (progress_.is_orphan || !open_.task.then)
+      return end({TaskResult::End::Returned, "null"}, Observation::Kind::Ended);
+    progress_.is_unstorable = true;
+    progress_.attempts = std::max(progress_.attempts, attempt);
+    return park("it has returned, but its result cannot be stored: " + result.text);
+  }
+
+  void erase() {
+    step_.records.erase(outbox_key(id_.partition, id_.sequence));
+    step_.records.erase(task_key(open_.entity, id_.sequence));
+  }
+
+  void retry() {
+    progress_ = {.is_orphan = progress_.is_orphan,
+                 .attempts = std::max(progress_.attempts, progress_.failures),
+                 .since = now()};
+    store();
+  }
+
+  void refuse(const TaskResult& result) {
+    if (const auto message = remove(result, Observation::Kind::Refused)) {
+      step_.park(*message, nullptr, &open_.task);
+      step_.review_parked();
+    }
+  }
+
+ private:
+  base::Duration now() { return step_.records.now(id_.partition); }
+  void store() { step_.records.put(task_key(open_.entity, id_.sequence), progress_); }
+
+  std::string describe() const {
+    return fmt::format("task {} ({}-{})", schema_.shown_task(open_.task.name), id_.partition,
+                       id_.sequence);
+  }
+  void log(base::Severity severity, const std::string& text) {
+    step_.effects.write_log(severity, text_of(schema_.shown(open_.entity)) + ": " + text);
+  }
+
+  Reply park(std::string reason) {
+    progress_.error = std::move(reason);
+    step_.effects.count_state("task parked");
+    log(base::Severity::Error, fmt::format("{} is parked: {}", describe(), progress_.error));
+    store();
+    return {};
+  }
+
+  Reply expire() {
+    if (!known_ || !known_->give_up_after) return {};
+    if (!progress_.since) {
+      progress_.since =
+          now() - std::max(step_.records.unix_time() - open_.unix_time, base::Duration());
+      store();
+    }
+    return now() >= *progress_.since + *known_->give_up_after ? give_up() : Reply{};
+  }
+
+  Reply record_failure(const TaskResult& result, std::uint32_t attempt) {
+    if (progress_.is_parked(step_.host.code)) return {};
+    const std::uint32_t reported = std::max(progress_.attempts, progress_.failures);
+    if (result.retry_after)
+      progress_.retry_at = now() + std::clamp(*result.retry_after, base::Duration(), kDelayMax);
+    if (attempt != 0 && attempt <= reported) {
+      step_.effects.count_state("second report of an attempt ignored");
+      store();
+      return {};
+    }
+    progress_.attempts = attempt != 0 ? attempt : reported + 1;
+    progress_.error = result.text;
+    const bool counts = result.end != TaskResult::End::Interrupted;
+    if (counts) ++progress_.failures;
+    if (counts && known_ && known_->attempts && progress_.failures >= *known_->attempts)
+      return give_up();
+    if (result.end == TaskResult::End::Crashed) {
+      if (std::exchange(progress_.crashed_code, step_.host.code) != step_.host.code)
+        progress_.crashes = 0;
+      if (++progress_.crashes >= TaskProgress::kCrashesMax)
+        return park(fmt::format("it has crashed {} times: {}", progress_.crashes, result.text));
+    }
+    if (!result.retry_after) progress_.retry_at = now() + back_off(counts ? progress_.failures : 1);
+    if (std::has_single_bit(progress_.attempts))
+      log(base::Severity::Warning, fmt::format("attempt {} of {} will be repeated: {}",
+                                               progress_.attempts, describe(), result.text));
+    store();
+    return {};
+  }
+
+  /// The jitter spreads out the tasks that have failed together.
+  base::Duration back_off(std::uint32_t failures) const {
+    const base::Duration delay = backoff(failures, kFirstRetryDelay, kRetryDelayMax);
+    const std::uint64_t jitter =
+        base::fnv1a(fmt::format("{}/{}/{}", progress_.attempts, id_.sequence, id_.partition)) % 251;
+    return delay - delay * static_cast<std::int64_t>(jitter) / 1000;
+  }
+
+  Reply give_up() {
+    return end(giving_up(progress_.failures, progress_.error), Observation::Kind::GaveUp);
+  }
+
+  Reply end(const TaskResult& result, Observation::Kind kind) {
+    if (Limits::used_bytes(step_.records.table()) >=
+        step_.host.limits.capacity + kResultReserveBytes)
+      return limit_reached("the shard is full", Limits::kCapacity);
+    if (const auto message = remove(result, kind))
+      step_.dispatch(*message, ShardStep::Capacity::Waived, &open_.task);
+    return {};
+  }
+
+  /// Returns the event for the entity, if one waits for this result.
+  std::optional<Message> remove(const TaskResult& result, Observation::Kind kind) {
+    erase();
+    Message message{.from = open_.entity, .sequence = id_.sequence};
+    step_.observe({kind, message, {.text = kind == Observation::Kind::Ended ? "" : result.text}});
+    std::optional<Event> event =
+        progress_.is_orphan ? std::nullopt : event_after(open_.entity, open_.task, result);
+    const bool is_ignored = !event && !progress_.is_orphan;
+    if (kind == Observation::Kind::GaveUp) {
+      step_.effects.count_state("task gave up");
+      log(base::Severity::Warning,
+          fmt::format("{} has ended{}: {}", describe(),
+                      is_ignored ? ", and no method takes its refusal" : "", result.text));
+    } else if (is_ignored && result.end == TaskResult::End::Refused) {
+      log(base::Severity::Warning,
+          fmt::format("task {} was refused, and no method takes its refusal: {}",
+                      schema_.shown_task(open_.task.name), base::shown(result.text)));
+    }
+    if (!event) return std::nullopt;
+    message.event = *std::move(event);
+    return message;
+  }
+
+  ShardStep& step_;
+  const OpenTask& open_;
+  const OutboxId id_;
+  const Schema& schema_;
+  const Schema::Task* const known_;  // null if this code has no such task
+  TaskProgress progress_;
+};
+
+std::optional<OpenTask> open_task(const Transaction& records, OutboxId id) {
+  auto outgoing = records.get<Outgoing>(outbox_key(id.partition, id.sequence));
+  OpenTask* const open = outgoing ? std::get_if<OpenTask>(&*outgoing) : nullptr;
+  return open ? std::optional(std::move(*open)) : std::nullopt;
+}
+
+}  // namespace
+
+Reply finish_attempt(ShardStep& step, const Finish& finish) {
+  const auto open = open_task(step.records, {finish.partition, finish.sequence});
+  if (open && (finish.task_id.empty() || finish.task_id == open->id))
+    return TaskStep(step, *open, finish.sequence).finish(finish.result, finish.attempt);
+  step.effects.count_state("second result of a task ignored");
+  return {};
+}
+
+void cancel_tasks(ShardStep& step, const EntityId& entity,
+                  const std::vector<TaskCancellation>& cancellations) {
+  if (cancellations.empty()) return;
+  const std::set<TaskCancellation> wanted(cancellations.begin(), cancellations.end());
+  const table::Table before = step.records.table();
+  before.scan(prefix_of(Space::TaskIndex, entity), {}, [&](table::Table::Entry index) {
+    const OutboxId id{partition_of(entity.key), sequence_in(index.key)};
+    const auto open = open_task(step.records, id);
+    if (open && wanted.contains({open->task.name, open->task.arguments})) {
+      step.effects.count_state("task cancelled");
+      TaskStep(step, *open, id.sequence).erase();
+    }
+    return true;
+  });
+  const std::string results = parked_prefix(entity, Event::Cause::Result);
+  if (!before.first(results)) return;
+  std::set<std::string> digests;
+  for (const auto& [name, arguments] : wanted) digests.insert(digest_of_task(name, arguments));
+  before.scan(results, {}, [&](table::Table::Entry parked) {
+    if (digests.contains(cluster::decode_stored<Parked>(parked.value).task))
+      step.records.erase(std::string(parked.key));
+    return true;
+  });
+}
+
+std::string digest_of_task(const std::string& name, const std::string& arguments) {
+  return blake2b_128(name + '\0' + arguments);
+}
+
+void drop_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence) {
+  TaskStep(step, open, sequence).erase();
+  step.observe({Observation::Kind::Dropped, {.from = open.entity, .sequence = sequence}});
+}
+
+void retry_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence) {
+  TaskStep(step, open, sequence).retry();
+}
+
+void refuse_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence,
+                 const std::string& reason) {
+  TaskStep(step, open, sequence).refuse(checked_result(refusal(reason)));
+}
+
+}  // namespace ovid::entities
