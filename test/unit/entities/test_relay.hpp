@@ -62,7 +62,7 @@ class EntityRelay : public testing::Test, public cluster::Calls {
     cluster::TaskClaims claims;
     if (drain) drain->add_to(claims);
     relay->attempts().add_to(claims);
-    for (const OutboxId id : claims.running)
+    for (const cluster::OutboxId id : claims.running)
       if (relay->has_ended(id, shard.stored)) claims.ended.insert(id);
     relay->work({shard.stored, served, claims, shard.elapsed - timestamp_age, drain_time});
     if (drain) drain->work(claims);
