@@ -61,6 +61,9 @@ void Attempts::ended(OutboxId id, const TaskAttempt& attempt, TaskResult result)
     return set_result(id, add(id, attempt), std::move(result));
   }
   Entry& entry = found->second;
+  // The next leader may have other code, which is not to blame.
+  if (result.end == TaskResult::End::Crashed && limits_[id.partition].running != base::kNever)
+    result.end = TaskResult::End::Failed;
   const bool counts = result.is_final() ? !entry.result || !entry.result->ends_task()
                                         : !entry.result && attempt.number == entry.number;
   if (counts) set_result(id, entry, std::move(result));

@@ -33,7 +33,10 @@ class ShardRelay final : public cluster::Relay {
     if (has_unread_) read_outbox(committed);
     lanes_.work(committed);
     attempts_->work(shard.claims);
-    tasks_.work(shard);
+    // The tasks that a former leader runs take up room, but only once they have been read.
+    View for_tasks = shard;
+    for_tasks.starts_tasks &= !has_unread_ || shard.claims.running.empty();
+    tasks_.work(for_tasks);
     census_.work(committed, box_.now());
   }
 

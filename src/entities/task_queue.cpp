@@ -17,6 +17,8 @@ constexpr base::Duration kTaskPollInterval = std::chrono::milliseconds(50);
 constexpr std::size_t kTasksPerSweep = 256;
 /// Any number of tasks may become due together, and must not stall the box.
 constexpr int kReviewsPerTurn = 8192;
+/// Results wait behind these requests.
+constexpr std::size_t kOpenExpiriesMax = 256;
 
 }  // namespace
 
@@ -64,7 +66,8 @@ void TaskQueue::forget(Partition partition) {
 }
 
 base::Time TaskQueue::deadline() const {
-  if (attempts_.has_settled()) return box_.now();
+  if (attempts_.has_settled() || (!expiring_.empty() && open_expiries_ < kOpenExpiriesMax))
+    return box_.now();
   return std::min({due_.empty() ? base::kNever : due_.begin()->first, poll_at_,
                    unswept_ > 0 ? sweep_at_ : base::kNever});
 }
@@ -82,6 +85,7 @@ void TaskQueue::work(const View& shard) {
        --left)
     review(due_.begin()->second, shard);
   if (unswept_ > 0 && box_.now() >= sweep_at_) sweep(shard);
+  request_expiries();
   poll_at_ = base::kNever;
   if (shard.starts_tasks) start_ready(shard);
 }
@@ -90,7 +94,7 @@ void TaskQueue::follow(const View& shard) {
   const std::uint64_t changes = usage_of(shard.committed, Space::TaskIndex).changes;
   if (std::exchange(changes_, changes) != changes) unswept_ = tasks_.size();
   if (!clock_ || clock_->elapsed != shard.elapsed) {
-    // A new leader may begin with an old timestamp, from which it has derived late deadlines.
+    // A new leader lags until it has read its voters' clocks, and so derives late deadlines.
     if (clock_ &&
         shard.elapsed - clock_->elapsed > box_.now() - clock_->seen_at + kTaskPollInterval)
       unswept_ = tasks_.size();
@@ -131,7 +135,7 @@ void TaskQueue::review(OutboxId id, const View& shard) {
   if (found == tasks_.end()) return;
   Entry& entry = found->second;
   if (!shard.committed.find(outbox_key(id.partition, id.sequence))) {
-    if (entry.was_offered) attempts_.cancel(id, entry.task_id);
+    if (entry.was_offered || attempts_.contains(id)) attempts_.cancel(id, entry.task_id);
     return remove(id);
   }
   if (entry.state == State::Expiring) return;
@@ -145,34 +149,45 @@ void TaskQueue::review(OutboxId id, const View& shard) {
       known && known->give_up_after && !progress.is_unstorable)
     expiry =
         progress.since ? when(*progress.since + *known->give_up_after, id.partition, shard) : now;
-  if (expiry <= now && !attempts_.is_reporting(id)) return expire(id, entry);
+  if (expiry <= now && !attempts_.is_reporting(id)) {
+    expiring_.push_back(id);
+    return enter(id, entry, State::Expiring);
+  }
   if (attempts_.contains(id))
     return enter(id, entry, State::Busy, expiry <= now ? base::kNever : expiry);
 
+  const base::Time retry = progress.retry_at ? when(*progress.retry_at, id.partition, shard) : now;
   if (claimed_.contains(id) && !entry.held_until) {
     entry.held_until = now + cluster::with_drain_margin(shard.drain_time);
-    entry.attempts = std::max(entry.attempts, progress.attempts + 1);
+    // The list lags, so it may still name an attempt whose failure has been recorded.
+    if (retry <= now) entry.attempts = std::max(entry.attempts, progress.attempts + 1);
   }
   if (claimed_.contains(id) && now < *entry.held_until)
     return enter(id, entry, State::Held, std::min(expiry, *entry.held_until));
   if (progress.is_parked(box_.code)) return enter(id, entry, State::Parked, expiry);
-  const base::Time retry = progress.retry_at ? when(*progress.retry_at, id.partition, shard) : now;
   if (retry > now) return enter(id, entry, State::Waiting, std::min(expiry, retry));
   if (entry.state != State::Ready)
     entry.turn = now + (progress.failures > 0 ? kRetryYield : base::Duration());
   enter(id, entry, State::Ready, expiry);
 }
 
-/// The shard checks the deadline by its own time, so the task may have to ask again.
-void TaskQueue::expire(OutboxId id, Entry& entry) {
-  enter(id, entry, State::Expiring);
-  calls_.call(Finish{id.partition, id.sequence, {TaskResult::End::Expired}, entry.task_id},
-              [this, id](const std::optional<std::string>& reply) {
-                const auto found = tasks_.find(id);
-                if (found == tasks_.end() || found->second.state != State::Expiring) return;
-                enter(id, found->second, State::Waiting,
-                      box_.now() + (reply ? kTaskPollInterval : std::chrono::seconds(1)));
-              });
+/// The shard checks the deadline by its own time, so a task may have to ask again.
+void TaskQueue::request_expiries() {
+  for (; !expiring_.empty() && open_expiries_ < kOpenExpiriesMax; expiring_.pop_front()) {
+    const OutboxId id = expiring_.front();
+    if (!tasks_.contains(id)) continue;
+    const auto on_reply = [this, id](const std::optional<std::string>& reply) {
+      --open_expiries_;
+      const auto found = tasks_.find(id);
+      if (found == tasks_.end() || found->second.state != State::Expiring) return;
+      enter(id, found->second, State::Waiting,
+            box_.now() + (reply ? kTaskPollInterval : std::chrono::seconds(1)));
+    };
+    ++open_expiries_;
+    calls_.call(
+        Finish{id.partition, id.sequence, {TaskResult::End::Expired}, tasks_.at(id).task_id},
+        on_reply);
+  }
 }
 
 void TaskQueue::start_ready(const View& shard) {

@@ -5,6 +5,7 @@
 // review(), derives it again whenever one of those may have changed.
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,7 +46,7 @@ class TaskQueue {
     Busy,      ///< This relay has an unsettled attempt.
     Held,      ///< A former leader has one.
     Parked,    ///< until an operator retries it
-    Expiring,  ///< The shard has been asked to let it give up.
+    Expiring,  ///< The shard is being asked to let it give up.
   };
   struct Entry {
     std::string name;
@@ -75,7 +76,7 @@ class TaskQueue {
   void remove(OutboxId id);
   /// Does nothing if the queue does not have the task.
   void review(OutboxId id, const View& shard);
-  void expire(OutboxId id, Entry& entry);
+  void request_expiries();
   /// Returns when the time of a partition reaches `time`, by the clock of this box.
   base::Time when(base::Duration time, Partition partition, const View& shard) const;
   void follow(const View& shard);
@@ -92,7 +93,9 @@ class TaskQueue {
   std::set<std::pair<base::Time, OutboxId>> due_;
   std::set<std::pair<base::Duration, OutboxId>> by_age_;  // without the parked tasks
   std::size_t parked_ = 0;
-  std::set<OutboxId> claimed_;  // by former leaders
+  std::set<OutboxId> claimed_;     // by former leaders
+  std::deque<OutboxId> expiring_;  // those without a request yet
+  std::size_t open_expiries_ = 0;
   std::optional<Clock> clock_;
   base::Time poll_at_ = base::kNever;  // while the runner is not ready
   // Steps cancel, drop and retry tasks without telling the relay, so it looks at all of them in

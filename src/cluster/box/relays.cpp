@@ -123,7 +123,7 @@ bool Relays::work() {
     running.relay->work({.committed = machine->table(),
                          .served = served,
                          .claims = claims_in(claims_, running.agent),
-                         .elapsed = machine->state().timestamp.time.elapsed,
+                         .elapsed = replicas_.term(group)->timekeeper().estimate().elapsed,
                          .drain_time = drain_time(running.agent, running.type),
                          .starts_tasks = may_start_tasks(group, running),
                          .is_draining = box_.draining});

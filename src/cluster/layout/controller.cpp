@@ -120,11 +120,12 @@ GroupId still_serving(const Layout& layout) {
 }
 
 std::string awaited_retirement(const Layout& layout, const Reports& reports) {
+  const GroupId group = still_serving(layout);
+  // A departing group keeps its relay until it is fenced.
   for (const auto& [box, report] : reports)
-    if (!layout.change->target.boxes.contains(report.box) && !report.claims.empty())
+    if (group == 0 && !layout.change->target.boxes.contains(report.box) && !report.claims.empty())
       return fmt::format("waiting for the running tasks of box {} before it is removed",
                          report.box);
-  const GroupId group = still_serving(layout);
   if (group == 0) return awaited_messages(layout, reports);
   for (const auto& [box, report] : reports)
     if (report.drained < layout.version)

@@ -114,6 +114,27 @@ TEST(Draining, ABoxIsRemovedOnlyAfterItsTasks) {
   EXPECT_FALSE(grid.layout(rest[0]).change.has_value());
 }
 
+TEST(Draining, OneChangeRemovesABoxAndTheShardThatItLeads) {
+  BusyGrid grid(3, 1);
+  grid.place("ab", 1, 2);
+  grid.apply();
+  grid.run(5000);
+  grid.expect_each_task_once();
+  grid.settle();
+}
+
+TEST(Draining, ARequestedDelayOutlastsAFailoverOfAnIdleShardAndNoMore) {
+  BusyGrid grid;
+  grid.tasks->end_all({entities::TaskResult::End::Failed, "429", 20s});
+  grid.run(15'000);
+  const char old = grid.leader();
+  grid.kill({&old, 1});
+  grid.run(4500);
+  EXPECT_EQ(grid.tasks->starts, kDrainedTasks);
+  grid.run(1500);
+  EXPECT_EQ(grid.tasks->starts, 2 * kDrainedTasks);
+}
+
 TEST(Draining, NeedsLevelFive) {
   BusyGrid grid(1, 3, {cluster::kLevels.min, 4});
   EXPECT_TRUE(grid.drains(grid.leader(), 10));

@@ -285,6 +285,15 @@ TEST_F(EntityTasks, AnAttemptThatWasHandedOverSeesACancellation) {
   EXPECT_FALSE(drain->is_busy());
 }
 
+TEST_F(EntityTasks, AnAttemptSeesACancellationAfterItsPartitionHasReturned) {
+  drain_time = 2s;
+  begin("a");
+  work({});
+  run_for(1s);
+  cancel("a");
+  EXPECT_TRUE(is_signalled(0));
+}
+
 TEST_F(EntityTasks, APartitionThatLeavesAndReturnsKeepsItsAttempt) {
   drain_time = 2s;
   begin("a");
