@@ -120,6 +120,11 @@ void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
     is_booting_ = false;
 }
 
+void BoxWorkers::stop() {
+  is_stopped_ = true;
+  for (const auto& [key, worker] : tasks_) worker->stop();
+}
+
 void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
                         std::vector<std::string>& warnings) const {
   const auto add = [&](const Restarts& restarts, const char* role, const std::string& name,
@@ -140,7 +145,11 @@ void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std:
                                      kReportedHandlerTime.count()));
     }
   }
-  for (const auto& [key, worker] : tasks_) add(worker->restarts(), "task", key.first, false);
+  for (const auto& [key, worker] : tasks_) {
+    add(worker->restarts(), "task", key.first, false);
+    for (const std::string& warning : worker->warnings(net::now()))
+      warnings.push_back(fmt::format("the task worker of {} {}", key.first, warning));
+  }
 }
 
 template <typename Visit>

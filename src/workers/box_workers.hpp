@@ -46,7 +46,7 @@ class BoxWorkers final : public net::Source {
   void follow(const cluster::Spec& spec, const std::string& box);
   void on_timeout(OnTimeout observer) { on_timeout_ = std::move(observer); }
   /// Starts no further attempt of a task. For a box that shuts down.
-  void stop() { is_stopped_ = true; }
+  void stop();
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
   /// again is only a warning, since the rollout of changed files is its remedy.
   /// But if the box still leads a shard of a type whose handlers it cannot run, that shard is down.

@@ -227,12 +227,9 @@ entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attemp
 }
 
 entities::TaskResult WorkerApplication::fake_in(Child child, const entities::TaskAttempt& attempt,
-                                                entities::Environment& environment) try {
+                                                entities::Environment& environment) {
   const auto choose = [&](std::uint32_t count) { return environment.choose(count); };
   return task_result_in(ask(task_request("fake", attempt), choose, child));
-} catch (const nlohmann::json::exception& error) {
-  return {entities::TaskResult::End::Failed,
-          fmt::format("the worker's reply is malformed: {}", error.what())};
 }
 
 void WorkerLoader::search_beside(const std::string& file) {

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <iterator>
+#include <limits>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -16,7 +17,6 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
-#include "entities/json_parts.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -70,13 +70,6 @@ void append_quoted(std::string& to, std::string_view text) {
     plain = special + 1;
   }
   to += '"';
-}
-
-/// Returns a lower bound on the bytes that JSON has once its escape sequences are decoded.
-std::size_t decoded_bytes_min(std::string_view json) {
-  constexpr std::size_t kEscapeBytesMax = 6;
-  const auto escapes = static_cast<std::size_t>(std::ranges::count(json, '\\'));
-  return json.size() - std::min(json.size(), escapes * (kEscapeBytesMax - 1));
 }
 
 double protocol_seconds(base::Duration duration) {
@@ -154,6 +147,24 @@ void describe_methods(entities::Schema::Type& type, const nlohmann::json& method
   }
 }
 
+void describe_limits(entities::Schema::Task& task, const nlohmann::json& described) {
+  if (const nlohmann::json& attempts = reply_field(described, "attempts"); !attempts.is_null()) {
+    constexpr std::uint32_t kAttemptsMax = std::numeric_limits<std::uint32_t>::max();
+    if (!attempts.is_number_integer() || attempts < 1 || attempts > kAttemptsMax)
+      throw std::runtime_error(
+          fmt::format("task {} has the attempts {}; expected an integer from 1 to {}", task.name,
+                      base::shown(attempts.dump()), kAttemptsMax));
+    task.attempts = attempts.get<std::uint32_t>();
+  }
+  const nlohmann::json& seconds = reply_field(described, "give_up_after");
+  if (seconds.is_null()) return;
+  task.give_up_after = protocol_duration(seconds.is_number() ? seconds.get<double>() : 0);
+  if (*task.give_up_after <= base::Duration() || *task.give_up_after > entities::kDelayMax)
+    throw std::runtime_error(fmt::format(
+        "task {} has the give_up_after {}; expected positive seconds, and at most 100 years",
+        task.name, base::shown(seconds.dump())));
+}
+
 std::optional<entities::Continuation> continuation_in(const nlohmann::json& next, bool is_checked) {
   if (next.is_null()) return std::nullopt;
   return entities::Continuation{reply_text(next, "method"),
@@ -179,6 +190,8 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
     outcome.tasks.push_back({reply_text(each, "name"), arguments(each),
                              continuation_in(reply_field(each, "then"), is_checked),
                              continuation_in(reply_field(each, "otherwise"), is_checked)});
+  for (const nlohmann::json& each : reply_field(reply, "cancellations"))
+    outcome.cancellations.push_back({reply_text(each, "name"), arguments(each)});
 }
 
 std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
@@ -193,6 +206,28 @@ std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
   std::istringstream lines(reply_text(reply, "traceback"));
   for (std::string line; std::getline(lines, line);) log.push_back({Severity::Error, line});
   return log;
+}
+
+entities::TaskResult end_of_attempt(const nlohmann::json& reply, bool is_checked) {
+  using End = entities::TaskResult::End;
+  const auto has = [&](std::string_view name) { return !reply_field(reply, name).is_null(); };
+  if (has("result")) {
+    std::string result = reply_text(reply, "result");
+    // checked_result() rejects a result that is too large, so that one need not be read.
+    if (is_checked || result.size() > entities::kJsonBytesMax || nlohmann::json::accept(result))
+      return {End::Returned, std::move(result)};
+    return {End::Unstorable,
+            "the result is not JSON, or has a lone surrogate: " + base::shown(result)};
+  }
+  if (has("refusal")) return entities::refusal(reply_text(reply, "refusal"));
+  if (has("unstorable")) return {End::Unstorable, reply_text(reply, "unstorable")};
+  if (has("postponed")) return {End::Interrupted, reply_text(reply, "postponed"), kPostponement};
+  if (!has("error")) return {End::Failed, "the worker's reply has no outcome"};
+  entities::TaskResult failure{End::Failed, reply_text(reply, "error")};
+  if (has("retry_after"))
+    failure.retry_after = std::clamp(protocol_duration(reply_field_or(reply, "retry_after", 0.0)),
+                                     base::Duration(), entities::kDelayMax);
+  return failure;
 }
 
 }  // namespace
@@ -213,6 +248,7 @@ entities::Schema schema_in(const nlohmann::json& hello) {
     if (task.timeout <= base::Duration() || task.concurrency == 0)
       throw std::runtime_error(
           fmt::format("the timeout and the concurrency of task {} must be positive", task.name));
+    describe_limits(task, each);
   }
   return schema;
 }
@@ -261,36 +297,6 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
           fmt::format("the worker's reply is malformed: {}", error.what())};
 }
 
-std::string error_for_excess(std::string_view line) {
-  // The names of an effect's fields, and its entity's type, do not count towards the limit.
-  constexpr std::size_t kUncountedBytesMax = 320;
-  constexpr std::size_t kEffectBytesMin = 128;  // as checked_outcome() counts
-  if (line.size() <= entities::kJsonBytesMax) return {};
-  std::size_t effect_bytes = 0;
-  std::string error;
-  std::string kept;
-  bool has_returned = false;
-  for (const auto& [name, value] : entities::json_parts(line)) {
-    if (name == "id" || name == "used_time" || name == "choices")
-      kept += fmt::format(R"("{}":{},)", name, value);
-    has_returned |= name == "result" && value != "null";
-    if ((name == "state" || name == "result") &&
-        decoded_bytes_min(value) > entities::kEffectsBytesMax)
-      error = fmt::format("the {} has over {} bytes; the limit is {}", name,
-                          entities::kEffectsBytesMax, entities::kJsonBytesMax);
-    if (name != "sends" && name != "timers" && name != "tasks") continue;
-    for (const entities::JsonPart& effect : entities::json_parts(value))
-      effect_bytes += kEffectBytesMin +
-                      std::max(decoded_bytes_min(effect.value), kUncountedBytesMax) -
-                      kUncountedBytesMax;
-  }
-  if (effect_bytes > entities::kEffectsBytesMax)
-    error =
-        fmt::format("the sum of the sends, timers and tasks has at least {} bytes; the limit is {}",
-                    effect_bytes, entities::kEffectsBytesMax);
-  return has_returned && !error.empty() ? fmt::format(R"({{{}"error":"{}"}})", kept, error) : "";
-}
-
 bool has_used_time(const nlohmann::json& reply) {
   return reply_field(reply, "used_time") == true;
 }
@@ -306,13 +312,17 @@ nlohmann::json task_request(const char* type, const entities::TaskAttempt& attem
           {"timeout", protocol_seconds(attempt.timeout)}};
 }
 
-entities::TaskResult task_result_in(const nlohmann::json& reply) {
+entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked) {
   using End = entities::TaskResult::End;
-  if (!reply_field(reply, "result").is_null())
-    return {End::Returned, reply_json(reply, "result", "null")};
-  if (!reply_field(reply, "refusal").is_null())
-    return {End::Refused, nlohmann::json(reply_text(reply, "refusal")).dump()};
-  return {End::Failed, reply.at("error").get<std::string>()};
+  try {
+    return entities::checked_result(end_of_attempt(reply, is_checked));
+  } catch (const nlohmann::json::exception& error) {
+    // A task that has returned has done its work, whatever else is wrong with its reply.
+    const bool has_returned =
+        !reply_field(reply, "result").is_null() || !reply_field(reply, "unstorable").is_null();
+    return {has_returned ? End::Unstorable : End::Failed,
+            fmt::format("the worker's reply is malformed: {}", error.what())};
+  }
 }
 
 }  // namespace ovid::workers

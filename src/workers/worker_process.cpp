@@ -18,12 +18,16 @@
 #include "drivers/disk/folder.hpp"
 #include "drivers/net/now.hpp"
 #include "os/parent_death.hpp"
+#include "workers/reply_line.hpp"
 #include "workers/worker_messages.hpp"
 
 namespace ovid::workers {
 namespace {
 
 constexpr int kWorkerProtocol = 1;
+/// An earlier box ignores the fields of these, so a library uses only those that `hello` lists.
+constexpr std::array kWorkerFeatures{"cancel_tasks", "task_limits", "retry_after",
+                                     "unstorable_results"};
 constexpr std::size_t kWorkerReplyBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 /// This limits what one turn of the box reads from each descriptor.
@@ -91,8 +95,9 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
                               child_->pid());
   nlohmann::json hello{{"type", "hello"},
                        {"protocol", kWorkerProtocol},
-                       {"role", runs_tasks ? "tasks" : "handlers"}};
-  if (!runs_tasks && !setup.program.sources.empty()) hello["sources"] = setup.program.sources;
+                       {"role", runs_tasks ? "tasks" : "handlers"},
+                       {"features", kWorkerFeatures}};
+  if (!setup.program.sources.empty()) hello["sources"] = setup.program.sources;
   request(hello, [this](nlohmann::json& reply) { greeted(reply); });
 }
 
@@ -257,8 +262,7 @@ bool WorkerProcess::read_replies() {
 }
 
 void WorkerProcess::receive(std::string_view line) try {
-  const std::string error = setup_.role == Role::Handlers ? error_for_excess(line) : "";
-  auto reply = nlohmann::json::parse(error.empty() ? line : error);
+  nlohmann::json reply = reply_in(line);
   const auto answered = open_.extract(reply.at("id").get<std::uint64_t>());
   if (answered.empty()) return reject("has replied to no open request: " + base::shown(line));
   answered.mapped()(reply);
