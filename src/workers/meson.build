@@ -6,6 +6,7 @@ workers_files = files(
   'supervision/lifecycle.cpp',
   'supervision/request_queue.cpp',
   'supervision/restarts.cpp',
+  'supervision/suspects.cpp',
   'task_worker.cpp',
   'worker_application.cpp',
   'worker_messages.cpp',

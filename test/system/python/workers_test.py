@@ -44,6 +44,10 @@ class Chores(Service):
         """Leaves out the worker of the handlers, which starts first."""
         return sorted(processes_with(f"{self.directory}\0chores\0"))[1:]
 
+    def parked(self):
+        return sum(group["application"]["parked"] for group in self.status()["groups"]
+                   if group["application"])
+
     def serves(self, key):
         try:
             return self.it.with_options(timeout=0.5).call(Chore.noted, key, 0) == []
@@ -89,7 +93,23 @@ def test_a_worker_that_ends_is_restarted_and_its_tasks_run_again(box, expression
     (box.directory / "go").touch()
     assert first != second and box.result(bystander) == "(None, 2)"
     box.await_log(logged)
-    wait_until(lambda: box.workers() == [second], "the end of the first worker's processes")
+    shared = box.worker()
+    assert shared not in (first, second)
+    wait_until(lambda: box.workers() == [shared], "the end of all other workers' processes")
+
+
+@pytest.mark.parametrize("crash, starts", [("os._exit(70)", 4), ("os.kill(os.getpid(), 9)", 5)])
+def test_a_task_that_keeps_ending_its_worker_is_parked_and_costs_others_one_attempt(
+        box, crash, starts):
+    bystanders = [box.begin("wait_for('go'), task.attempt") for _ in range(2)]
+    box.worker()
+    box.begin(f"print('crashing', task.attempt), {crash}")
+    wait_until(box.parked, "the parked task")
+    (box.directory / "go").touch()
+    assert [box.result(key) for key in bystanders] == ["(None, 2)"] * 2
+    [parked] = json.loads(box.check("entities", box.file, "it", "tasks", "--json"))
+    assert "a worker that ran only this task has ended" in parked["error"]
+    assert box.log("a").count("task worker: crashing") == starts
 
 
 @pytest.mark.parametrize("command, how", [("run", signal.SIGKILL), ("run", signal.SIGINT),
@@ -125,10 +145,12 @@ def test_hung_tasks_neither_accumulate_nor_starve_others(box):
 def test_a_task_that_blocks_its_whole_worker_starves_no_other(box):
     first = box.worker()
     # The signal stops the threads one by one, so the task must not end meanwhile.
-    stop = f"os.kill({first}, {signal.SIGSTOP:d}), time.sleep(600)"
-    box.it.call(Chore.start_hanging, "stuck", f"os.getpid() == {first} and ({stop})", 1)
+    stop = f"os.kill(os.getpid(), {signal.SIGSTOP:d}), time.sleep(600)"
+    box.it.call(Chore.start_hanging, "stuck", f"print('blocking'), {stop}", 1)
     box.await_log("has not responded")
-    assert box.worker() != first
+    box.await_log("task worker: blocking", 2)
+    assert box.evaluate("task.attempt") == "1" and box.worker() != first
+    assert box.log("a").count("task worker: has not responded") == 1
     wait_until(lambda: not runs(first), "the end of the first worker")
 
 
@@ -136,15 +158,11 @@ def test_no_task_runs_under_other_code_than_that_of_its_box(box):
     box.edit('"first"', '"second"')
     assert box.evaluate("EDITION") == "first"
     os.kill(box.worker(), signal.SIGKILL)
-    [warning] = wait_until(lambda: box.status()["warnings"], "the warning")
-    assert "the task worker of it has found other code" in warning and "restart the box" in warning
-    assert box.healthy()
-    key = box.begin("EDITION")
-    wait_until(lambda: "restart the box" in box.check("entities", box.file, "it", "tasks"),
-               "the remedy in the list of tasks")
+    box.await_log("and is restarted")
+    assert box.evaluate("EDITION") == "first" and not box.status()["warnings"]
     box.stop("a")
     box.start_all()
-    assert box.result(key) == "second" and not box.status()["warnings"]
+    assert box.evaluate("EDITION") == "second"
 
 
 def test_a_box_whose_worker_cannot_start_halts_a_rollout():

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A worker without a library, after docs/internals/worker-protocol.md.
 
-A Probe counts its calls of `run`, whose result is that of a Python expression.
+A Probe counts its calls of `run`, whose result is that of a Python expression. A task
+evaluates one too, and a dict is its whole reply.
 """
 import json
 import os
@@ -68,6 +69,8 @@ def answer(request):
         return {"error": f"unknown field {min(unknown)}"} if unknown else {}
     if request["type"] == "task":
         result = eval(json.loads(request["arguments"])[0])
+        if isinstance(result, dict):
+            return result
         return {"result": json.dumps(result)} if result else {"refusal": 'a "false" result'}
     return {} if request["type"] == "ping" else {"error": "unknown type"}
 

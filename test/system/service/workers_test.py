@@ -107,6 +107,29 @@ class Boxes(unittest.TestCase):
                               self.service.children())
         self.assertEqual(call("/Probe/b/noted?wait=60"), (200, 'a "false" result'))
 
+    def test_no_reply_to_a_task_ends_its_worker_and_a_postponement_is_a_warning(self):
+        service = self.start()
+        call("/Probe/a/start", {"expression": (
+            "[{'error': '\\ud83d'}, {}, {'error': 5}][n] if (n := request['attempt'] - 1) < 3 else "
+            "{'refusal': 'cut \\ud83d'} if os.path.exists('go') else {'postponed': 'no module'}")})
+        wait_until(lambda: "box a: the task worker of it postpones tasks: no module"
+                   in service.status()["warnings"], "the warning")
+        (service.directory / "go").touch()
+        self.assertEqual(call("/Probe/a/noted?wait=60"), (200, "cut \ufffd"))
+        self.assertEqual(service.log("a").count("task worker"), 1)
+
+    def test_tasks_wait_while_their_program_has_changed(self):
+        service = self.start()
+        call("/Probe/a/start", {"expression": "os.getpid()"})
+        worker = call("/Probe/a/noted?wait=60")[1]
+        service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
+        os.kill(worker, signal.SIGKILL)
+        [warning] = wait_until(lambda: service.status()["warnings"], "the warning")
+        self.assertRegex(warning, "the task worker of it has found other code .* restart the box")
+        call("/Probe/b/start", {"expression": "[VERSION, request['attempt']]"})
+        service.install()
+        self.assertEqual(call("/Probe/b/noted?wait=60"), (200, [1, 1]))
+
     def test_printing_and_large_messages_are_harmless(self):
         self.start()
         self.assertEqual(run("os.write(1, (b'x' * 9999 + b'\\n') * 300)"), (200, 3000000))

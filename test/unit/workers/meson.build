@@ -1,5 +1,6 @@
 unit_entities += files(
   'handler_worker_test.cpp',
   'lifecycle_test.cpp',
+  'suspects_test.cpp',
   'worker_messages_test.cpp',
 )
