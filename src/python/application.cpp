@@ -48,10 +48,15 @@ std::int64_t ask_environment(int question, std::uint32_t count) {
   return current_environment->choose(count);
 }
 
+std::optional<base::Duration> duration_from(std::optional<std::int64_t> nanoseconds) {
+  return nanoseconds ? std::optional(base::Duration(*nanoseconds)) : std::nullopt;
+}
+
 entities::Schema schema_from(const py::object& application) {
   using Method = std::tuple<std::string, std::string, int, std::string, std::string>;
   using Type = std::tuple<std::string, std::string, std::vector<Method>>;
-  using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t>;
+  using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t,
+                          std::optional<std::uint32_t>, std::optional<std::int64_t>>;
   const auto [types, tasks] =
       application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
   entities::Schema schema;
@@ -61,8 +66,9 @@ entities::Schema schema_from(const py::object& application) {
       schema.types.back().methods.push_back(
           {name, stored_name, static_cast<entities::Schema::Access>(access), parameters, result});
   }
-  for (const auto& [name, stored_name, timeout, concurrency] : tasks)
-    schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency});
+  for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
+    schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
+                            duration_from(give_up_after)});
   return schema;
 }
 
@@ -90,12 +96,14 @@ entities::Outcome outcome_from(const py::object& given) {
     outcome.sends.push_back({{type, key}, method, std::move(arguments)});
   using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
   for (auto& [method, arguments, delay] : given.attr("timers").cast<std::vector<Timer>>())
-    outcome.timers.push_back({method, std::move(arguments),
-                              delay ? std::optional(base::Duration(*delay)) : std::nullopt});
+    outcome.timers.push_back({method, std::move(arguments), duration_from(delay)});
   for (auto& [name, arguments, then, otherwise] :
        given.attr("tasks").cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
     outcome.tasks.push_back(
         {name, std::move(arguments), continuation(then), continuation(otherwise)});
+  for (auto& [name, arguments] :
+       given.attr("cancellations").cast<std::vector<std::array<std::string, 2>>>())
+    outcome.cancellations.push_back({name, std::move(arguments)});
   for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   return outcome;
@@ -160,10 +168,11 @@ class PythonApplication final : public entities::Application {
     const Gil gil;
     const Watchdog::Watch watch(watchdog_, label_, name.c_str());
     const LentEnvironment lent(environment);
-    const py::tuple result = application_->attr("run_task")(
+    const py::object result = application_->attr("fake")(
         attempt.name, attempt.arguments, attempt.id, attempt.entity.key, attempt.number, *ask_);
-    return {static_cast<entities::TaskResult::End>(result[0].cast<int>()),
-            result[1].cast<std::string>()};
+    return {static_cast<entities::TaskResult::End>(result.attr("end").cast<int>()),
+            result.attr("text").cast<std::string>(),
+            duration_from(result.attr("retry_after_ns").cast<std::optional<std::int64_t>>())};
   }
 
   entities::WorkerProgram worker() const override { return worker_; }
@@ -192,7 +201,9 @@ void bind_entity_enums(py::module_& native) {
   bind_enum<TaskEnd>(native, "TaskEnd",
                      {{"RETURNED", TaskEnd::Returned},
                       {"REFUSED", TaskEnd::Refused},
-                      {"FAILED", TaskEnd::Failed}});
+                      {"FAILED", TaskEnd::Failed},
+                      {"UNSTORABLE", TaskEnd::Unstorable},
+                      {"INTERRUPTED", TaskEnd::Interrupted}});
   using Access = entities::Schema::Access;
   bind_enum<Access>(
       native, "Access",

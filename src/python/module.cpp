@@ -95,6 +95,7 @@ PYBIND11_MODULE(_native, native) {
   native.attr("VERSION") = app::ovid_version();
   native.attr("MESSAGE_BYTES_MAX") = agent::kContentsBytesMax;
   native.attr("VALUE_BYTES_MAX") = agent::kValueBytesMax;
+  native.attr("JSON_BYTES_MAX") = entities::kJsonBytesMax;
   native.attr("TIMER_NS_MAX") = agent::kTimerMax.count();
   native.attr("FIRST_CALL_PORT") = agent::kFirstCallPort;
   native.attr("HELD_MESSAGES_MAX") = agent::kHeldMessagesMax;

@@ -24,7 +24,7 @@ from ._search import constraint, leads_to, sometimes
 from ._signature import InvalidCall
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
-from ._task import Refused, Task, TaskFunction, task
+from ._task import Refused, RetryAfter, Task, TaskFunction, task
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                      invariant)
 
@@ -36,5 +36,5 @@ __all__ = [
     "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
     "Invocation", "invariant", "leads_to", "simulate", "Durable",
     "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
-    "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
+    "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
 ]

@@ -9,15 +9,18 @@ from typing import Any, NamedTuple
 from ._entity import Entity, NotYet
 from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
-from ._errors import explain
+from ._errors import explain, shortened, text_of
 from ._import_record import ImportRecord
 from ._json_form import to_json
 from ._kind import Kind, LoadError, import_module, names_agent
-from ._native import Access, End, Question, TaskEnd
+from ._native import Access, End, Question
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
 from ._step import severity_of
 from ._task import Refused, Task, TaskFunction
+from ._task_result import TaskResult, raised, returned
+
+_REASON_CHARACTERS_MAX = 16384  # The box shortens a reason further, and marks the cut.
 
 
 class Outcome(NamedTuple):
@@ -31,6 +34,7 @@ class Outcome(NamedTuple):
     timers: Sequence[tuple[str, str, int | None]] = ()  # the method, arguments and nanoseconds
     # These have the name, the arguments, `then` and `otherwise`.
     tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
+    cancellations: Sequence[tuple[str, str]] = ()  # the name and the arguments
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
 
 
@@ -51,7 +55,7 @@ class Application:
 
     def __init__(self, path: str, directory: str) -> None:
         self.path, self.directory = path, directory
-        self._import_record = ImportRecord(directory)
+        self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
         self.classes: list[type[Entity]] = list(dict.fromkeys(
@@ -90,14 +94,15 @@ class Application:
                        for method in each.handlers.values()]
             described.append((each.name, each.stored_name, methods))
         return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
-                            each.concurrency) for each in self.tasks.values()]
+                            each.concurrency, each.attempts, each.give_up_after_ns)
+                           for each in self.tasks.values()]
 
     def worker_command(self) -> list[bytes]:
         return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.directory,
                                       self.path]))
 
     def worker_sources(self) -> str:
-        return self._import_record.pack(self.sources)
+        return self.import_record.pack(self.sources)
 
     def _old(self, version: int) -> int | None:
         return version if 0 < version < self.version else None
@@ -146,8 +151,8 @@ class Application:
             text, after = kind.run(handler, values, step, state, self._old(version))
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
-            return Outcome(end, _utf8(text), log=self._log_of(step))
-        if not (step.sends or step.timers or step.tasks or step.log):
+            return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step))
+        if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
             return Outcome(End.RETURNED, text, after, step.deletes)
         return Outcome(
             End.RETURNED, text, after, step.deletes,
@@ -156,6 +161,7 @@ class Application:
             timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],
+            cancellations=[(task.stored_name, encoded) for task, encoded in step.cancellations],
             log=self._log_of(step))
 
     @staticmethod
@@ -164,40 +170,37 @@ class Application:
 
     @staticmethod
     def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str]:
-        if isinstance(error, Refused):
-            return End.REFUSED, error.reason
-        if isinstance(error, NotYet) and step.read_only:
-            return End.NOT_YET, str(error)
-        if isinstance(error, NotYet):
+        cls = type(error)  # isinstance() would run the error's own code.
+        if issubclass(cls, Refused):
+            return End.REFUSED, text_of(error)
+        if issubclass(cls, NotYet) and step.read_only:
+            return End.NOT_YET, text_of(error)
+        if issubclass(cls, NotYet):
             return End.FAILED, f"{explain(error)[0]}: only a method with @ovid.query may raise it"
-        if isinstance(error, InvalidCall) and not has_begun:
-            return End.INVALID, str(error)
+        if issubclass(cls, InvalidCall) and not has_begun:
+            return End.INVALID, text_of(error)
         summary, trace = explain(error)
         if has_begun:
-            step.log += [(severity_of("error"), line) for line in trace.splitlines()]
+            step.log += [(severity_of("error"), line) for line in shortened(trace).splitlines()]
         return End.FAILED, summary
 
-    def run_task(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
-                 environment: Environment | None = None) -> tuple[TaskEnd, str, str]:
-        """Runs one attempt in this thread, or with an environment its fake. It never raises.
+    def task(self, name: str) -> TaskFunction[..., Any]:
+        if name not in self.tasks:
+            raise InvalidCall(f"{self.path} has no task {name}; if it was renamed, keep its stored "
+                              "name with @ovid.stored_as")
+        return self.tasks[name]
 
-        Returns the members of an entities::TaskResult, and the traceback of a failure.
-        """
+    def fake(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
+             environment: Environment) -> TaskResult:
+        """Runs the fake of a task in place of one attempt. It never raises."""
         try:
-            if not (task := self.tasks.get(name)):
-                raise InvalidCall(f"{self.path} has no task {name}; if it was renamed, keep its "
-                                  "stored name with @ovid.stored_as")
-            function = task.function
-            if environment:
-                choose = functools.partial(environment, Question.CHOOSE)
-                function = functools.partial(task.faked, choose)
+            task = self.task(name)
+            faked = functools.partial(task.faked, functools.partial(environment, Question.CHOOSE))
             first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout)
-            result = task.signature.apply(function, first, task.signature.decode(arguments))
-            return TaskEnd.RETURNED, task.signature.encode_result(result), ""
-        except Refused as refusal:
-            return TaskEnd.REFUSED, to_json(refusal.reason), ""
+            value = task.signature.apply(faked, first, task.signature.decode(arguments))
         except BaseException as error:
-            return TaskEnd.FAILED, *explain(error)
+            return raised(error)
+        return returned(task, value)
 
 
 def load(path: str, directory: str) -> Kind | Application:

@@ -4,13 +4,13 @@ import inspect
 from collections.abc import Callable
 from datetime import timedelta
 from random import Random
-from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
 from ._entity_step import Choices, Handler, Step, TaskStart, check_key
 from ._native import Access, Question
 from ._signature import MissingArgument
 from ._step import StepError, severity_of
-from ._task import TaskFunction
+from ._task import DELAY_SECONDS_MAX, TaskFunction
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -18,7 +18,6 @@ E = TypeVar("E", bound="Entity")
 _Declared = TypeVar("_Declared")
 _Method = TypeVar("_Method", bound=Callable[..., object])
 NAME_BYTES_MAX = 128
-_DELAY_SECONDS_MAX = 100 * 365 * 86400
 
 
 class NotYet(Exception):
@@ -75,7 +74,7 @@ def stored_as(name: str, /) -> StoredName:
 class Started(Generic[R]):
     """A task that `Entity.run` has started. Without `then` and `otherwise`, its end is ignored.
 
-    A refusal of a task that has only `then` is logged by a box, and fails a simulation.
+    If a task that has only `then` refuses or gives up, a box logs that, and a simulation fails.
     """
 
     def __init__(self, entity: "Entity", start: TaskStart) -> None:
@@ -91,7 +90,7 @@ class Started(Generic[R]):
 
     def otherwise(self, method: Callable[Concatenate[str, P], object], /, *context: P.args,
                   **named: P.kwargs) -> "Started[R]":
-        """Like `then`, but calls ``method(reason, *context)`` if the task raises `Refused`."""
+        """Like `then`, but calls ``method(reason, *context)`` if the task refuses or gives up."""
         return self._continue("otherwise", method, context, named)
 
     def _continue(self, action: str, method: object, context: Any, named: Any) -> "Started[R]":
@@ -212,30 +211,47 @@ class Entity:
             seconds = seconds.total_seconds()
         if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
             raise TypeError(f"after expects the seconds first, not {seconds!r:.80}")
-        if not 0 <= seconds <= _DELAY_SECONDS_MAX:
+        if not 0 <= seconds <= DELAY_SECONDS_MAX:
             raise ValueError(f"the delay is {seconds!r} seconds; expected 0 seconds to 100 years")
         if self._ovid.deletes:
             raise StepError("a timer that is set after delete would never fire")
         handler = self._ovid.own_target("after", self, method)
         self._ovid.timers.append(
-            (handler, handler.signature.encode_canonically(args, kwargs), round(seconds * 10**9)))
+            (handler, handler.signature.canonical_forms(args, kwargs)[-1], round(seconds * 10**9)))
 
-    def cancel(self, method: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Removes the timer that `after` has set with this method and equal arguments, if any."""
+    @overload
+    def cancel(self, method: TaskFunction[P, object], /, *args: P.args,
+               **kwargs: P.kwargs) -> None: ...
+
+    @overload
+    def cancel(self, method: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None: ...
+
+    def cancel(self, method: object, /, *args: Any, **kwargs: Any) -> None:
+        """Removes this entity's timer, or its open tasks, with equal arguments, if there are any.
+
+        ``self.cancel(self.expire)`` undoes `after`, and ``self.cancel(charge, 450)`` undoes `run`.
+
+        A cancelled task calls neither `then` nor `otherwise`, and gets no further attempt. One that
+        is running can see `Task.cancelled`, but may still take effect.
+        """
+        if isinstance(method, TaskFunction):
+            return self._ovid.cancel_task(method, args, kwargs)
         handler = self._ovid.own_target("cancel", self, method)
         self._ovid.timers.append(
-            (handler, handler.signature.encode_canonically(args, kwargs), None))
+            (handler, handler.signature.canonical_forms(args, kwargs)[-1], None))
 
     def run(self, task: TaskFunction[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Started[R]:
         """Starts a `task` when this step has committed: ``self.run(charge, 450).then(self.paid)``.
 
-        Meanwhile the entity handles other events.
+        Meanwhile the entity handles other events. So that `cancel` can compare the arguments, a
+        dict among them arrives with sorted keys, unless it is annotated as an ``OrderedDict``.
         """
         self._ovid.check("run")
         if not isinstance(task, TaskFunction):
             raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
         self._ovid.check_member(task, task.name)
-        self._ovid.tasks.append(start := TaskStart(task, task.signature.encode(args, kwargs)))
+        start = TaskStart(task, task.signature.canonical_forms(args, kwargs)[0])
+        self._ovid.tasks.append(start)
         return Started(self, start)
 
     def delete(self) -> None:

@@ -68,6 +68,9 @@ class TaskStart:
     otherwise: Continuation | None = None
 
 
+Cancellation = tuple[TaskFunction[..., Any], str]  # with the arguments
+
+
 class Step:
     """Collects the effects of one handler. Without an environment, the entity is only for reading.
 
@@ -75,7 +78,7 @@ class Step:
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
-                 "tasks", "log")
+                 "tasks", "cancellations", "log")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None) -> None:
@@ -85,6 +88,7 @@ class Step:
         self.sends: list[tuple[Handler, str, str]] = []  # with the key and the arguments
         self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds
         self.tasks: list[TaskStart] = []
+        self.cancellations: list[Cancellation] = []  # of the tasks of earlier steps
         self.log: list[tuple[int, str]] = []
 
     def check(self, action: str, changes_state: bool = True) -> Environment:
@@ -113,8 +117,9 @@ class Step:
     def own_target(self, action: str, entity: object, method: Any) -> Handler:
         """Like `target`, for an expression such as ``self.expire``."""
         if getattr(method, "__self__", None) is not entity:
-            raise TypeError(f"{action} expects a method of this entity, such as self.expire, not "
-                            f"{method!r:.80}")
+            other = ", or a function with @ovid.task" if action == "cancel" else ""
+            raise TypeError(f"{action} expects a method of this entity, such as self.expire"
+                            f"{other}, not {method!r:.80}")
         if getattr(getattr(method, "_ovid_handler", None), "owner", None) is not type(entity):
             raise TypeError(f"{action} cannot call the inherited method {method.__name__}; call it "
                             f"from a method that {type(entity).__name__} defines")
@@ -127,6 +132,17 @@ class Step:
             raise TypeError(f"{handler.label} needs a parameter for what {action} passes to it: "
                             "the task's result, even if that is None, or the reason of its refusal")
         return handler, handler.signature.encode(context, named, skip=1)
+
+    def cancel_task(self, task: TaskFunction[..., Any], values: Sequence[Any],
+                    named: Mapping[str, Any]) -> None:
+        self.check("cancel")
+        self.check_member(task, task.name)
+        # Earlier code may have had fewer parameters, and Ovid 0.5.0 has not sorted dicts.
+        forms = dict.fromkeys([*task.signature.canonical_forms(values, named),
+                               task.signature.encode(values, named)])
+        self.tasks = [each for each in self.tasks
+                      if each.task is not task or each.arguments not in forms]
+        self.cancellations += [(task, each) for each in forms]
 
 
 class Choices(random.Random):

@@ -9,6 +9,8 @@ from typing import NoReturn
 from . import _coverage, _native
 
 _INTERNAL = (os.path.dirname(__file__) + os.sep, "<frozen ", "<ovid>")
+_TRACEBACK_CHARACTERS_MAX = 16384
+can_debug = True  # Quitting the debugger ends this process. A box's worker has no debugger.
 
 
 def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
@@ -16,10 +18,26 @@ def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
                                   if not each.filename.startswith(_INTERNAL))
 
 
+def text_of(error: BaseException) -> str:
+    """Returns str(error) with its surrogates escaped, even if the class has a broken __str__."""
+    try:
+        return str.encode(str(error), errors="backslashreplace").decode()
+    except BaseException:
+        return "<exception str() failed>"
+
+
 def explain(error: BaseException) -> tuple[str, str]:
-    """Returns one line that names the place, and the traceback."""
-    if type(error).__name__ == "BdbQuit":
+    """Returns one line that names the place, and the traceback. It never raises."""
+    name: str = vars(type)["__name__"].__get__(type(error))  # A metaclass cannot intercept this.
+    if name == "BdbQuit" and can_debug:
         exit_now(1)
+    try:
+        return _explained(error)
+    except BaseException:
+        return f"{name:.300}: {text_of(error):.300}", ""
+
+
+def _explained(error: BaseException) -> tuple[str, str]:
     shown = traceback.TracebackException.from_exception(error)
     shown.stack = _users(shown.stack)
     places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
@@ -31,6 +49,11 @@ def explain(error: BaseException) -> tuple[str, str]:
         text = f"{type(error).__name__}: {text}".removesuffix(": ")
     text = text[:300] + "".join(f" ({os.path.basename(file)}:{line})" for file, line in places[-1:])
     return text.encode(errors="backslashreplace").decode(), "".join(shown.format())
+
+
+def shortened(trace: str) -> str:
+    """Keeps the end of a traceback. A long line is cut first, so that it displaces no frames."""
+    return "".join(f"{line:.1000}\n" for line in trace.splitlines())[-_TRACEBACK_CHARACTERS_MAX:]
 
 
 def write(descriptor: int, text: str) -> None:

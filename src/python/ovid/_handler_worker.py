@@ -7,6 +7,7 @@ from typing import Any
 
 from ._application import Application, Outcome
 from ._errors import handler_stack, write
+from ._features import Features
 from ._native import End, Question
 from ._step import SEVERITIES
 
@@ -37,13 +38,15 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         "tasks": [{"name": name, "arguments": arguments, "then": _continuation(then),
                    "otherwise": _continuation(otherwise)}
                   for name, arguments, then, otherwise in outcome.tasks],
+        "cancellations": [{"name": name, "arguments": arguments}
+                          for name, arguments in outcome.cancellations],
         "log": [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
                 for severity, line in outcome.log]}
 
 
 class HandlerWorker:
-    def __init__(self, application: Application) -> None:
-        self._application = application
+    def __init__(self, application: Application, features: Features) -> None:
+        self._application, self._features = application, features
         self._random = random.Random()
         self._request: dict[str, Any] = {}  # empty between handlers
         self._used_time = False
@@ -56,9 +59,12 @@ class HandlerWorker:
             request["arguments"].encode(errors="surrogateescape"), request["state"],
             request["state_version"], self._ask)
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, log = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log = outcome
+        if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
+            outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
-        if isinstance(text, str) and not (deletes or sends or timers or tasks or log):
+        if isinstance(text, str) and not (
+                deletes or sends or timers or tasks or cancellations or log):
             used_time = ',"used_time":true' if self._used_time else ""
             line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
                     f'{used_time}}}')

@@ -1,15 +1,13 @@
 """Lets a worker import an application just as its box did, even after the files have changed."""
 import contextlib
 import importlib.machinery
-import importlib.util
-import io
 import json
-import linecache
 import os
 import pathlib
 import sys
-import types
+from collections.abc import Iterator
 
+from ._own_modules import KeptLoader, OwnModules, Snapshot, take_snapshot
 from ._source import Source, pinned
 
 
@@ -23,9 +21,14 @@ class ImportRecord:
         self._working_directory = "."
         with contextlib.suppress(OSError):
             self._working_directory = os.getcwd()
+        self._snapshot: Snapshot | None = None
+
+    def keep_directory(self) -> None:
+        """Reads the modules that might be imported later. Only a box needs to take that time."""
+        self._snapshot = take_snapshot(self._directory)
 
     def pack(self, sources: dict[str, Source]) -> str:
-        """Returns text for `reproduce`, with these sources and those that were imported by name."""
+        """Returns text for `reproduced`, with these sources and those imported by name."""
         sources = dict(sources)
         for name in sys.modules.keys() - self._earlier_modules - sources.keys():
             with contextlib.suppress(AttributeError, KeyError, OSError, TypeError):
@@ -36,15 +39,7 @@ class ImportRecord:
                     sources[name] = Source(path, path.read_bytes())
         return json.dumps([self._environment, self._working_directory,
                            {name: (str(path), code.decode("latin-1"))
-                            for name, (path, code) in sources.items()}])
-
-
-class _PinnedLoader(importlib.machinery.SourceFileLoader):
-    def get_code(self, fullname: str) -> types.CodeType:
-        code = pinned[fullname].code
-        lines = io.StringIO(importlib.util.decode_source(code)).readlines()
-        linecache.cache[self.path] = (len(code), None, lines, self.path)  # for tracebacks
-        return self.source_to_code(code, self.path)
+                            for name, (path, code) in sources.items()}, self._snapshot])
 
 
 class _PinnedFinder:
@@ -52,13 +47,19 @@ class _PinnedFinder:
                   target: object = None) -> importlib.machinery.ModuleSpec | None:
         if name not in pinned:
             return None
-        file = str(pinned[name].path)
-        return importlib.util.spec_from_file_location(name, file, loader=_PinnedLoader(name, file))
+        return KeptLoader(name, str(pinned[name].path), pinned[name].code).spec()
 
 
-def reproduce(packed: str) -> None:
-    """Prepares this process for the import that an ImportRecord has seen."""
-    environment, working_directory, modules = json.loads(packed)
+@contextlib.contextmanager
+def reproduced(packed: str | None) -> Iterator[None]:
+    """Repeat the import that an ImportRecord has seen within this context.
+
+    Later imports get the box's modules too, or raise OtherCode.
+    """
+    if packed is None:  # A box of 0.5.0 tells its task worker nothing.
+        yield
+        return
+    environment, working_directory, modules, snapshot = [*json.loads(packed), None][:4]
     os.environ.clear()
     os.environ.update(environment)
     with contextlib.suppress(OSError):
@@ -66,3 +67,5 @@ def reproduce(packed: str) -> None:
     pinned.update((name, Source(pathlib.Path(path), code.encode("latin-1")))
                   for name, (path, code) in modules.items())
     sys.meta_path.insert(sys.meta_path.index(importlib.machinery.PathFinder), _PinnedFinder())
+    with OwnModules(Snapshot(*snapshot)).installed() if snapshot else contextlib.nullcontext():
+        yield

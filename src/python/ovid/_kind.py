@@ -4,6 +4,7 @@ import importlib
 import importlib.machinery
 import importlib.util
 import inspect
+import os
 import sys
 import types
 import typing
@@ -38,7 +39,7 @@ def import_module(name: str, wanted: str, directory: str) -> types.ModuleType:
     beside = importlib.machinery.PathFinder.find_spec(top, [directory])
     if beside and (top == "ovid" or top in sys.stdlib_module_names):
         raise LoadError(f"{top} is also the name of a library module; rename yours")
-    if beside and beside.origin and beside.origin.endswith(".py"):
+    if beside and beside.origin and beside.origin.endswith(".py") and os.path.exists(beside.origin):
         with open(beside.origin, "rb") as source:
             if source.read(2) in (b"\xff\xfe", b"\xfe\xff"):
                 raise LoadError(f"{beside.origin} is in UTF-16; save it as UTF-8")

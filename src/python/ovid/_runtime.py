@@ -41,6 +41,7 @@ class Runtime:
         self._agents: list[str] = []  # of the latest run
         self.run: Run | None = None  # the latest
         self.command = list(map(os.fsencode, COMMAND + sys.argv[1:]))
+        self._is_box = sys.argv[1:2] == ["run"]
         self._exploring = sys.argv[1:2] == ["explore"]
         # Before the user's modules import the functions that these replace.
         self._clocks = Clocks() if WORKER_VARIABLE in os.environ or self._exploring else None
@@ -77,6 +78,8 @@ class Runtime:
                 self._kinds[name] = loaded
             else:
                 self._applications[name] = loaded
+                if self._is_box:
+                    loaded.import_record.keep_directory()
             if self.simulating:
                 self._checks = Checks([*self._kinds.values(), *self._applications.values()],
                                       self._test, self._exploring)
@@ -84,7 +87,7 @@ class Runtime:
         except LoadError as error:
             # A running box loads the types that `ovid apply` adds, and shows no reason itself.
             summary = str(error).encode(errors="backslashreplace").decode()
-            details = f"ovid: {name}: {summary}\n" if sys.argv[1:2] == ["run"] else ""
+            details = f"ovid: {name}: {summary}\n" if self._is_box else ""
         except BaseException as error:
             summary, details = explain(error)
         self._log_once(details)

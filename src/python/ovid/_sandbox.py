@@ -1,4 +1,6 @@
 """Runs the handlers of one entity in a unit test."""
+import dataclasses
+import math
 import random
 from collections.abc import Callable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
@@ -6,6 +8,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 from ._entity import E
 from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
 from ._entity_type import entity_type
+from ._errors import text_of
 from ._json_form import to_json
 from ._native import Access, Question
 from ._step import StepError
@@ -15,6 +18,12 @@ P = ParamSpec("P")
 R = TypeVar("R")
 _UNIX_TIME_NS = 1_700_000_000 * 10**9
 _REPEAT_DELAY_MIN_NS = 10**6
+
+
+@dataclasses.dataclass(eq=False)
+class _OpenTask:
+    start: TaskStart
+    deadline_ns: float  # infinite without `give_up_after`
 
 
 class Sandbox(Generic[E]):
@@ -39,7 +48,7 @@ class Sandbox(Generic[E]):
         self._now_ns = 0
         self._random = random.Random(key)
         self._timers: dict[tuple[Handler, str], int] = {}  # the deadlines
-        self._tasks: list[TaskStart] = []
+        self._tasks: list[_OpenTask] = []
         if fields:
             vars(entity := self.state).update(fields)
             self._state = self._type.encode(entity)
@@ -65,7 +74,8 @@ class Sandbox(Generic[E]):
     @property
     def tasks(self) -> list[tuple[Any, ...]]:
         """A tuple ``(charge, *arguments)`` for each open task, oldest first."""
-        return [(each.task, *each.task.signature.decode(each.arguments)) for each in self._tasks]
+        starts = (each.start for each in self._tasks)
+        return [(each.task, *each.task.signature.decode(each.arguments)) for each in starts]
 
     def call(self, method: Callable[Concatenate[E, P], R], /, *args: P.args,
              **kwargs: P.kwargs) -> R:
@@ -80,33 +90,61 @@ class Sandbox(Generic[E]):
         return result
 
     def advance(self, seconds: float) -> None:
-        """Lets time pass, and fires each timer when it is due."""
+        """Lets time pass. Each timer fires when it is due, and tasks give up at their deadlines."""
         if not seconds >= 0:
             raise ValueError(f"cannot advance by {seconds!r} seconds")
         end = self._now_ns + round(seconds * 10**9)
-        while self._timers and (deadline := min(self._timers.values())) <= end:
+        while (deadline := self._next_deadline()) <= end:
+            self._now_ns = int(deadline)
+            if deadline not in self._timers.values():
+                self._end(min(self._tasks, key=lambda each: each.deadline_ns),
+                          Refused("gave up at its deadline"))
+                continue
             timer = min(self._timers, key=self._timers.__getitem__)
-            self._now_ns = deadline
             del self._timers[timer]
             self._step(*timer)
             if self._timers.get(timer) == deadline:  # Otherwise the time would never pass.
                 self._timers[timer] += _REPEAT_DELAY_MIN_NS
         self._now_ns = end
 
+    def _next_deadline(self) -> float:
+        return min([math.inf, *self._timers.values(), *(each.deadline_ns for each in self._tasks)])
+
     def finish(self, task: TaskFunction[..., R], result: R | Refused, /, index: int = 0) -> None:
         """Ends an open task with a result or ``ovid.Refused("reason")``, and runs its callback.
 
         `index` selects among the open tasks of this function; 0 is the oldest.
         """
-        positions = [at for at, each in enumerate(self._tasks) if each.task is task]
-        if not 0 <= index < len(positions):
-            raise ValueError(f"{task!r} has {len(positions)} open runs, so none has index {index}")
-        text = (to_json(result.reason) if isinstance(result, Refused)
-                else task.signature.encode_result(result))
-        start = self._tasks.pop(positions[index])
+        self._end(self._open(task, index), result)
+
+    def give_up(self, task: TaskFunction[..., object], /, error: str = "failed",
+                index: int = 0) -> None:
+        """Ends an open task as if its last attempt had failed with `error`, and runs `otherwise`.
+
+        The task needs `attempts` or `give_up_after`. `index` is as for `finish`.
+        """
+        opened = self._open(task, index)
+        if not task.may_give_up:
+            raise ValueError(f"{task!r} never gives up, because it has neither `attempts` nor "
+                             "`give_up_after`")
+        count = task.attempts or 1
+        failures = f"{count} failed attempt{'s' * (count > 1)}"
+        self._end(opened, Refused(f"gave up after {failures}: {error}"))
+
+    def _open(self, task: object, index: int) -> _OpenTask:
+        runs = [each for each in self._tasks if each.start.task is task]
+        if not 0 <= index < len(runs):
+            raise ValueError(f"{task!r} has {len(runs)} open runs, so none has index {index}")
+        return runs[index]
+
+    def _end(self, opened: _OpenTask, result: object) -> None:
+        start = opened.start
+        text = (to_json(text_of(result)) if isinstance(result, Refused)
+                else start.task.signature.encode_result(result))
+        self._tasks.remove(opened)
         if isinstance(result, Refused) and start.then and not start.otherwise:
-            raise StepError(f"{task!r} has `then` but no `otherwise`, so its entity would wait "
-                            "for ever")
+            raise StepError(f"{start.task!r} has `then` but no `otherwise`, so its entity would "
+                            "wait for ever")
         if continuation := start.otherwise if isinstance(result, Refused) else start.then:
             handler, context = continuation
             self._step(handler, f"[{text}]" if context == "[]" else f"[{text},{context[1:]}")
@@ -125,14 +163,18 @@ class Sandbox(Generic[E]):
             self.log += [line for _, line in step.log]
         self.sends += [(to.function, key, *to.signature.decode(encoded))
                        for to, key, encoded in step.sends]
-        self._tasks += step.tasks
+        self._tasks = [each for each in self._tasks
+                       if (each.start.task, each.start.arguments) not in step.cancellations]
+        self._tasks += [_OpenTask(each, self._now_ns + (each.task.give_up_after_ns or math.inf))
+                        for each in step.tasks]
         for to, encoded, delay in step.timers:
             self._timers.pop((to, encoded), None)
             if delay is not None:
                 self._timers[to, encoded] = self._now_ns + delay
         if step.deletes:
             self._state, self._timers = None, {}
-            self._tasks = [TaskStart(each.task, each.arguments) for each in self._tasks]
+            for each in self._tasks:
+                each.start.then = each.start.otherwise = None
         elif not step.read_only:
             self._state = state
         return handler.signature.decode_result(text)

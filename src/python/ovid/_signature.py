@@ -1,7 +1,7 @@
 """Checks and converts the arguments and results of handlers and tasks."""
 import inspect
 import typing
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._call_errors import CallError
@@ -35,13 +35,16 @@ class Signature:
     with a default at the end. The constructor raises TypeError for an invalid declaration.
     """
 
-    def __init__(self, function: Callable[..., Any], label: str, has_result: bool) -> None:
+    def __init__(self, function: Callable[..., Any], label: str, has_result: bool,
+                 is_task: bool = False) -> None:
         self.label = label
-        if any(test(each) for each in (function, inspect.unwrap(function)) for test in (
-                inspect.iscoroutinefunction, inspect.isgeneratorfunction,
-                inspect.isasyncgenfunction)):
-            raise TypeError(f"{label} uses async or yield, so it would never run; a handler starts "
-                            "a task for what takes time, and a task may call asyncio.run")
+        for layer in function, inspect.unwrap(function):
+            yields = inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer)
+            if is_task and yields:
+                raise TypeError(f"{label} uses yield, so it would never run; return one result")
+            if not is_task and (yields or inspect.iscoroutinefunction(layer)):
+                raise TypeError(f"{label} uses async or yield, so it would never run; a handler "
+                                "starts a task for what takes time, and a task may be async")
         declared = list(inspect.signature(function).parameters.values())
         if not declared or any(each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD)
                                for each in declared):
@@ -54,8 +57,11 @@ class Signature:
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
+        result = hints.get("return", Any) if has_result else Any
+        if is_task and typing.get_origin(result) in (Awaitable, Coroutine):
+            result = (Any, *typing.get_args(result))[-1]
         try:
-            self.result = Form(hints.get("return", Any) if has_result else Any)
+            self.result = Form(result)
         except TypeError as error:
             raise TypeError(f"the result of {label}: {error}") from None
 
@@ -113,14 +119,20 @@ class Signature:
         return to_json([given[name] if name in given else from_json(default or "")
                         for name, _, default in self.parameters[skip:]])
 
-    def encode_canonically(self, values: Sequence[Any], named: Mapping[str, Any]) -> str:
-        """Like `encode`, but equal arguments give equal text, also after a parameter is added."""
+    def canonical_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
+        """Like `encode`, but equal arguments give equal text.
+
+        The first form has all arguments. Each further one leaves out another default at the end,
+        as code without that parameter would. So the last stays the same when a parameter is added.
+        """
         given = self.by_name(values, named)
-        texts = [to_json(form.canonical(given[name])) if name in given else default or ""
+        texts = [default or "" if name not in given else
+                 to_json(given[name] if form.exact else form.canonical(given[name]))
                  for name, form, default in self.parameters]
-        while texts and texts[-1] == self.parameters[len(texts) - 1].default:
-            texts.pop()
-        return f"[{','.join(texts)}]"
+        forms = [f"[{','.join(texts)}]"]
+        while texts and texts.pop() == self.parameters[len(texts)].default:
+            forms.append(f"[{','.join(texts)}]")
+        return forms
 
     def decode(self, arguments: str | bytes, skip: int = 0) -> list[Any]:
         """Returns a value for each parameter from position `skip` on, from a JSON array or object.

@@ -2,17 +2,31 @@
 import dataclasses
 import functools
 import inspect
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
+import sys
+import threading
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from datetime import timedelta
+from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol,
+                    TypeVar, cast, overload)
 
 from ._codec import resolve
+from ._event_loop import completed
 from ._signature import Signature
 
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
 _Result = TypeVar("_Result")
+DELAY_SECONDS_MAX = 100 * 365 * 86400
 _TIMEOUT_SECONDS_MAX = 365 * 86400
 _CONCURRENCY_MAX = 65536
+_ATTEMPTS_MAX = 2**32 - 1
+
+
+def _seconds(what: str, given: object, least: float, most: float, expected: str) -> float:
+    seconds = given.total_seconds() if isinstance(given, timedelta) else given
+    if type(given) is bool or not (isinstance(seconds, (int, float)) and least <= seconds <= most):
+        raise ValueError(f"{what} is {given!r:.80}; expected {least} seconds to {expected}")
+    return seconds
 
 
 class Refused(Exception):
@@ -29,22 +43,72 @@ class Refused(Exception):
         return str(self)
 
 
+class RetryAfter(Exception):
+    """Fails an attempt, and delays the next one: ``raise ovid.RetryAfter(30, "rate limited")``.
+
+    The delay is 0 seconds to 100 years, and replaces the back-off. The attempt counts towards the
+    task's `attempts`, and `give_up_after` does not wait for the delay.
+    """
+
+    def __init__(self, seconds: float | timedelta, reason: object = "") -> None:
+        super().__init__(seconds, reason)
+        self._seconds = float(_seconds("the delay", seconds, 0, DELAY_SECONDS_MAX, "100 years"))
+        self._reason = reason
+
+    @property
+    def seconds(self) -> float:
+        """The delay that was given to the constructor."""
+        return self._seconds
+
+    def __str__(self) -> str:
+        return str(self._reason) or f"{self._seconds:g} s"
+
+
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class Task:
-    """The first argument of a task. A unit test can pass ``ovid.Task()``.
+    """The first argument of a task.
+
+    A unit test can pass ``ovid.Task()``, or for example ``ovid.Task(attempt=2, cancelled=True)``.
 
     Attributes:
         id: Equal in all attempts of this task, and never reused. Work that is repeated after a
             restore gets new ids, so derive an idempotency key from the arguments if you can.
-        attempt: Counts from 1. After a failover, a number may occur again.
+        attempt: Counts each start from 1, even those that `attempts` ignores. After a failover, a
+            number may occur again.
         key: The key of the entity that has started the task.
         timeout: The seconds after which another attempt begins.
+        cancelled: Becomes true once nobody waits for this attempt: the task was cancelled or
+            dropped, has given up, or has ended in another attempt. A timeout does not set it.
     """
 
     id: str = "test"
     attempt: int = 1
     key: str = "test"
     timeout: float = 10.0
+    cancelled: bool = dataclasses.field(default=False, compare=False)
+
+    def sleep(self, seconds: float | timedelta) -> bool:
+        """Waits, and returns True. It returns False instead as soon as the task is `cancelled`.
+
+        An ``async def`` task awaits ``asyncio.sleep`` instead, which a cancellation interrupts.
+        """
+        if getattr(sys.modules.get("asyncio"), "_get_running_loop", bool)():
+            raise RuntimeError("task.sleep would block the event loop; await asyncio.sleep instead")
+        if isinstance(seconds, timedelta):
+            seconds = seconds.total_seconds()
+        return not (self.cancelled or self._signal().wait(min(seconds, threading.TIMEOUT_MAX)))
+
+    def _signal(self) -> threading.Event:
+        signal: threading.Event = vars(self).setdefault("_event", threading.Event())
+        return signal
+
+    def _cancel(self) -> None:
+        object.__setattr__(self, "cancelled", True)
+        self._signal().set()
+
+    def __getstate__(self) -> dict[str, object]:
+        """Lets a task pass this object to another process, although an event cannot be pickled."""
+        return {name: value for name, value in vars(self).items() if name != "_event"}
 
 
 def _check_first_parameter(function: Callable[..., Any]) -> None:
@@ -64,12 +128,16 @@ def _check_first_parameter(function: Callable[..., Any]) -> None:
 class TaskFunction(Generic[P, R]):
     """What `task` makes of a function. Calling it runs that function here and now."""
 
-    def __init__(self, function: Callable[Concatenate[Task, P], R], timeout: float,
-                 fake: Sequence[object] | Callable[..., object] | None, concurrency: int) -> None:
+    def __init__(self, function: Callable[..., Any], timeout: float,
+                 fake: Sequence[object] | Callable[..., object] | None, concurrency: int,
+                 attempts: int | None, give_up_after: float | None) -> None:
         functools.update_wrapper(self, function)
         self.name: str = function.__name__
-        self.function: Callable[..., Any] = function
+        self.function = function
         self.timeout, self.fake, self.concurrency = timeout, fake, concurrency
+        self.attempts = attempts
+        self.give_up_after_ns = None if give_up_after is None else round(give_up_after * 10**9)
+        self.may_give_up = attempts is not None or give_up_after is not None
 
     def _call(self, task: object = None, /, *args: Any, **kwargs: Any) -> Any:
         if not isinstance(task, Task):
@@ -95,7 +163,7 @@ class TaskFunction(Generic[P, R]):
     @functools.cached_property
     def signature(self) -> Signature:
         """Raises TypeError for an invalid declaration. Annotations may name later classes."""
-        signature = Signature(self.function, f"task {self.name}", has_result=True)
+        signature = Signature(self.function, f"task {self.name}", has_result=True, is_task=True)
         _check_first_parameter(self.function)
         for each in self.fake if isinstance(self.fake, Sequence) else ():
             try:
@@ -108,10 +176,10 @@ class TaskFunction(Generic[P, R]):
     def faked(self, choose: Callable[[int], int], task: Task, /, *args: Any, **kwargs: Any) -> Any:
         """Stands in for the function. `choose` returns a number below its argument."""
         options: Any = self.fake
-        if inspect.isgeneratorfunction(options):
-            options = list(options(task, *args, **kwargs))
-        elif callable(options):
-            options = [options(task, *args, **kwargs)]
+        if callable(options):
+            made = completed(options(task, *args, **kwargs))
+            yields = inspect.isgeneratorfunction(options) or inspect.isasyncgenfunction(options)
+            options = list(made) if yields else [made]
         elif options is None and self.signature.result.schema == {"type": "null"}:
             options = [None]
         if not options:
@@ -123,36 +191,70 @@ class TaskFunction(Generic[P, R]):
         return result
 
 
-def task(*_: NoReturn, timeout: float,
-         fake: Sequence[object] | Callable[..., object] | None = None, concurrency: int = 256
-         ) -> Callable[[Callable[Concatenate[Task, P], _Result]], TaskFunction[P, _Result]]:
+class _AsyncTaskFunction(TaskFunction[P, R]):
+    """Tells type checkers that a call returns a coroutine, whereas `then` gets its result."""
+
+    if TYPE_CHECKING:
+        def __call__(self, task: Task, /, *args: P.args,  # type: ignore[override]
+                     **kwargs: P.kwargs) -> Coroutine[Any, Any, R]: ...
+
+
+class _Decorator(Protocol):
+    @overload
+    def __call__(self,  # type: ignore[misc]  # Both apply to an async function; the first wins.
+                 function: Callable[Concatenate[Task, P], Awaitable[_Result]],
+                 /) -> _AsyncTaskFunction[P, _Result]: ...
+
+    @overload
+    def __call__(self, function: Callable[Concatenate[Task, P], _Result],
+                 /) -> TaskFunction[P, _Result]: ...
+
+
+def task(*_: NoReturn, timeout: float | timedelta,
+         fake: Sequence[object] | Callable[..., object] | None = None, concurrency: int = 256,
+         attempts: int | None = None, give_up_after: float | timedelta | None = None) -> _Decorator:
     """Declares a function at the top level of a module as a task, which `Entity.run` starts.
 
     A task may block, and use the network, files and clocks: it runs in a thread of a separate
-    process. It runs at least once, perhaps twice at the same time, until an attempt returns or
-    raises `Refused`; one result counts. Other exceptions are retried with back-off. Its first
-    parameter is ``task: ovid.Task``, and the others need annotations, like those of a handler.
+    process. Its first parameter is ``task: ovid.Task``, and the others need annotations, like those
+    of a handler.
+
+    It runs, perhaps twice at the same time, until an attempt returns or raises `Refused`, or until
+    it gives up or is cancelled; one result counts. Other exceptions are retried with back-off, or
+    after the delay of a `RetryAfter`. If `then` waits for a result that does not fit its annotation
+    or has over 1 MiB of JSON, the task is parked until an operator acts.
+
+    All ``async def`` tasks of a process share one event loop, so they must not block. A
+    cancellation or the timeout raises ``asyncio.CancelledError`` in the coroutine.
 
     Args:
         timeout: The seconds after which another attempt begins. The late one may still take
-            effect, so a timeout is never reported as a failure.
+            effect, so a timeout alone is never reported to the entity.
         fake: What `ovid sim` and `ovid explore` use instead of the function. It is a list of the
             possible results, which may include ``ovid.Refused("reason")``; or a function with the
-            task's parameters, which returns one such result or yields several. A task that is
-            annotated ``-> None`` needs no fake.
+            task's parameters, which returns one such result or yields several. That function may
+            be ``async``. A task that is annotated ``-> None`` needs no fake.
         concurrency: The most attempts that one shard runs at a time, apart from late ones.
+        attempts: The task gives up once this many attempts have raised, timed out or crashed, and
+            `otherwise` gets the last error. The work may have happened nevertheless. An attempt
+            that a failover or a restart cuts off does not count, so 1 does not mean at most once.
+        give_up_after: The task gives up this many seconds after the step that has started it, even
+            if it is running or has never run.
     """
-    if type(timeout) not in (int, float) or not 0.001 <= timeout <= _TIMEOUT_SECONDS_MAX:
-        raise ValueError(f"timeout is {timeout!r}; expected 0.001 seconds to one year")
+    seconds = _seconds("timeout", timeout, 0.001, _TIMEOUT_SECONDS_MAX, "one year")
+    deadline = None if give_up_after is None else _seconds(
+        "give_up_after", give_up_after, 0.001, DELAY_SECONDS_MAX, "100 years")
+    if attempts is not None and (type(attempts) is not int or not 1 <= attempts <= _ATTEMPTS_MAX):
+        raise ValueError(f"attempts is {attempts!r:.80}; expected 1 to {_ATTEMPTS_MAX}")
     if type(concurrency) is not int or not 1 <= concurrency <= _CONCURRENCY_MAX:
         raise ValueError(f"concurrency is {concurrency!r}; expected 1 to {_CONCURRENCY_MAX}")
     if not (fake is None or callable(fake) or isinstance(fake, (list, tuple, range)) and fake):
         raise TypeError(f"fake is {fake!r:.40}; expected a list of possible results, or a function")
 
-    def declare(function: Callable[Concatenate[Task, P], _Result]) -> TaskFunction[P, _Result]:
+    def declare(function: Callable[..., Any]) -> TaskFunction[..., Any]:
         if not inspect.isfunction(function):
             raise TypeError(f"@ovid.task expects a function, not {function!r}")
         _check_first_parameter(function)
-        return TaskFunction(function, timeout, fake, concurrency)
+        return TaskFunction(function, seconds, fake, concurrency, attempts, deadline)
 
-    return declare
+    return cast(_Decorator, declare)

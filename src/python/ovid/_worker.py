@@ -11,55 +11,50 @@ import threading
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from . import _launch
+from . import _errors, _launch
 from ._application import Application
 from ._errors import explain, write
+from ._features import Features
 from ._handler_worker import HandlerWorker
-from ._import_record import reproduce
-from ._native import TaskEnd
+from ._import_record import reproduced
+from ._task_worker import TaskWorker
 
 _PROTOCOL = 1
 _DESCRIPTOR = 3
-_TRACEBACK_CHARACTERS_MAX = 16384
-_FIELD_OF_END = {TaskEnd.RETURNED: "result", TaskEnd.REFUSED: "refusal", TaskEnd.FAILED: "error"}
 
 
 class _Worker:
-    def __init__(self, application: Application, box: socket.socket) -> None:
-        self._application, self._box = application, box
-        self._handlers = HandlerWorker(application)
+    def __init__(self, application: Application, box: socket.socket, hello: dict[str, Any]) -> None:
+        self._application, self._box, self._hello = application, box, hello
+        self._features = Features(hello)
+        self._handlers = HandlerWorker(application, self._features)
+        self._tasks = TaskWorker(application, self._features, self._reply)
         self._sending = threading.Lock()
 
-    def serve(self, hello: dict[str, Any], requests: Iterator[dict[str, Any]]) -> None:
+    def serve(self, requests: Iterator[dict[str, Any]]) -> None:
         """Returns when the box has closed the socket."""
-        if hello["role"] == "handlers":
-            self._handlers.watch()
-        self._reply(hello, protocol=_PROTOCOL, code_version=self._application.version,
-                    code_hash=self._application.code_hash, pipelining=True)
+        self._greet()
         for request in requests:
             if request["type"] == "handle":
                 self._box.sendall(self._handlers.answer(request))
             elif request["type"] == "task":
-                self._start(request)
+                self._tasks.start(request)
+            elif request["type"] == "cancel":
+                self._tasks.cancel(request)
             elif request["type"] == "ping":
-                self._reply(request)
+                self._tasks.ping(request)
             else:
                 self._reply(request, error=f"unknown request {request['type']}")
 
-    def _start(self, request: dict[str, Any]) -> None:
-        try:
-            threading.Thread(target=self._run, args=(request,), name=request["name"]).start()
-        except RuntimeError as error:
-            self._reply(request, error=f"not run: {error}")
-
-    def _run(self, request: dict[str, Any]) -> None:
-        end, text, trace = self._application.run_task(
-            request["name"], request["arguments"], request["task_id"], request["entity_key"],
-            request["attempt"])
-        if end == TaskEnd.REFUSED:
-            text = json.loads(text)
-        details = {"traceback": trace[-_TRACEBACK_CHARACTERS_MAX:]} if trace else {}
-        self._reply(request, **{_FIELD_OF_END[end]: text}, **details)
+    def _greet(self) -> None:
+        for task in self._application.tasks.values():
+            used = f"{'attempts' if task.attempts else 'give_up_after'} of task {task.name}"
+            if task.may_give_up and (lack := self._features.lack("task_limits", used)):
+                return self._reply(self._hello, error=lack)
+        if self._hello["role"] == "handlers":
+            self._handlers.watch()
+        self._reply(self._hello, protocol=_PROTOCOL, code_version=self._application.version,
+                    code_hash=self._application.code_hash, pipelining=True)
 
     def _reply(self, request: dict[str, Any], **fields: object) -> None:
         line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
@@ -85,12 +80,13 @@ def main() -> NoReturn:
     sys.path.insert(0, directory)
     faulthandler.enable(all_threads=False)
     _launch.in_command = True
+    _errors.can_debug = False
     try:
         requests = _requests(box)
         hello = next(requests)
-        if "sources" in hello:
-            reproduce(hello["sources"])
-        _Worker(Application(module, directory), box).serve(hello, requests)
+        with reproduced(hello.get("sources")):
+            application = Application(module, directory)
+        _Worker(application, box, hello).serve(requests)
     except BaseException as error:
         write(2, explain(error)[1])
         os._exit(1)

@@ -1,4 +1,5 @@
 """The Python API of entities, in this process."""
+import asyncio
 import collections
 import dataclasses
 import datetime
@@ -7,6 +8,7 @@ import enum
 import functools
 import importlib
 import json
+import pickle
 import sys
 import textwrap
 import uuid
@@ -45,6 +47,11 @@ class Color(enum.Enum):
 @ovid.task(timeout=5, fake=[True, ovid.Refused("blocked")])
 def charge(task: ovid.Task, cents: int) -> bool:
     return cents < 100
+
+
+@ovid.task(timeout=5, attempts=3, give_up_after=datetime.timedelta(minutes=1))
+async def ship(task: ovid.Task, weights: dict[str, float], fast: bool = False) -> bool:
+    return fast
 
 
 def undeclared(task: ovid.Task) -> None: ...
@@ -161,6 +168,33 @@ def test_callbacks_get_the_end_of_their_task_unless_the_entity_was_deleted(cart)
     assert not cart.exists and cart.timers == cart.tasks == []
 
 
+def test_a_task_with_equal_arguments_is_cancelled(cart):
+    run(cart, lambda self: self.run(ship, {"b": 1, "a": 2.0}))
+    run(cart, lambda self: self.run(ship, {"b": 1, "a": 2.0}, True))
+
+    def restart(self):
+        self.run(ship, {"a": 2, "b": 1})
+        self.cancel(ship, fast=False, weights={"a": 2, "b": 1.0})
+        self.run(ship, {"a": 2, "b": 1})
+
+    run(cart, restart)
+    assert cart.tasks == [(ship, {"a": 2, "b": 1}, True), (ship, {"a": 2, "b": 1}, False)]
+
+
+def test_a_task_gives_up_when_the_test_says_so_or_between_the_timers(cart):
+    for _ in range(2):
+        run(cart, lambda self: self.run(ship, {}).otherwise(self._declined))
+    run(cart, lambda it: (it.after(59, it.remind, {}), it.after(61, it.remind, {}, True)))
+    cart.give_up(ship, error="down")
+    cart.advance(100)
+    assert cart.state.events == ["gave up after 3 failed attempts: down", "reminded at 59.0",
+                                 "gave up at its deadline", "reminded at 61.0"]
+    run(cart, lambda self: self.run(charge, 1))
+    with pytest.raises(ValueError, match="never gives up"):
+        cart.give_up(charge)
+    assert cart.tasks == [(charge, 1)]
+
+
 def test_random_repeats_and_stays_in_range():
     def draws():
         found = []
@@ -195,6 +229,8 @@ def test_random_repeats_and_stays_in_range():
     (lambda self: self.after(1, self._helper, 1), "anything of Cart._helper: it needs a type"),
     (lambda self: (self.delete(), self.after(1, self.act)), "after delete"),
     (lambda self: self.run(undeclared), "a function with @ovid.task"),
+    (lambda self: self.cancel(undeclared), "or a function with @ovid.task"),
+    (lambda self: self.cancel(charge), "missing argument cents"),
     (lambda self: self.run(charge, 1.5), "argument cents of task charge"),
     (lambda self: self.run(charge, 1).then(self.act), "Cart.act needs a parameter"),
     (lambda self: self.run(charge, 1).then(self.paid), "missing argument number"),
@@ -215,6 +251,7 @@ def test_a_slip_in_a_handler_is_explained_and_changes_nothing(cart, action, erro
     (lambda self: self.lines.append(Line("tea")), "query Cart.look has changed the field lines"),
     (lambda self: self.send(Cart.act, "8"), "a query cannot use send"),
     (lambda self: self.cancel(self.act), "a query cannot use cancel"),
+    (lambda self: self.cancel(charge, 1), "a query cannot use cancel"),
     (lambda self: self.delete(), "a query cannot use delete"),
     (lambda self: self.random, "a query cannot use random"),
 ])
@@ -362,7 +399,8 @@ TASK = entity("pass") + "@ovid.task({})\n{}def t({}) -> int: ..."
     (entity("x: int = 0", "y: Annotated[int, ovid.stored_as('x')] = 0"), "both stored as x"),
     (entity("y: Annotated[int, ovid.stored_as('x')] | None = 0"), "around its whole type"),
     (TASK.format("timeout=1", "", "x: 'Later'") + "\nLater = int", "must be `task: ovid.Task`"),
-    (TASK.format("timeout=1", "async ", "task: ovid.Task"), "task t uses async"),
+    (TASK.format("timeout=1", "", "task: ovid.Task") + "; yield", "task t uses yield"),
+    (TASK.format("timeout=1", "async ", "task: ovid.Task") + "; yield", "task t uses yield"),
     (TASK.format("timeout=1, fake=['1']", "", "task: ovid.Task"), "fake '1' cannot be the result"),
 ])
 def test_a_slip_in_a_declaration_is_explained_at_load_time(load, source, error):
@@ -377,6 +415,12 @@ def test_a_slip_in_a_declaration_is_explained_at_load_time(load, source, error):
     (lambda: ovid.task(timeout=0), "timeout is 0"),
     (lambda: ovid.task(timeout=1, concurrency=0), "concurrency is 0"),
     (lambda: ovid.task(timeout=1, fake="paid"), "expected a list of possible results"),
+    (lambda: ovid.task(timeout=1, attempts=0), "attempts is 0"),
+    (lambda: ovid.task(timeout=1, attempts=True), "attempts is True"),
+    (lambda: ovid.task(timeout=1, give_up_after=0), "give_up_after is 0"),
+    (lambda: ovid.task(timeout=1, give_up_after=float("inf")), "give_up_after is inf"),
+    (lambda: ovid.RetryAfter("30"), "the delay is '30'; expected 0 seconds to 100 years"),
+    (lambda: ovid.RetryAfter(float("nan")), "the delay is nan"),
     (lambda: ovid.query(Cart.act), "exclude each other"),
     (lambda: ovid.public(functools.cache(undeclared)), "a plain method"),
     (lambda: ovid.stored_as(undeclared), "expects the earlier name"),
@@ -412,7 +456,7 @@ NEW = """
     code_version = 2
 
     @ovid.stored_as("mail")
-    @ovid.task(timeout=1)
+    @ovid.task(timeout=1, attempts=2, give_up_after=3, fake=lambda *given: notify(*given))
     def notify(task: ovid.Task, to: str, subject: str = "none") -> str:
         return f"{task.id} {task.key} {to} {subject}"
 
@@ -430,23 +474,25 @@ NEW = """
         def increase(self, amount: int, times: int = 10) -> int:
             self.total += amount * times
             self.cancel(self.increase, amount)
+            self.cancel(notify, "me")
             self.send(B.increase, "other", 1)
             return self.total
 """
 
 
 def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(load):
-    _, _, state, _, [send], [timer], [task], _ = handle(load(OLD), "begin")
+    _, _, state, _, [send], [timer], [task], _, _ = handle(load(OLD), "begin")
     assert task == ("mail", '["me"]', None, ("begin_again", "[]"))
     new = load(NEW)
-    end, result, upgraded, _, [answer], [cancelled], _, _ = handle(new, *send[2:], state)
+    end, result, upgraded, _, [answer], [cancelled], _, removed, _ = handle(new, *send[2:], state)
     assert (end, result, upgraded) == (End.RETURNED, "25", '{"cents":25,"added":true}')
     assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
-    assert new.run_task(*task[:2], "id", "k", 1) == (0, '"id k me none"', "")
+    assert task[:2] in removed
+    assert new.fake(*task[:2], "id", "k", 1, lambda *_: 0)[:2] == (0, '"id k me none"')
     [(name, stored_name, [method])], tasks = new.schema()
     assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
-    assert tasks == [("notify", "mail", 10**9, 256)]
+    assert tasks == [("notify", "mail", 10**9, 256, 2, 3 * 10**9)]
     assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
     assert "B lacks the stored field unused" in new.decoding_error("A", "k", state, 2)
     assert "stored field B.total: expected int" in new.decoding_error("A", "k", '{"cents":""}', 2)
@@ -519,20 +565,28 @@ def test_public_methods_have_json_schemas(load):
     assert stray == ("stray", "stray", 0, "", "")
 
 
+ASYNC_FAKES = """
+import asyncio
+async def doubled(task, x): return await asyncio.sleep(3600, 2 * x)
+async def signed(task, x): yield x; yield -x
+"""
+
+
 @pytest.mark.parametrize("fake, result, ends", [
     ("[1, ovid.Refused('no')]", "int", [(0, "1"), (1, '"no"')]),
     ("lambda task, x: 2 * x", "int", [(0, "6"), (0, "6")]),
     ("lambda task, x: (yield from (x, -x))", "int", [(0, "3"), (0, "-3")]),
     ("None", "None", [(0, "null"), (0, "null")]),
     ("None", "int", [(2, "TypeError: task t has no fake")] * 2),
-    ("lambda task, x: 'a'", "int", [(2, "TypeError: the result of task")] * 2),
+    ("lambda task, x: 'a'", "int", [(3, "TypeError: the result of task")] * 2),
+    ("doubled", "int", [(0, "6"), (0, "6")]),
+    ("signed", "int", [(0, "3"), (0, "-3")]),
 ])
 def test_a_fake_stands_in_for_its_task(load, fake, result, ends):
-    application = load(entity("pass") + f"@ovid.task(timeout=1, fake={fake})\n"
+    application = load(ASYNC_FAKES + entity("pass") + f"@ovid.task(timeout=1, fake={fake})\n"
                        f"def t(task: ovid.Task, x: int) -> {result}: raise SystemExit")
-    faked = [application.run_task("t", "[3]", "id", "k", 1, lambda *_: choice) for choice in (0, 1)]
-    assert [(end, text[:29]) for end, text, _ in faked] == ends
-    assert application.run_task("t", "[3]", "id", "k", 1)[0] == 2
+    faked = [application.fake("t", "[3]", "id", "k", 1, lambda *_: choice) for choice in (0, 1)]
+    assert [(end, text[:29]) for end, text, *_ in faked] == ends
 
 
 def test_tasks_and_the_code_hash_come_from_all_modules_of_the_application(load):
@@ -615,6 +669,10 @@ def test_a_client_explains_slips():
 
 def test_a_test_can_call_a_task():
     assert charge(ovid.Task(), cents=5) is True
+    assert asyncio.run(ship(ovid.Task(), {}, fast=True)) is True
+    assert (task := ovid.Task()).sleep(0.001) and not task.cancelled
+    assert pickle.loads(pickle.dumps(task)) == task
+    assert not ovid.Task(cancelled=True).sleep(datetime.timedelta(days=1))
 
 
 def test_a_client_retries_only_with_an_idempotency_key():

@@ -119,6 +119,10 @@ def use(client: ovid.ApplicationClient, order: ovid.Sandbox[Order]) -> str:
     order.finish(charge, True)
     return client.with_options(wait=1).call(Order.result, "17") + order.state.status
 
+@ovid.task(timeout=1, attempts=2)
+async def fetch(task: ovid.Task, url: str) -> str:
+    return await fetch(task, url)
+
 class Other(ovid.Entity):
     def tick(self, count: int) -> None: ...
     def done(self, ok: bool, count: int) -> None: ...
@@ -126,6 +130,10 @@ class Other(ovid.Entity):
 
     def use(self, client: ovid.ApplicationClient, order: ovid.Sandbox[Order]) -> None:
         self.run(charge, "17", cents=1).then(self.done, 1).otherwise(self.text)
+        self.run(fetch, "url").then(self.text)
+        self.cancel(charge, "17", cents=1)
+        self.cancel(fetch, "url")
+        self.cancel(self.tick, 1)
 '''
 MISTAKES = [
     'self.send(Stock.ad, "tea", 1)', 'self.send(Stock.add, "tea", "1")',
@@ -137,7 +145,8 @@ MISTAKES = [
     'self.run(charge, "17", 1).then(self.done)', 'self.run(charge, "17", 1).then(self.done, "1")',
     'self.run(charge, "17", 1).otherwise(self.tick)', 'self.key = "1"',
     'client.call(Order.place, "17", "tea")', 'self.tick(client.call(Order.result, "17"))',
-    'order.call(Stock.add, 1)',
+    'order.call(Stock.add, 1)', 'self.cancel(charge, "17")', 'self.cancel(fetch, 1)',
+    'self.run(fetch, "url").then(self.tick)', 'self.text(fetch(ovid.Task(), "url"))',
 ]
 
 

@@ -9,7 +9,7 @@ if python_package.length() > 0
       'entity_client', 'entity_sim', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
       'network', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate', 'status_page',
-      'stepper', 'time', 'trace', 'tutorial',
+      'stepper', 'task_worker', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     suite = 'system'

@@ -1,0 +1,62 @@
+"""Turns whatever a task returns or raises into the end of its attempt. Nothing here raises."""
+import contextlib
+from typing import Any, NamedTuple
+
+from ._errors import explain, shortened, text_of
+from ._json_form import to_json
+from ._native import JSON_BYTES_MAX, TaskEnd
+from ._own_modules import OtherCode
+from ._task import Refused, RetryAfter, TaskFunction
+
+_ERROR_CHARACTERS_MAX = 1024
+_CAUSES_MAX = 1000
+
+
+class TaskResult(NamedTuple):
+    """An entities::TaskResult, with the traceback of a failure."""
+
+    end: TaskEnd
+    text: str
+    retry_after_ns: int | None = None
+    traceback: str = ""
+
+
+def returned(task: TaskFunction[..., Any], value: object) -> TaskResult:
+    try:
+        text = task.signature.encode_result(value)
+    except BaseException as error:
+        return TaskResult(TaskEnd.UNSTORABLE, _summary(explain(error)[0]))
+    if len(text) > JSON_BYTES_MAX:  # The text is ASCII.
+        return TaskResult(TaskEnd.UNSTORABLE,
+                          f"the result has {len(text)} bytes; the limit is {JSON_BYTES_MAX}")
+    return TaskResult(TaskEnd.RETURNED, text)
+
+
+def raised(error: BaseException) -> TaskResult:
+    if cause := other_code_behind(error):
+        return TaskResult(TaskEnd.INTERRUPTED, _summary(text_of(cause)))
+    if issubclass(type(error), Refused):  # The box shortens a reason that is too long.
+        return TaskResult(TaskEnd.REFUSED, to_json(text_of(error)[:JSON_BYTES_MAX]))
+    summary, trace = explain(error)
+    with contextlib.suppress(BaseException):  # A subclass may lack the delay.
+        if isinstance(error, RetryAfter):
+            delay = round(RetryAfter(error.seconds).seconds * 10**9)
+            return TaskResult(TaskEnd.FAILED, _summary(summary), delay)
+    return TaskResult(TaskEnd.FAILED, _summary(summary), None, shortened(trace))
+
+
+def other_code_behind(error: BaseException) -> OtherCode | None:
+    """Finds a refused import, even if a task group or an `except` clause has wrapped it."""
+    errors = [error]
+    with contextlib.suppress(BaseException):
+        for each in errors:
+            if type(each) is OtherCode:
+                return each
+            if len(errors) < _CAUSES_MAX:
+                errors += [cause for cause in [each.__cause__ or each.__context__] if cause]
+                errors += each.exceptions if isinstance(each, BaseExceptionGroup) else ()
+    return None
+
+
+def _summary(text: str) -> str:
+    return text[:_ERROR_CHARACTERS_MAX]

@@ -1,0 +1,293 @@
+"""What is particular to Python's worker: odd values and exceptions, async tasks, late imports.
+
+The tests take the place of the box, and speak the worker protocol."""
+import contextlib
+import json
+import shutil
+import socket
+import subprocess
+import sys
+
+import pytest
+from ovid import _own_modules
+from ovid._import_record import ImportRecord
+from support import TIMEOUT
+
+FEATURES = ["cancel_tasks", "task_limits", "retry_after", "unstorable_results"]
+APP = '''
+import asyncio, bdb, functools, importlib, os, pkgutil, sys, threading, time, typing
+import ovid
+
+LOOP = asyncio.get_event_loop()
+notes = []
+
+def throw(error): raise error
+def recurse(): recurse()
+def broken(*_): raise SystemExit
+def cyclic(): return (items := [], items.append(items))[0]
+def late(name): return importlib.import_module(name).EDITION
+
+def hostile(base, *members):
+    return type("Hostile", (base,), {each: property(broken) for each in members})(5)
+
+def careless(name):
+    notes.append(name)
+    try:
+        return late(name)
+    except Exception:
+        return "fallback"
+
+async def awaited(function, *arguments): return function(*arguments)
+
+async def grouped(coroutine):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(coroutine)
+
+async def cleaned_up():
+    try:
+        await asyncio.sleep(600)
+    except asyncio.CancelledError:
+        return "cleaned up"
+
+@ovid.task(timeout=600)
+def plain(task: ovid.Task, code: str) -> typing.Any:
+    return eval(code)
+
+@ovid.task(timeout=600)
+async def coroutine(task: ovid.Task, code: str) -> typing.Any:
+    return await value if asyncio.iscoroutine(value := eval(code)) else value
+
+@ovid.task(timeout=0.05)
+async def brief(task: ovid.Task, code: str) -> None:
+    await eval(code)
+
+@ovid.task(timeout=600)
+def wrapper(task: ovid.Task, code: str) -> typing.Awaitable[int]:
+    return eval(code)
+
+class A(ovid.Entity):
+    @ovid.public
+    def act(self, code: str) -> typing.Any:
+        return eval(code)
+'''
+
+
+class Worker(contextlib.ExitStack):
+    def __init__(self, directory, **hello):
+        super().__init__()
+        self._socket, theirs = map(self.enter_context, socket.socketpair())
+        self._socket.settimeout(TIMEOUT)
+        self._lines = self.enter_context(self._socket.makefile("rb"))
+        self.callback(self.enter_context(subprocess.Popen(
+            ["sh", "-c", 'exec "$@" 3<&0 </dev/null', "sh", sys.executable, "-P", "-m",
+             "ovid._worker", directory, "app"], stdin=theirs)).kill)
+        theirs.close()
+        self._count, self._replies = 0, {}
+        self.hello = self.ask("hello", **{"role": "tasks", "features": FEATURES, **hello})
+
+    def send(self, kind, **fields):
+        self._count += 1
+        line = json.dumps({"id": self._count, "type": kind, **fields})
+        self._socket.sendall(f"{line}\n".encode())
+        return self._count
+
+    def reply(self, number):
+        while number not in self._replies:
+            reply = json.loads(self._lines.readline().decode())
+            assert len(json.dumps(reply, ensure_ascii=False).encode()) < 2**21
+            self._replies[reply.pop("id")] = reply
+        return self._replies.pop(number)
+
+    def ask(self, kind, **fields):
+        return self.reply(self.send(kind, **fields))
+
+    def start(self, code, name="plain", task_id=None):
+        return self.send("task", name=name, arguments=json.dumps([code]), entity_key="k", attempt=1,
+                         task_id=task_id or str(self._count))
+
+    def run(self, *arguments):
+        return self.reply(self.start(*arguments))
+
+    def value(self, *arguments):
+        assert list(reply := self.run(*arguments)) == ["result"], reply
+        return json.loads(reply["result"])
+
+    def handle(self, code):
+        return self.ask("handle", entity_type="A", entity_key="k", method="act", state=None,
+                        state_version=0, arguments=json.dumps([code]))
+
+
+def write(directory, files):
+    for name, text in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
+
+
+@pytest.fixture(scope="module")
+def worker(tmp_path_factory):
+    write(directory := tmp_path_factory.mktemp("app"), {"app.py": APP})
+    with Worker(directory) as made:
+        yield made
+
+
+EXCEPTIONS = [
+    ("sys.exit(3)", "error", "SystemExit: 3"),
+    ("throw(KeyboardInterrupt)", "error", "KeyboardInterrupt"),
+    ("throw(GeneratorExit)", "error", "GeneratorExit"),
+    ("throw(asyncio.CancelledError)", "error", "CancelledError"),
+    ("throw(StopIteration)", "error", "StopIteration"),
+    ("throw(bdb.BdbQuit)", "error", "BdbQuit"),
+    ("recurse()", "error", "RecursionError"),
+    ("throw(ValueError('\\ud83d' * 10**6))", "error", "ValueError: \\ud83d"),
+    ("throw(hostile(Exception, '__str__'))", "error", "Hostile: <exception str() failed>"),
+    ("throw(hostile(Exception, '__class__', '__cause__', '__notes__'))", "error", "Hostile: 5"),
+    ("throw(hostile(ovid.RetryAfter, 'seconds'))", "error", "Hostile: 5 s"),
+    ("throw(hostile(ovid.Refused, '__str__'))", "refusal", "<exception str() failed>"),
+    ("throw(ovid.Refused('cut \\ud83d'))", "refusal", "cut \\ud83d"),
+    ("throw(ovid.Refused('x' * 10**7))", "refusal", "xxx"),
+]
+
+
+@pytest.mark.parametrize("name", ["plain", "coroutine"])
+@pytest.mark.parametrize("code, field, text", EXCEPTIONS + [
+    ("'cut \\ud83d'", "result", '"cut \\ud83d"'),
+    ("'x' * (2**20 - 2)", "result", "xxx"),
+    ("'x' * (2**20 - 1)", "unstorable", "has 1048577 bytes"),
+    ("object()", "unstorable", "cannot encode a object"),
+    ("float('nan')", "unstorable", "the result of task"),
+    ("10**5000", "unstorable", "the result of task"),
+    ("cyclic()", "unstorable", "recursion"),
+    ("type('Hostile', (list,), {'__iter__': broken})()", "unstorable", "SystemExit"),
+])
+def test_every_end_of_a_task_gets_a_reply(worker, name, code, field, text):
+    reply = worker.run(code, name)
+    assert reply.keys() - {"traceback"} == {field} and text in reply[field]
+
+
+@pytest.mark.parametrize("code, field, text", EXCEPTIONS)
+def test_every_exception_of_a_handler_gets_a_reply(worker, code, field, text):
+    assert text in worker.handle(code)[field]
+
+
+def test_a_child_that_a_task_has_forked_does_not_reply(worker):
+    assert worker.value("os.waitpid(child, 0)[1] if (child := os.fork()) else 'child'") == 0
+
+
+def test_a_task_can_ask_for_a_delay(worker):
+    reply = worker.run("throw(ovid.RetryAfter(1.5, 'rate limited'))", "coroutine")
+    assert reply["retry_after"] == 1.5 and reply["error"].startswith("RetryAfter: rate limited")
+
+
+def test_async_tasks_share_the_loop_of_the_import_and_need_no_threads(worker):
+    worker.value("notes.append(asyncio.Event())")
+    waiting = [worker.start("notes[-1].wait()", "coroutine") for _ in range(1000)]
+    assert worker.value("threading.active_count()", "coroutine") < 10
+    assert worker.value("asyncio.get_running_loop() is LOOP", "coroutine")
+    worker.value("notes[-1].set()", "coroutine")
+    assert all(worker.reply(each) == {"result": "true"} for each in waiting)
+
+
+def test_a_plain_function_may_return_an_awaitable(worker):
+    assert worker.value("asyncio.sleep(0, 7)", "wrapper") == 7
+    assert "expected int" in worker.run("asyncio.sleep(0, '7')", "wrapper")["unstorable"]
+
+
+def test_no_task_ends_the_event_loop(worker):
+    assert "SystemExit" in worker.run("grouped(awaited(sys.exit))", "coroutine")["error"]
+    worker.value("LOOP.stop()", "coroutine")
+    assert "await asyncio.sleep" in worker.run("task.sleep(600)", "coroutine")["error"]
+
+
+def test_a_cancellation_reaches_all_attempts_of_its_task_and_no_other(worker):
+    attempts = [worker.start(code, name, "doomed") for code, name in [
+        ("[task.sleep(600), task.cancelled]", "plain"), ("cleaned_up()", "coroutine"),
+        ("asyncio.sleep(600)", "coroutine"), ("task.sleep(600) or asyncio.sleep(600)", "wrapper")]]
+    other = worker.start("[task.sleep(0.3), task.cancelled]")
+    worker.value("asyncio.sleep(0.01)", "coroutine")  # By then, the earlier coroutines have begun.
+    assert worker.ask("cancel", task_id="doomed") == worker.ask("cancel", task_id="unknown") == {}
+    slept, cleaned, *interrupted = map(worker.reply, attempts)
+    assert (slept, cleaned) == ({"result": "[false,true]"}, {"result": '"cleaned up"'})
+    assert all("CancelledError" in each["error"] for each in interrupted)
+    assert worker.reply(other) == {"result": "[true,false]"}
+
+
+def test_the_timeout_cancels_a_coroutine(worker):
+    assert "timed out after 0.05 s" in worker.run("asyncio.sleep(600)", "brief")["error"]
+
+
+def test_a_ping_waits_for_a_task_that_blocks_the_event_loop(worker):
+    worker.value("None", "coroutine")
+    worker.start("time.sleep(0.2) or notes.append('unblocked')", "coroutine")
+    assert worker.ask("ping") == {} and worker.value("notes[-1]") == "unblocked"
+
+
+def test_a_worker_uses_no_feature_that_its_box_lacks(tmp_path):
+    write(tmp_path, {"app.py": APP})
+    with Worker(tmp_path, features=None) as worker:
+        for reply in (worker.run("object()"), worker.run("throw(ovid.RetryAfter(1))"),
+                      worker.handle("self.cancel(plain, '')")):
+            assert "needs Ovid 0.6.0" in reply["error"] and "retry_after" not in reply
+    write(tmp_path, {"app.py": APP.replace("timeout=0.05", "timeout=1, attempts=1")})
+    with Worker(tmp_path, features=None) as worker:
+        assert "attempts of task brief needs Ovid 0.6.0" in worker.hello["error"]
+
+
+OLD, NEW = "EDITION = 'old'", "EDITION = 'new'"
+
+
+def sources_of_box(directory, files):
+    write(directory, {"app.py": APP, **files})
+    (record := ImportRecord(str(directory))).keep_directory()
+    return record.pack({})
+
+
+def test_late_imports_get_the_modules_of_the_box(tmp_path):
+    modules = {"top": "top.py", "pkg": "pkg/__init__.py", "pkg.0001-a": "pkg/0001-a.py",
+               "space.deep.b": "space/deep/b.py", "vendored": "lib/vendored.py"}
+    sources = sources_of_box(tmp_path / "v", {
+        "app.py": APP + "sys.path.append(os.path.dirname(__file__) + '/lib')\n"
+                        "try: import optional\nexcept ImportError: optional = None\n",
+        **dict.fromkeys(modules.values(), OLD)})
+    for files in dict.fromkeys([*modules.values(), "top/__init__.py", "optional.py",
+                                "pkg/added.py"], NEW), {}:
+        shutil.rmtree(tmp_path / "v")
+        write(tmp_path / "v", files)
+        with Worker(tmp_path / "v", sources=sources) as worker:
+            assert worker.handle("late('top')")["result"] == '"old"'
+            assert worker.value(f"list(map(late, {list(modules)}))") == ["old"] * len(modules)
+            assert worker.value("optional or [each.name for each in pkgutil.iter_modules("
+                                "sys.modules['pkg'].__path__)]") == ["0001-a"]
+            assert "ModuleNotFoundError" in worker.run("late('nowhere')")["error"]
+
+
+def test_a_task_waits_for_a_module_that_the_box_has_not_kept(tmp_path, monkeypatch):
+    monkeypatch.setattr(_own_modules, "_DIRECTORIES_MAX", 2)
+    large = OLD + " " * 2**20
+    sources = sources_of_box(tmp_path, {
+        "same.py": large, "changed.py": large, "deleted.py": large, "a/x.py": OLD, "b/same.py": OLD,
+        "c/changed.py": OLD, "pkg/__init__.py": OLD, "env/site-packages/third.py": OLD})
+    with Worker(tmp_path, sources=sources) as worker:
+        write(tmp_path, dict.fromkeys(["changed.py", "added.py", "c/changed.py", "pkg/__init__.py",
+                                       "env/site-packages/third.py"], NEW))
+        (tmp_path / "deleted.py").unlink()
+        worker.value(f"sys.path.append('{tmp_path}/env/site-packages')")
+        assert worker.value("list(map(late, ['same', 'b.same', 'pkg', 'third']))") == [
+            "old", "old", "old", "new"]
+        for name in "changed", "deleted", "added", "c.changed":
+            reason = worker.run(f"careless('{name}')")["postponed"]
+            assert f"/{name.replace('.', '/')}.py" in reason and "restart the box" in reason
+        assert "postponed" in worker.run("grouped(awaited(late, 'added'))", "coroutine")
+        assert "added.py" in worker.handle("careless('added')")["error"]
+        worker.value("notes.clear()")
+        assert all("postponed" in worker.run("careless('added')", "plain", "id") for _ in range(3))
+        assert worker.value("notes") == ["added"]
+        (tmp_path / "added.py").unlink()
+        assert worker.value("careless('added')", "plain", "id") == "fallback"
+
+
+def test_a_box_keeps_no_libraries_and_survives_odd_directories(tmp_path):
+    write(tmp_path, dict.fromkeys(["a.py", "env/pyvenv.cfg", "env/bin/b.py", ".git/c.py", "d.py/e",
+                                   "node_modules/f.py", "site-packages/g.py", "\udce9.py"], ""))
+    (tmp_path / "cycle").symlink_to(".")
+    (tmp_path / "dangling.py").symlink_to("nowhere")
+    assert set(_own_modules.take_snapshot(str(tmp_path)).files) == {"a.py", "\udce9.py"}
