@@ -167,7 +167,7 @@ class TaskFunction(Generic[P, R]):
         _check_first_parameter(self.function)
         for each in self.fake if isinstance(self.fake, Sequence) else ():
             try:
-                if not isinstance(each, Refused):
+                if not isinstance(each, (Refused, RetryAfter)):
                     signature.encode_result(each)
             except TypeError as error:
                 raise TypeError(f"fake {each!r:.40} cannot be {error}") from None
@@ -188,6 +188,8 @@ class TaskFunction(Generic[P, R]):
         result = options[choose(len(options)) if len(options) > 1 else 0]
         if isinstance(result, Refused):
             raise Refused(result.reason)
+        if isinstance(result, RetryAfter):
+            raise RetryAfter(result.seconds, result)
         return result
 
 
@@ -231,9 +233,9 @@ def task(*_: NoReturn, timeout: float | timedelta,
         timeout: The seconds after which another attempt begins. The late one may still take
             effect, so a timeout alone is never reported to the entity.
         fake: What `ovid sim` and `ovid explore` use instead of the function. It is a list of the
-            possible results, which may include ``ovid.Refused("reason")``; or a function with the
-            task's parameters, which returns one such result or yields several. That function may
-            be ``async``. A task that is annotated ``-> None`` needs no fake.
+            possible results, which may include ``ovid.Refused("reason")`` and a `RetryAfter`; or a
+            function with the task's parameters, which returns one such result or yields several.
+            That function may be ``async``. A task that is annotated ``-> None`` needs no fake.
         concurrency: The most attempts that one shard runs at a time, apart from late ones.
         attempts: The task gives up once this many attempts have raised, timed out or crashed, and
             `otherwise` gets the last error. The work may have happened nevertheless. An attempt

@@ -579,6 +579,7 @@ async def signed(task, x): yield x; yield -x
     ("None", "None", [(0, "null"), (0, "null")]),
     ("None", "int", [(2, "TypeError: task t has no fake")] * 2),
     ("lambda task, x: 'a'", "int", [(3, "TypeError: the result of task")] * 2),
+    ("[1, ovid.RetryAfter(9, 'busy')]", "int", [(0, "1"), (2, "RetryAfter: busy")]),
     ("doubled", "int", [(0, "6"), (0, "6")]),
     ("signed", "int", [(0, "3"), (0, "-3")]),
 ])
