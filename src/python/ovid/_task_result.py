@@ -1,5 +1,6 @@
 """Turns whatever a task returns or raises into the end of its attempt. Nothing here raises."""
 import contextlib
+import json
 from typing import Any, NamedTuple
 
 from ._errors import explain, shortened, text_of
@@ -23,13 +24,16 @@ class TaskResult(NamedTuple):
 
 def returned(task: TaskFunction[..., Any], value: object) -> TaskResult:
     try:
-        text = task.signature.encode_result(value)
+        data = task.signature.encode_result(value).encode()
+        if JSON_BYTES_MAX < len(data) <= 3 * JSON_BYTES_MAX:  # Escapes take up to thrice as much.
+            text = json.dumps(json.loads(data), ensure_ascii=False, separators=(",", ":"))
+            data = text.encode(errors="backslashreplace")
     except BaseException as error:
         return TaskResult(TaskEnd.UNSTORABLE, _summary(explain(error)[0]))
-    if len(text) > JSON_BYTES_MAX:  # The text is ASCII.
+    if len(data) > JSON_BYTES_MAX:
         return TaskResult(TaskEnd.UNSTORABLE,
-                          f"the result has {len(text)} bytes; the limit is {JSON_BYTES_MAX}")
-    return TaskResult(TaskEnd.RETURNED, text)
+                          f"the result has {len(data)} bytes; the limit is {JSON_BYTES_MAX}")
+    return TaskResult(TaskEnd.RETURNED, data.decode())
 
 
 def raised(error: BaseException) -> TaskResult:

@@ -153,6 +153,8 @@ EXCEPTIONS = [
     ("'cut \\ud83d'", "result", '"cut \\ud83d"'),
     ("'x' * (2**20 - 2)", "result", "xxx"),
     ("'x' * (2**20 - 1)", "unstorable", "has 1048577 bytes"),
+    ("'é' * 500000 + '\\ud83d'", "result", 'éé\\ud83d"'),
+    ("'é' * 2**19", "unstorable", "the limit is 1048576"),
     ("object()", "unstorable", "cannot encode a object"),
     ("float('nan')", "unstorable", "the result of task"),
     ("10**5000", "unstorable", "the result of task"),
