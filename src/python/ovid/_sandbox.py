@@ -94,6 +94,7 @@ class Sandbox(Generic[E]):
         if not seconds >= 0:
             raise ValueError(f"cannot advance by {seconds!r} seconds")
         end = self._now_ns + round(seconds * 10**9)
+        fired: dict[tuple[Handler, str], int] = {}  # when each timer has last fired
         while (deadline := self._next_deadline()) <= end:
             self._now_ns = int(deadline)
             if deadline not in self._timers.values():
@@ -102,9 +103,11 @@ class Sandbox(Generic[E]):
                 continue
             timer = min(self._timers, key=self._timers.__getitem__)
             del self._timers[timer]
+            fired[timer] = self._now_ns
             self._step(*timer)
-            if self._timers.get(timer) == deadline:  # Otherwise the time would never pass.
-                self._timers[timer] += _REPEAT_DELAY_MIN_NS
+            for each, due in self._timers.items():
+                if fired.get(each) == due:  # Otherwise the time would never pass.
+                    self._timers[each] += _REPEAT_DELAY_MIN_NS
         self._now_ns = end
 
     def _next_deadline(self) -> float:

@@ -630,6 +630,21 @@ def test_a_sandbox_ends_a_loop_of_timers_and_reports_a_refusal_that_nobody_takes
         poller.finish(ask, ovid.Refused("no"))
 
 
+def test_a_sandbox_ends_a_loop_of_two_timers():
+    class Rally(ovid.Entity):
+        hits: int = 0
+
+        def hit(self, side: bool) -> None:
+            self.hits += 1
+            assert self.hits < 100
+            self.after(0, self.hit, not side)
+
+    rally = ovid.Sandbox(Rally, "a")
+    rally.call(Rally.hit, True)
+    rally.advance(0.0015)
+    assert rally.state.hits == 5
+
+
 def test_a_field_can_keep_an_earlier_name_in_a_sandbox():
     class Renamed(ovid.Entity):
         total: Annotated[int, ovid.stored_as("cents")] = 0
