@@ -66,7 +66,8 @@ func (r Refused) Error() string { return string(r) }
 // ErrNotYet means that a query has no result yet. A client can wait for one.
 var ErrNotYet = errors.New("not yet")
 
-// A program is a validated App. Apart from random, it never changes, so tasks can share it.
+// A program is a validated App. Apart from random, it never changes after hello, so tasks can
+// share it.
 type program struct {
 	App
 	codecs   codecs
@@ -74,6 +75,7 @@ type program struct {
 	handlers map[uintptr]*handler   // by the address of their code
 	tasks    map[string]*task
 	random   *rand.Rand
+	features []string // what the box supports
 
 	describedTypes, describedTasks []object
 }
@@ -96,7 +98,8 @@ type handler struct {
 func compile(app *App, seed int64) (*program, error) {
 	p := &program{App: *app, codecs: codecs{}, types: map[string]*entityType{},
 		handlers: map[uintptr]*handler{}, tasks: map[string]*task{},
-		random: rand.New(rand.NewSource(seed))}
+		random:   rand.New(rand.NewSource(seed)),
+		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults}}
 	p.Version = orDefault(p.Version, 1)
 	for _, entity := range app.Entities {
 		if err := p.addEntity(entity); err != nil {
@@ -238,6 +241,16 @@ func snakeCase(name string) string {
 }
 
 func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }
+
+// without returns a copy of the list that lacks the matching items.
+func without[T any](list []T, matches func(T) bool) (kept []T) {
+	for _, each := range list {
+		if !matches(each) {
+			kept = append(kept, each)
+		}
+	}
+	return kept
+}
 
 func orDefault[T comparable](value, fallback T) T {
 	var zero T

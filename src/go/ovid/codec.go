@@ -223,17 +223,51 @@ func (c *codec) encode(name string, v reflect.Value) (string, error) {
 	return e.String(), nil
 }
 
+// encodeResult is like encode, for a task's result. It stops at the limit of the size, because a
+// small value with shared pointers can have more JSON than the machine has memory.
+func (c *codec) encodeResult(name string, v reflect.Value) (string, error) {
+	e := encoder{limited: true}
+	switch err := e.value(c, v, 0); {
+	case e.isFull():
+		return "", fmt.Errorf("%s has over %d bytes of JSON, which is the limit", name, jsonBytesMax)
+	case err != nil:
+		return "", fmt.Errorf("%s%w", name, err)
+	}
+	return e.String(), nil
+}
+
 const (
+	jsonBytesMax = 1 << 20
 	depthMax     = 5000 // encoding/json decodes twice as deep
 	pathDepthMax = 12   // Errors name no more steps of a path.
 )
 
 type encoder struct {
 	bytes.Buffer
-	sparse bool // whether all fields count as omitempty
+	sparse  bool // whether all fields count as omitempty
+	limited bool // whether it stops after jsonBytesMax
+	pending int  // a lower bound on the bytes that it has yet to write
+}
+
+func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
+
+// reserve returns an error if that many further bytes would exceed the limit.
+func (e *encoder) reserve(bytes int) error {
+	if e.pending += bytes; e.isFull() {
+		return errors.New(": the value is too large")
+	}
+	return nil
 }
 
 func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
+	size := 0
+	if !c.custom && (v.Kind() == reflect.String || v.Kind() == reflect.Slice) {
+		size = v.Len()
+	}
+	if err := e.reserve(size); err != nil {
+		return err
+	}
+	e.pending -= size
 	switch {
 	case depth > depthMax:
 		return errors.New(": the value contains itself, or is nested too deeply")
@@ -292,6 +326,9 @@ func (e *encoder) entries(c *codec, v reflect.Value, depth int) error {
 		if key[0] != '"' {
 			key = `"` + key + `"`
 		}
+		if err := e.reserve(len(key)); err != nil {
+			return err
+		}
 		if values[key].IsValid() {
 			return fmt.Errorf(": two keys are both %s in JSON", key)
 		}
@@ -302,6 +339,7 @@ func (e *encoder) entries(c *codec, v reflect.Value, depth int) error {
 	for _, key := range keys {
 		e.separate()
 		e.WriteString(key + ":")
+		e.pending -= len(key)
 		if err := e.value(c.elem, values[key], depth+1); err != nil {
 			return within("["+key+"]", depth, err)
 		}

@@ -1,13 +1,17 @@
 package ovid
 
 import (
+	"encoding/json"
+	"fmt"
 	"math"
 	"reflect"
 	"sort"
+	"strings"
 	"time"
 )
 
 // A Sandbox holds one entity for a unit test. It records sends and tasks, and runs neither.
+// A test ends a task with [Finish], [Sandbox.Refuse] or [Sandbox.GiveUp].
 type Sandbox[E any] struct {
 	State E      // the zero value after a deletion
 	World *World // has the entity's [Messages], [Timers] and [Tasks]
@@ -17,6 +21,12 @@ type Sandbox[E any] struct {
 	owner    *entityType
 	key      string
 	now      time.Duration // also the time since the Unix epoch
+	tasks    []*openTask   // oldest first
+}
+
+type openTask struct {
+	taskStart
+	deadline time.Duration // 0 if it has no GiveUpAfter
 }
 
 // NewSandbox returns a sandbox with this entity. It panics if the application is invalid.
@@ -47,10 +57,7 @@ func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
 		sent.SenderType, sent.SenderKey = self.EntityType, s.key
 		lists["messages"] = append(lists["messages"], sent)
 	}
-	for _, task := range rep.Tasks {
-		started := item{EntityKey: s.key, Name: task.Name, Arguments: task.Arguments}
-		lists["tasks"] = append(lists["tasks"], started)
-	}
+	s.changeTasks(rep.effects)
 	for _, timer := range rep.Timers {
 		s.setTimer(timer)
 	}
@@ -60,14 +67,37 @@ func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
 	return nil
 }
 
+func (s *Sandbox[E]) changeTasks(done effects) {
+	tasks := s.tasks
+	for _, call := range done.Cancellations {
+		tasks = without(tasks, func(each *openTask) bool { return each.taskCall == call })
+	}
+	for _, start := range done.Tasks {
+		open := &openTask{taskStart: *start}
+		if limit := s.World.program.tasks[start.Name].giveUpAfter; limit != 0 {
+			open.deadline = s.now + limit
+		}
+		tasks = append(tasks, open)
+	}
+	for i := 0; done.Deletes && i < len(tasks); i++ {
+		tasks[i].Then, tasks[i].Otherwise = nil, nil
+	}
+	s.setTasks(tasks)
+}
+
+func (s *Sandbox[E]) setTasks(tasks []*openTask) {
+	var listed []item
+	for _, each := range tasks {
+		listed = append(listed, item{EntityKey: s.key, Name: each.Name, Arguments: each.Arguments})
+	}
+	s.tasks, s.World.lists["tasks"] = tasks, listed
+}
+
 // setTimer keeps the timers sorted by Delay, which here counts from the start of the sandbox.
 func (s *Sandbox[E]) setTimer(timer item) {
-	var timers []item
-	for _, each := range s.World.lists["timers"] {
-		if each.Method != timer.Method || each.Arguments != timer.Arguments {
-			timers = append(timers, each)
-		}
-	}
+	timers := without(s.World.lists["timers"], func(each item) bool {
+		return each.Method == timer.Method && each.Arguments == timer.Arguments
+	})
 	if timer.Delay != nil {
 		timer.EntityType, timer.EntityKey = s.owner.StoredName, s.key
 		*timer.Delay = s.now.Seconds() + math.Max(*timer.Delay, s.delayMin.Seconds())
@@ -77,23 +107,120 @@ func (s *Sandbox[E]) setTimer(timer item) {
 	s.World.lists["timers"] = timers
 }
 
-// Advance lets time pass, and fires the timers that become due. It stops at the first error.
-func (s *Sandbox[E]) Advance(d time.Duration) error {
+// Advance lets time pass. In the order of their times, it fires the timers that become due, and
+// makes the tasks give up whose GiveUpAfter has passed. It stops at the first error.
+func (s *Sandbox[E]) Advance(d time.Duration) (err error) {
 	end, lists := s.now+d, s.World.lists
+	if end < s.now {
+		return fmt.Errorf("cannot advance by %v", d)
+	}
 	s.delayMin = time.Millisecond
 	defer func() { s.delayMin = 0 }()
-	for len(lists["timers"]) > 0 && duration(*lists["timers"][0].Delay) <= end {
-		timer := lists["timers"][0]
-		s.now, lists["timers"] = duration(*timer.Delay), lists["timers"][1:]
-		h := s.owner.handlers[timer.Method]
-		err := s.Step(func(entity *E, ctx *Context) error {
-			_, err := h.call(reflect.ValueOf(entity), ctx, must(h.decode(timer.Arguments, false)))
-			return err
-		})
-		if err != nil {
-			return err
+	for err == nil {
+		timers, until := lists["timers"], end
+		expired := s.firstToExpire(end)
+		if expired != nil {
+			until = expired.deadline
+		}
+		switch {
+		case len(timers) > 0 && duration(*timers[0].Delay) <= until:
+			s.now, lists["timers"] = duration(*timers[0].Delay), timers[1:]
+			err = s.call(timers[0].Method, timers[0].Arguments)
+		case expired != nil:
+			s.now = expired.deadline
+			err = s.refuse(expired, "gave up at its deadline")
+		default:
+			s.now = end
+			return nil
 		}
 	}
-	s.now = end
-	return nil
+	return err
+}
+
+func (s *Sandbox[E]) firstToExpire(end time.Duration) (first *openTask) {
+	for _, each := range s.tasks {
+		if each.deadline != 0 && each.deadline <= end &&
+			(first == nil || each.deadline < first.deadline) {
+			first = each
+		}
+	}
+	return first
+}
+
+// Finish ends an open run of the task with a result, and runs the method of its [Then] as a step.
+// The index selects among the runs that [Tasks] lists; 0 is the oldest.
+func Finish[E, A, R any](s *Sandbox[E], task *Task[A, R], index int, result R) error {
+	t, open, err := s.find(task, index)
+	if err != nil {
+		return err
+	}
+	text, err := t.result.encodeResult("the result of task "+t.name, reflect.ValueOf(result))
+	if err != nil {
+		return err
+	}
+	return s.end(open, open.Then, text)
+}
+
+// Refuse is like [Finish] for a refusal, and runs the method of [Otherwise]. It returns an error if
+// there is only a [Then], because the entity would wait for ever.
+func (s *Sandbox[E]) Refuse(task AnyTask, index int, reason string) error {
+	_, open, err := s.find(task, index)
+	if err != nil {
+		return err
+	}
+	return s.refuse(open, reason)
+}
+
+// GiveUp is like [Sandbox.Refuse], with the reason that Ovid gives once the last attempt has failed
+// with this error. The task must have Attempts or GiveUpAfter.
+func (s *Sandbox[E]) GiveUp(task AnyTask, index int, lastError string) error {
+	t, open, err := s.find(task, index)
+	switch {
+	case err != nil:
+		return err
+	case !t.mayGiveUp():
+		return fmt.Errorf("task %s has neither Attempts nor GiveUpAfter, so it never gives up", t.name)
+	case t.attempts > 1:
+		return s.refuse(open, fmt.Sprintf("gave up after %d failed attempts: %s", t.attempts, lastError))
+	}
+	return s.refuse(open, "gave up after 1 failed attempt: "+lastError)
+}
+
+func (s *Sandbox[E]) find(declared AnyTask, index int) (*task, *openTask, error) {
+	t := s.World.program.taskOf(declared.erased().name, declared)
+	runs := without(s.tasks, func(each *openTask) bool { return each.Name != t.name })
+	if index < 0 || index >= len(runs) {
+		return nil, nil, fmt.Errorf("task %s has %d open runs, so none has index %d",
+			t.name, len(runs), index)
+	}
+	return t, runs[index], nil
+}
+
+func (s *Sandbox[E]) refuse(open *openTask, reason string) error {
+	err := s.end(open, open.Otherwise, string(must(json.Marshal(reason))))
+	if open.Then != nil && open.Otherwise == nil {
+		return fmt.Errorf("task %s has Then but no Otherwise, so its entity would wait for ever: %s",
+			open.Name, reason)
+	}
+	return err
+}
+
+// end removes a task, and passes a value, which is JSON, to the continuation if there is one.
+func (s *Sandbox[E]) end(open *openTask, next *continuation, value string) error {
+	s.setTasks(without(s.tasks, func(each *openTask) bool { return each == open }))
+	if next == nil {
+		return nil
+	}
+	if next.Context != "[]" {
+		value += ","
+	}
+	return s.call(next.Method, "["+value+strings.TrimPrefix(next.Context, "["))
+}
+
+func (s *Sandbox[E]) call(method, arguments string) error {
+	h := s.owner.handlers[method]
+	return s.Step(func(entity *E, ctx *Context) error {
+		_, err := h.call(reflect.ValueOf(entity), ctx, must(h.decode(arguments, false)))
+		return err
+	})
 }

@@ -50,9 +50,10 @@ const (
 	Error   Level = "error"
 )
 
-// Logf writes a line to the box's log, even if the step fails.
+// Logf writes a line to the box's log, even if the step fails. It keeps the first 64 KiB.
 func (c *Context) Logf(level Level, format string, args ...any) {
-	c.reply.Log = append(c.reply.Log, logLine{level, fmt.Sprintf(format, args...)})
+	text := truncated(fmt.Sprintf(format, args...), logBytesMax)
+	c.reply.Log = append(c.reply.Log, logLine{level, text})
 }
 
 // Delete drops the entity's state, timers and the results of its open tasks when the step ends.
@@ -75,7 +76,8 @@ func After[E, A any](ctx *Context, d time.Duration, method func(*E, *Context, A)
 	ctx.setTimer(method, args, &seconds)
 }
 
-// Cancel removes the timer with this method and these arguments, if there is one.
+// Cancel removes the timer with this method and these arguments, if there is one. For a task, use
+// [CancelTask].
 func Cancel[E, A any](ctx *Context, method func(*E, *Context, A) error, args A) {
 	ctx.setTimer(method, args, nil)
 }
@@ -178,10 +180,36 @@ func (p *program) handle(req *request, rep *reply) error {
 // call returns the handler's result as JSON.
 func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value) (string, error) {
 	out := h.function.Call(append([]reflect.Value{entity, reflect.ValueOf(ctx)}, args...))
-	if err, _ := out[len(out)-1].Interface().(error); err != nil || h.result == nil {
+	if err := errorIn(out); err != nil || h.result == nil {
 		return "null", err
 	}
 	return h.result.encode("the result of "+h.label, out[0])
+}
+
+// errorIn returns the last of a function's results. It replaces an error that cannot be examined.
+func errorIn(results []reflect.Value) error {
+	err, _ := results[len(results)-1].Interface().(error)
+	if v := reflect.ValueOf(err); v.Kind() == reflect.Pointer && v.IsNil() {
+		return fmt.Errorf("the error is a nil %T, which is not nil; return a plain nil", err)
+	}
+	if wrapsDeeper(err, depthMax) {
+		return fmt.Errorf("an error of type %T wraps itself, or is nested too deeply", err)
+	}
+	return err
+}
+
+func wrapsDeeper(err error, depth int) bool {
+	if err == nil || depth == 0 {
+		return err != nil
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, each := range joined.Unwrap() {
+			if wrapsDeeper(each, depth-1) {
+				return true
+			}
+		}
+	}
+	return wrapsDeeper(errors.Unwrap(err), depth-1)
 }
 
 // decode returns the handler's arguments. Those of a client are the fields of its struct, in order.
@@ -220,11 +248,16 @@ func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 			return err
 		}
 	}
-	if !readOnly {
-		rep.effects = done
-	} else if done.State != before || len(done.Sends)+len(done.Timers)+len(done.Tasks) > 0 {
+	count := len(done.Sends) + len(done.Timers) + len(done.Tasks) + len(done.Cancellations)
+	if readOnly && (done.State != before || count > 0) {
 		return fmt.Errorf("the query %s has changed the state, or has had another effect; list "+
 			"it in Public instead", t.handlers[req.Method].label)
+	}
+	if len(done.Cancellations) > 0 && !p.supports(cancelTasks) {
+		return errors.New("ovid.CancelTask " + needsNewerBox)
+	}
+	if !readOnly {
+		rep.effects = done
 	}
 	return nil
 }

@@ -3,22 +3,35 @@ package ovid
 import (
 	"context"
 	"fmt"
+	"math"
 	"reflect"
 	"time"
 )
 
 // A Task is a function that may block and use the network. [Run] starts it, in a goroutine of a
-// separate process. It runs at least once, perhaps twice at the same time, until an attempt
-// returns nil or [Refused]. Other errors are retried with back-off.
+// separate process. It runs, perhaps twice at the same time, until an attempt returns nil or
+// [Refused], it gives up, or [CancelTask] removes it. After another error or a panic it is retried
+// with back-off, or after the delay of [RetryAfter]. A result that cannot be stored never repeats
+// the task: if [Then] waits for it, the task is parked until an operator acts.
 type Task[A, R any] struct {
 	Name        string        // It is stored, so keep it.
 	Timeout     time.Duration // After it, the context ends and another attempt begins.
 	Concurrency int           // the most attempts that a shard runs at once; 0 means 256
-	Func        func(context.Context, Attempt, A) (R, error)
+
+	// Func makes one attempt. The context's Err is context.DeadlineExceeded after the Timeout. It
+	// is context.Canceled once nobody waits for the attempt, as when the task was cancelled or has
+	// given up. A panic in another goroutine ends the process, as it does in any Go program.
+	Func func(context.Context, Attempt, A) (R, error)
 
 	// Fake stands in for Func in ovid sim and ovid explore, and draws one of its possible
 	// outcomes. It may be nil if R is None.
 	Fake func(*Rand, Attempt, A) (R, error)
+
+	// The task gives up once Attempts of its attempts have failed, timed out or crashed, or
+	// GiveUpAfter the step that has started it; 0 means no limit. [Otherwise] then gets the last
+	// error. The work may still have happened, and even with Attempts: 1 it may happen twice.
+	Attempts    int
+	GiveUpAfter time.Duration
 }
 
 // An Attempt is one execution of a task.
@@ -26,6 +39,35 @@ type Attempt struct {
 	TaskID string // equal in all attempts; work that is repeated after a restore gets a new one
 	Key    string // the key of the entity that has started the task
 	Number int    // counts from 1
+}
+
+// delayMax is the limit of 100 years that Ovid has for all delays.
+const delayMax = 100 * 365 * 24 * time.Hour
+
+// RetryAfter returns the error with which a task fails an attempt, and asks for this delay in
+// place of the back-off. It wraps err, which may be nil. A delay below 0 or over 100 years counts
+// as that limit.
+func RetryAfter(delay time.Duration, err error) error {
+	if delay < 0 {
+		delay = 0
+	} else if delay > delayMax {
+		delay = delayMax
+	}
+	return &retryError{delay, err}
+}
+
+type retryError struct {
+	delay time.Duration
+	cause error
+}
+
+func (e *retryError) Unwrap() error { return e.cause }
+
+func (e *retryError) Error() string {
+	if e.cause == nil {
+		return fmt.Sprintf("retry after %v", e.delay)
+	}
+	return fmt.Sprintf("retry after %v: %v", e.delay, e.cause)
 }
 
 // AnyTask is a pointer to a [Task] with any argument and result.
@@ -37,6 +79,8 @@ type task struct {
 	name           string
 	timeout        time.Duration
 	concurrency    int
+	attempts       int
+	giveUpAfter    time.Duration
 	function, fake reflect.Value
 	parameters     []field
 	result         *codec
@@ -44,12 +88,23 @@ type task struct {
 
 func (t *Task[A, R]) erased() *task {
 	return &task{declared: t, name: t.Name, timeout: t.Timeout, concurrency: t.Concurrency,
+		attempts: t.Attempts, giveUpAfter: t.GiveUpAfter,
 		function: reflect.ValueOf(t.Func), fake: reflect.ValueOf(t.Fake)}
 }
+
+func (t *task) mayGiveUp() bool { return t.attempts != 0 || t.giveUpAfter != 0 }
 
 func (p *program) addTask(t *task) error {
 	if t.name == "" || p.tasks[t.name] != nil || t.timeout < time.Millisecond || t.function.IsNil() {
 		return fmt.Errorf("task %q needs a unique Name, a Timeout from 1 ms, and a Func", t.name)
+	}
+	if t.attempts < 0 || int64(t.attempts) > math.MaxUint32 {
+		return fmt.Errorf("task %s: Attempts is %d; expected 1 to 2³² - 1, or 0 for no limit",
+			t.name, t.attempts)
+	}
+	if t.giveUpAfter != 0 && (t.giveUpAfter < time.Millisecond || t.giveUpAfter > delayMax) {
+		return fmt.Errorf("task %s: GiveUpAfter is %v; expected 1 ms to 100 years, or 0 for no "+
+			"limit", t.name, t.giveUpAfter)
 	}
 	parameter, err := p.codecs.parameter(t.function.Type().In(2))
 	if err != nil {
@@ -59,8 +114,15 @@ func (p *program) addTask(t *task) error {
 		return fmt.Errorf("task %s: result%w", t.name, err)
 	}
 	t.parameters, p.tasks[t.name] = []field{parameter}, t
-	p.describedTasks = append(p.describedTasks, object{"name": t.name,
-		"timeout": t.timeout.Seconds(), "concurrency": orDefault(t.concurrency, 256)})
+	described := object{"name": t.name, "timeout": t.timeout.Seconds(),
+		"concurrency": orDefault(t.concurrency, 256)}
+	if t.attempts != 0 {
+		described["attempts"] = t.attempts
+	}
+	if t.giveUpAfter != 0 {
+		described["give_up_after"] = t.giveUpAfter.Seconds()
+	}
+	p.describedTasks = append(p.describedTasks, described)
 	return nil
 }
 
@@ -82,11 +144,23 @@ type Started[R any] struct {
 //
 //	ovid.Then(ovid.Run(ctx, charge, payment), (*Order).Charged)
 func Run[A, R any](ctx *Context, task *Task[A, R], args A) Started[R] {
-	t := ctx.program.taskOf(task.Name, task)
-	start := &taskStart{Name: t.name,
-		Arguments: new(encoder).arguments(t.parameters, reflect.ValueOf(args))}
+	start := &taskStart{taskCall: ctx.taskCall(task.Name, task, args)}
 	ctx.effects.Tasks = append(ctx.effects.Tasks, start)
 	return Started[R]{ctx, start}
+}
+
+// CancelTask removes this entity's open runs of the task whose arguments have the same JSON, if
+// there are any. Neither [Then] nor [Otherwise] runs for them, and the context of a running attempt
+// ends. Their work may still happen. A later [Run] in the same step starts the task anew.
+func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
+	call, done := ctx.taskCall(task.Name, task, args), &ctx.effects
+	done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
+	done.Cancellations = append(done.Cancellations, call)
+}
+
+func (c *Context) taskCall(name string, declared AnyTask, args any) taskCall {
+	t := c.program.taskOf(name, declared)
+	return taskCall{t.name, new(encoder).arguments(t.parameters, reflect.ValueOf(args))}
 }
 
 // Then passes the task's result to a method of this entity.
@@ -99,7 +173,7 @@ func ThenWith[E, R, V any](s Started[R], method func(*E, *Context, R, V) error, 
 	s.start.Then = s.ctx.continuation(method, reflect.ValueOf(value))
 }
 
-// Otherwise passes the task's refusal to a method of this entity.
+// Otherwise passes the task's refusal, or its reason for giving up, to a method of this entity.
 func Otherwise[E, R any](s Started[R], method func(*E, *Context, Refused) error) {
 	s.start.Otherwise = s.ctx.continuation(method)
 }
@@ -115,7 +189,7 @@ func (c *Context) continuation(method any, values ...reflect.Value) *continuatio
 }
 
 // runTask runs an attempt, or its fake.
-func (p *program) runTask(req *request, rep *reply) error {
+func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 	t := p.tasks[req.Name]
 	if t == nil {
 		return fmt.Errorf("App.Tasks has no task with the Name %s", req.Name)
@@ -128,7 +202,7 @@ func (p *program) runTask(req *request, rep *reply) error {
 	var out []reflect.Value
 	switch {
 	case req.Type == "task":
-		ctx, cancel := context.WithTimeout(context.Background(), t.timeout)
+		ctx, cancel := context.WithTimeout(ctx, t.timeout)
 		defer cancel()
 		out = t.function.Call([]reflect.Value{reflect.ValueOf(ctx), attempt, args[0]})
 	case !t.fake.IsNil():
@@ -139,8 +213,9 @@ func (p *program) runTask(req *request, rep *reply) error {
 	default:
 		return fmt.Errorf("task %s has no Fake, so it cannot be simulated", t.name)
 	}
-	if err, _ = out[1].Interface().(error); err == nil {
-		rep.Result, err = t.result.encode("the result of task "+t.name, out[0])
+	if err = errorIn(out); err == nil {
+		rep.hasReturned = true
+		rep.Result, err = t.result.encodeResult("the result of task "+t.name, out[0])
 	}
 	return err
 }

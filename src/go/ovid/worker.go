@@ -3,6 +3,7 @@ package ovid
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -10,10 +11,13 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"reflect"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
+	"unicode/utf8"
 )
 
 // This file has the worker's side of Ovid's worker protocol.
@@ -21,6 +25,18 @@ const (
 	protocol     = 1
 	socketFD     = 3
 	lineBytesMax = 64 << 20
+	logBytesMax  = 64 << 10
+	textBytesMax = 16 << 10 // of an error or a traceback
+)
+
+// A box lists these features in hello. An older box lacks them, and would ignore their fields.
+const (
+	cancelTasks       = "cancel_tasks"
+	taskLimits        = "task_limits"
+	retryAfter        = "retry_after"
+	unstorableResults = "unstorable_results"
+
+	needsNewerBox = "needs Ovid 0.6.0 or newer"
 )
 
 // An item is an entity, a call, a send, a timer or a task. Arguments, State and Result are JSON.
@@ -44,6 +60,7 @@ type request struct {
 	ID       uint64            `json:"id"`
 	Type     string            `json:"type"`
 	Role     string            `json:"role"`
+	Features []string          `json:"features"`
 	Repeats  bool              `json:"repeats"`
 	Cause    string            `json:"cause"`
 	Context  string            `json:"context"`
@@ -74,19 +91,28 @@ type reply struct {
 	GoalHolds bool      `json:"goal_holds,omitempty"`
 	Read      []string  `json:"read,omitempty"`
 	Calls     []item    `json:"calls,omitempty"`
+
+	Unstorable  string   `json:"unstorable,omitempty"`
+	RetryAfter  *float64 `json:"retry_after,omitempty"`
+	hasReturned bool     // A task has done its work, so any later failure is one of its result.
 }
 
 type effects struct {
-	State   string       `json:"state,omitempty"`
-	Deletes bool         `json:"deletes,omitempty"`
-	Sends   []item       `json:"sends,omitempty"`
-	Timers  []item       `json:"timers,omitempty"`
-	Tasks   []*taskStart `json:"tasks,omitempty"`
+	State         string       `json:"state,omitempty"`
+	Deletes       bool         `json:"deletes,omitempty"`
+	Sends         []item       `json:"sends,omitempty"`
+	Timers        []item       `json:"timers,omitempty"`
+	Tasks         []*taskStart `json:"tasks,omitempty"`
+	Cancellations []taskCall   `json:"cancellations,omitempty"`
+}
+
+type taskCall struct {
+	Name      string `json:"name"`
+	Arguments string `json:"arguments"`
 }
 
 type taskStart struct {
-	Name      string        `json:"name"`
-	Arguments string        `json:"arguments"`
+	taskCall
 	Then      *continuation `json:"then,omitempty"`
 	Otherwise *continuation `json:"otherwise,omitempty"`
 }
@@ -141,6 +167,47 @@ type worker struct {
 	invalid error // why there is no program
 	socket  *os.File
 	lines   *bufio.Reader
+	running runningAttempts
+}
+
+// runningAttempts has the contexts of the attempts that have not replied yet.
+type runningAttempts struct {
+	mutex   sync.Mutex
+	cancels map[string]map[*request]context.CancelFunc // by the id of the task
+}
+
+// start registers an attempt before it returns, so that the very next request can cancel it.
+func (r *runningAttempts) start(p *program, req *request, send func(*reply)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.cancels == nil {
+		r.cancels = map[string]map[*request]context.CancelFunc{}
+	}
+	if r.cancels[req.TaskID] == nil {
+		r.cancels[req.TaskID] = map[*request]context.CancelFunc{}
+	}
+	r.cancels[req.TaskID][req] = cancel
+	go p.answer(ctx, req, func(rep *reply) {
+		r.remove(req)
+		send(rep)
+	})
+}
+
+func (r *runningAttempts) remove(req *request) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if delete(r.cancels[req.TaskID], req); len(r.cancels[req.TaskID]) == 0 {
+		delete(r.cancels, req.TaskID)
+	}
+}
+
+func (r *runningAttempts) cancel(taskID string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, cancel := range r.cancels[taskID] {
+		cancel()
+	}
 }
 
 // serve replies to requests until the process exits.
@@ -164,13 +231,16 @@ func (w *worker) serve() {
 			if req.Role == "handlers" {
 				time.Local = handlerZone
 			}
-			w.write(req.ID, w.hello(req.ID))
+			w.write(req.ID, w.hello(req))
 		case req.Type == "task":
-			go w.answer(req, w.send)
+			w.running.start(w.program, req, w.send)
+		case req.Type == "cancel":
+			w.running.cancel(req.TaskID)
+			w.send(&reply{ID: req.ID})
 		case req.Repeats:
 			w.repeat(req)
 		default:
-			w.answer(req, w.send)
+			w.answer(context.Background(), req, w.send)
 		}
 	}
 }
@@ -193,10 +263,11 @@ func (w *worker) repeat(req *request) {
 		_ = binary.Write(zone, binary.BigEndian, part) // A Buffer takes any value of a fixed size.
 	}
 	time.Local = must(time.LoadLocationFromTZData("UTC", zone.Bytes()))
-	w.answer(req, func(rep *reply) {
+	w.answer(context.Background(), req, func(rep *reply) {
 		time.Local = handlerZone
-		if rep.Error != "" && rep.Traceback == "" {
-			w.answer(req, w.send) // JSON cannot hold a large offset, and that error would mislead.
+		if rep.Unstorable != "" || rep.Error != "" && rep.Traceback == "" {
+			// JSON cannot hold a large offset, and that error would mislead.
+			w.answer(context.Background(), req, w.send)
 		} else {
 			w.send(rep)
 		}
@@ -215,7 +286,23 @@ func (w *worker) write(id uint64, message any) {
 	_, _ = w.socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
 }
 
-func (p *program) hello(id uint64) object {
+func (p *program) supports(feature string) bool {
+	for _, each := range p.features {
+		if each == feature {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *program) hello(req *request) object {
+	p.features = req.Features
+	for _, declared := range p.Tasks {
+		if t := declared.erased(); t.mayGiveUp() && !p.supports(taskLimits) {
+			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
+				"task %s has Attempts or GiveUpAfter, which %s", t.name, needsNewerBox)}
+		}
+	}
 	var hash uint32
 	if executable, err := os.ReadFile("/proc/self/exe"); err == nil {
 		hash = crc32.ChecksumIEEE(executable)
@@ -225,36 +312,97 @@ func (p *program) hello(id uint64) object {
 		checks = append(checks,
 			object{"name": c.name, "kind": c.kind, "further_calls": c.furtherCalls})
 	}
-	return object{"id": id, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
+	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
 		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.
-func (p *program) answer(req *request, send func(*reply)) {
+func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	rep, returned := &reply{ID: req.ID}, false
 	defer func() {
-		if value := recover(); !returned {
-			if value == nil {
-				value = "nil, or a call of runtime.Goexit"
-			}
-			rep.Error, rep.Traceback = fmt.Sprint("panic: ", value), traceback()
-		}
+		_ = recover() // The value of a panic may panic when it is described.
+		p.adapt(rep)
 		send(rep)
 	}()
+	defer func() {
+		if value := recover(); !returned {
+			rep.Error, rep.Traceback = fmt.Sprintf("panic: a value of type %T", value), traceback()
+			rep.describePanic(value)
+		}
+	}()
 	var refusal Refused
-	switch err := p.dispatch(req, rep); {
+	var retry *retryError
+	switch err := p.dispatch(ctx, req, rep); {
+	case err == nil:
+	case rep.hasReturned: // The error is a marshaler's, and may wrap anything.
+		rep.Error = err.Error()
+	case (req.Type == "task" || req.Type == "fake") && errors.As(err, &retry):
+		seconds := retry.delay.Seconds()
+		rep.RetryAfter = &seconds
+		rep.Error = orDefault(err.Error(), "an error without a message")
 	case errors.As(err, &refusal):
 		rep.Refusal = &refusal
 	case errors.As(err, new(invalidCall)):
 		rep.Invalid = err.Error()
-	case err != nil:
+	default:
 		rep.Error = orDefault(err.Error(), "an error without a message")
 	}
 	returned = true
 }
 
-func (p *program) dispatch(req *request, rep *reply) (err error) {
+// describePanic prints no container, because fmt overflows the stack if one contains itself.
+func (r *reply) describePanic(value any) {
+	switch described := value.(type) {
+	case nil:
+		r.Error = "panic: nil, or a call of runtime.Goexit"
+	case error:
+		r.Error = "panic: " + described.Error()
+	case fmt.Stringer:
+		r.Error = "panic: " + described.String()
+	default:
+		v := reflect.ValueOf(value)
+		if v.Kind() == reflect.String || v.Kind() == reflect.Bool || v.CanInt() || v.CanUint() ||
+			v.CanFloat() {
+			r.Error = fmt.Sprint("panic: ", value)
+		}
+	}
+}
+
+// adapt fits a reply to the features of the box, and bounds its texts. It runs none of the
+// application's code.
+func (p *program) adapt(rep *reply) {
+	if rep.RetryAfter != nil && !p.supports(retryAfter) {
+		rep.RetryAfter, rep.Error = nil, "ovid.RetryAfter "+needsNewerBox+": "+rep.Error
+	}
+	if rep.hasReturned && rep.Error != "" {
+		if p.supports(unstorableResults) {
+			rep.Unstorable, rep.Error, rep.Traceback = rep.Error, "", ""
+		} else {
+			rep.Error = "parking a task for its unstorable result " + needsNewerBox + ": " + rep.Error
+		}
+	}
+	for _, text := range []*string{&rep.Error, &rep.Traceback, &rep.Invalid, &rep.Unstorable} {
+		*text = truncated(*text, textBytesMax)
+	}
+	if rep.Refusal != nil && len(*rep.Refusal) > jsonBytesMax {
+		*rep.Refusal = Refused(truncated(string(*rep.Refusal), 4096)) // Ovid would do the same.
+	}
+}
+
+// truncated cuts a long text between two characters. The encoder replaces invalid UTF-8.
+func truncated(text string, bytesMax int) string {
+	if len(text) <= bytesMax {
+		return text
+	}
+	end := bytesMax
+	for end > bytesMax-utf8.UTFMax && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + "..."
+}
+
+func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err error) {
 	switch req.Type {
 	case "handle":
 		err = p.handle(req, rep)
@@ -265,7 +413,7 @@ func (p *program) dispatch(req *request, rep *reply) (err error) {
 			rep.Error = problem.Error()
 		}
 	case "task", "fake":
-		err = p.runTask(req, rep)
+		err = p.runTask(ctx, req, rep)
 	case "check":
 		err = p.Checks[req.Check].run(&World{p, req.World, &rep.Read}, rep)
 	case "workload":

@@ -167,7 +167,7 @@ func TestReplies(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &req); err != nil {
 			t.Fatal(line, err)
 		}
-		must(compile(carts, 1)).answer(&req, func(rep *reply) { expect(t, line, rep, want...) })
+		must(compile(carts, 1)).answer(context.Background(), &req, func(rep *reply) { expect(t, line, rep, want...) })
 	}
 }
 
@@ -189,9 +189,9 @@ func TestStoredArguments(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &req); err != nil {
 			t.Fatal(line, err)
 		}
-		must(compile(carts, 1)).answer(&req, func(rep *reply) { expect(t, line, rep, c.want) })
+		must(compile(carts, 1)).answer(context.Background(), &req, func(rep *reply) { expect(t, line, rep, c.want) })
 	}
-	expect(t, "hello", must(compile(carts, 1)).hello(1), `"decodes_arguments":true`)
+	expect(t, "hello", must(compile(carts, 1)).hello(new(request)), `"decodes_arguments":true`)
 }
 
 func expect(t *testing.T, subject string, got any, want ...string) {
@@ -209,7 +209,7 @@ func expect(t *testing.T, subject string, got any, want ...string) {
 }
 
 func TestDescription(t *testing.T) {
-	expect(t, "hello", must(compile(carts, 1)).hello(1), `"code_version":2`, `"workload":true`,
+	expect(t, "hello", must(compile(carts, 1)).hello(new(request)), `"code_version":2`, `"workload":true`,
 		`{"access":"public","name":"add_item","parameters":[{"name":"item","schema":{"type":"string"}},`+
 			`{"name":"count","schema":{"default":0,"type":"integer"}}],"result":{"type":"null"}`,
 		`"name":"item_ids","parameters":[],"result":{"items":{"type":"string"},"type":"array"}`,
