@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"os"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -331,5 +333,257 @@ func TestATimerThatRepeatsWithoutDelayLetsTimePass(t *testing.T) {
 	err := cart.Step(func(c *Cart, ctx *Context) error { return c.AddItem(ctx, addArgs{"again", 0}) })
 	if err != nil || cart.Advance(3*time.Millisecond) != nil || len(cart.State.Items) != 5 {
 		t.Errorf("got %+v, %v; want the call, and a timer at each of 0 to 3 ms", cart.State, err)
+	}
+}
+
+var allFeatures = []string{"cancel_tasks", "task_limits", "retry_after", "unstorable_results"}
+
+// attempt returns the reply to an attempt of f, in a box with these features.
+func attempt[R any](features []string, f func() (R, error)) (rep *reply) {
+	p := must(compile(&App{Tasks: []AnyTask{&Task[None, R]{Name: "t", Timeout: time.Minute,
+		Func: func(context.Context, Attempt, None) (R, error) { return f() }}}}, 1))
+	p.hello(&request{Features: features})
+	replies := make(chan *reply)
+	go p.answer(context.Background(), &request{Type: "task", item: item{Name: "t", Arguments: "[]"}},
+		func(rep *reply) { replies <- rep })
+	return <-replies
+}
+
+func returning[R any](value R) *reply {
+	return attempt(allFeatures, func() (R, error) { return value, nil })
+}
+
+// A hostile value runs its function in place of being described or marshaled.
+type hostile func() error
+
+func (h hostile) Error() string                { return h().Error() }
+func (h hostile) MarshalJSON() ([]byte, error) { return nil, h() }
+func (*hostile) UnmarshalJSON([]byte) error    { return nil }
+
+var (
+	panicking hostile = func() error { panic("boom") }
+	exiting   hostile = func() error { runtime.Goexit(); return nil }
+)
+
+type (
+	wrapper struct{ inner error }
+	causes  []error
+	joined  struct{ causes }
+	tree    struct{ Left, Right *tree }
+	graph   map[string]graph
+)
+
+func (w *wrapper) Error() string { return "wrapped: " + w.inner.Error() }
+func (w *wrapper) Unwrap() error { return w.inner }
+func (j joined) Error() string   { return "joined" }
+func (c causes) Unwrap() []error { return c }
+
+func TestWhatFailsAfterATaskHasReturnedIsUnstorable(t *testing.T) {
+	ring, wide := &node{}, graph{}
+	ring.Next = ring
+	for i := 0; i < 50_000; i++ {
+		wide[fmt.Sprint(i)] = wide
+	}
+	var shared *tree
+	for i := 0; i < 64; i++ {
+		shared = &tree{shared, shared}
+	}
+	for _, c := range []struct {
+		got  *reply
+		want string
+	}{
+		{returning([]float64{math.Inf(1)}), "task t[0]: json: unsupported value: +Inf"},
+		{returning(map[string]int{"\xff": 1}), "not valid UTF-8"},
+		{returning(ring), "contains itself"},
+		{returning(wide), "over 1048576 bytes"},
+		{returning(shared), "over 1048576 bytes"},
+		{returning(make([]None, math.MaxInt32)), "over 1048576 bytes"},
+		{returning(strings.Repeat("a", jsonBytesMax-1)), "over 1048576 bytes"},
+		{returning(json.RawMessage("{")), "unexpected end"},
+		{returning(panicking), "panic: boom"},
+		{returning(exiting), "Goexit"},
+		{returning(hostile(func() error { return Refused("no") })), ": no"},
+		{returning(hostile(func() error { return RetryAfter(0, nil) })), "retry after"},
+	} {
+		expect(t, c.want, c.got, `{"id":0,"unstorable":"`, c.want, `!"retry_after"`)
+	}
+	largest := map[int]string{1: strings.Repeat("a", jsonBytesMax-len(`{"1":""}`))}
+	if rep := returning(largest); len(rep.Result) != jsonBytesMax {
+		t.Errorf("a result at the limit gave %d bytes, %q", len(rep.Result), rep.Unstorable)
+	}
+}
+
+func TestEveryFailureOfATaskGetsAReply(t *testing.T) {
+	cycle, loop, fork := graph{}, &wrapper{}, joined{causes{nil, nil}}
+	cycle["a"], loop.inner, fork.causes[0], fork.causes[1] = cycle, loop, fork, fork
+	var recurring hostile
+	recurring = func() error { panic(recurring) }
+	for _, c := range []struct {
+		fail func() error
+		want string
+	}{
+		{exiting, "Goexit"},
+		{func() error { panic(nil) }, "panic: nil"},
+		{func() error { panic(7) }, "panic: 7"},
+		{func() error { panic(cycle) }, "panic: a value of type ovid.graph"},
+		{func() error { panic(recurring) }, "panic: a value of type ovid.hostile"},
+		{func() error { panic(exiting) }, "panic: a value of type ovid.hostile"},
+		{func() error { return panicking }, "panic: boom"},
+		{func() error { return recurring }, "panic: a value of type ovid.hostile"},
+		{func() error { return exiting }, "Goexit"},
+		{func() error { return (*wrapper)(nil) }, "a nil *ovid.wrapper"},
+		{func() error { return loop }, "wraps itself"},
+		{func() error { return fork }, "wraps itself"},
+		{func() error { return errors.New("") }, "without a message"},
+		{func() error { return errors.New("a\xffb") }, "aufffdb"},
+		{func() error { return errors.New(strings.Repeat("€", 1<<20)) }, `€..."}`},
+	} {
+		rep := attempt(allFeatures, func() (int, error) { return 0, c.fail() })
+		expect(t, c.want, rep, `{"id":0,"error":"`, c.want)
+	}
+	rep := attempt(allFeatures, func() (int, error) { return 0, Refused(strings.Repeat("a", 2<<20)) })
+	expect(t, "a long refusal", rep, `"refusal":"aaa`, `a..."}`)
+}
+
+func TestRetryAfter(t *testing.T) {
+	for want, err := range map[string]error{
+		`"error":"retry after 1.5s","retry_after":1.5`: RetryAfter(1500*time.Millisecond, nil),
+		`"error":"wrapped: retry after 1s: no"`:        &wrapper{RetryAfter(time.Second, Refused("no"))},
+		`"retry_after":0}`:                             RetryAfter(-time.Second, nil),
+		`"retry_after":3153600000}`:                    RetryAfter(math.MaxInt64, nil),
+	} {
+		rep := attempt(allFeatures, func() (int, error) { return 0, err })
+		expect(t, want, rep, want, `"retry_after":`, "!refusal")
+	}
+	if !errors.Is(RetryAfter(0, os.ErrClosed), os.ErrClosed) {
+		t.Error("RetryAfter does not wrap its error")
+	}
+}
+
+func TestInvalidLimits(t *testing.T) {
+	for want, task := range map[string]Task[string, int]{
+		"Attempts is -1":        {Attempts: -1},
+		"GiveUpAfter is -1s":    {GiveUpAfter: -time.Second},
+		"GiveUpAfter is 3.6µs":  {GiveUpAfter: 3600},
+		"GiveUpAfter is 876001": {GiveUpAfter: delayMax + time.Hour},
+	} {
+		task.Name, task.Timeout, task.Func = price.Name, price.Timeout, price.Func
+		_, err := compile(&App{Tasks: []AnyTask{&task}}, 1)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v; want %s", err, want)
+		}
+	}
+}
+
+func TestTheContextTellsACancellationFromATimeout(t *testing.T) {
+	wait := func(ctx context.Context, _ Attempt, _ None) (None, error) {
+		<-ctx.Done()
+		return None{}, ctx.Err()
+	}
+	w := &worker{program: must(compile(&App{Tasks: []AnyTask{
+		&Task[None, None]{Name: "long", Timeout: time.Hour, Func: wait},
+		&Task[None, None]{Name: "short", Timeout: time.Millisecond, Func: wait}}}, 1))}
+	replies := make(chan *reply)
+	start := func(name, id string) {
+		req := &request{Type: "task", TaskID: id, item: item{Name: name, Arguments: "[]"}}
+		w.running.start(w.program, req, func(rep *reply) { rep.Result = id; replies <- rep })
+	}
+	start("long", "bystander")
+	for i := 0; i < 100; i++ {
+		start("long", "a")
+		start("long", "a")
+		w.running.cancel("a")
+		expect(t, "one attempt", <-replies, `"result":"a","error":"context canceled"`)
+		expect(t, "the other", <-replies, `"result":"a","error":"context canceled"`)
+	}
+	start("short", "a")
+	expect(t, "a later attempt", <-replies, `"result":"a","error":"context deadline exceeded"`)
+	w.running.cancel("bystander")
+	expect(t, "the bystander", <-replies, `"result":"bystander"`)
+	if len(w.running.cancels) > 0 {
+		t.Errorf("ended attempts are still registered: %v", w.running.cancels)
+	}
+}
+
+type Job struct{ Events []string }
+
+func (j *Job) Note(ctx *Context, event string) error {
+	j.Events = append(j.Events, fmt.Sprint(ctx.Elapsed(), " ", event))
+	return nil
+}
+
+func (j *Job) Done(ctx *Context, cents int, item string) error {
+	return j.Note(ctx, fmt.Sprint(item, " ", cents))
+}
+
+func (j *Job) Failed(ctx *Context, why Refused) error { return j.Note(ctx, string(why)) }
+
+func (j *Job) Stop(ctx *Context, _ None) error {
+	CancelTask(ctx, price, "tea")
+	return nil
+}
+
+var limited = &Task[string, int]{Name: "limited", Timeout: time.Second, Func: price.Func,
+	Attempts: 3, GiveUpAfter: time.Minute}
+
+var jobs = &App{Entities: []Entity{{Type: Job{}}}, Tasks: []AnyTask{price, limited}}
+
+func TestAnOlderBoxIsNotAskedForWhatItLacks(t *testing.T) {
+	p := must(compile(jobs, 1))
+	stop := &request{Type: "handle", item: item{EntityType: "Job", Method: "stop", Arguments: "[]"}}
+	expect(t, "hello", p.hello(&request{Features: allFeatures}),
+		`{"attempts":3,"concurrency":256,"give_up_after":60,"name":"limited"`)
+	p.answer(context.Background(), stop, func(rep *reply) {
+		expect(t, "stop", rep, `"cancellations":[{"name":"price","arguments":"["tea"]"}]`)
+	})
+	expect(t, "hello", p.hello(new(request)), `"error":"task limited has Attempts`, "0.6.0")
+	p.answer(context.Background(), stop, func(rep *reply) {
+		expect(t, "stop", rep, `{"id":0,"error":"ovid.CancelTask needs Ovid 0.6.0`)
+	})
+	expect(t, "a delay", attempt(nil, func() (int, error) { return 0, RetryAfter(0, nil) }),
+		`"error":"ovid.RetryAfter needs Ovid 0.6.0`, `!"retry_after"`)
+	expect(t, "NaN", attempt(nil, func() (float64, error) { return math.NaN(), nil }),
+		`"error":"`, "0.6.0", "NaN", `!"unstorable"`)
+}
+
+func TestTheSandboxEndsTasks(t *testing.T) {
+	job := NewSandbox(jobs, "k", Job{})
+	run := func(task *Task[string, int], items ...string) error {
+		return job.Step(func(_ *Job, ctx *Context) error {
+			for _, item := range items {
+				CancelTask(ctx, task, item)
+				started := Run(ctx, task, item)
+				ThenWith(started, (*Job).Done, item)
+				Otherwise(started, (*Job).Failed)
+			}
+			After(ctx, 90*time.Second, (*Job).Note, "timer")
+			return nil
+		})
+	}
+	for _, err := range []error{run(price, "a", "b", "c", "a"), run(limited, "d", "e"),
+		Finish(job, price, 1, 5), job.Refuse(price, 0, `"no"`), job.GiveUp(limited, 0, "down"),
+		job.Advance(time.Second), run(limited, "e"), job.Advance(time.Hour)} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := []string{"0s c 5", `0s "no"`, "0s gave up after 3 failed attempts: down",
+		"1m1s gave up at its deadline", "1m31s timer"}
+	if !reflect.DeepEqual(job.State.Events, want) {
+		t.Errorf("got %q; want %q", job.State.Events, want)
+	}
+	if job.GiveUp(price, 0, "") == nil || Finish(job, price, 1, 0) == nil || job.Advance(-1) == nil {
+		t.Error("a misuse of the sandbox has passed")
+	}
+	_ = job.Step(func(_ *Job, ctx *Context) error { ctx.Delete(); return nil })
+	if err := Finish(job, price, 0, 1); err != nil || len(job.State.Events) > 0 {
+		t.Errorf("a deleted entity got a result: %q, %v", job.State.Events, err)
+	}
+	_ = job.Step(func(_ *Job, ctx *Context) error {
+		ThenWith(Run(ctx, limited, "f"), (*Job).Done, "f")
+		return nil
+	})
+	if err := job.Advance(time.Minute); err == nil || len(Tasks(job.World, limited)) > 0 {
+		t.Errorf("giving up without Otherwise gave %v", err)
 	}
 }
