@@ -148,14 +148,15 @@ func (s *Sandbox[E]) firstToExpire(end time.Duration) (first *openTask) {
 }
 
 // Finish ends an open run of the task with a result, and runs the method of its [Then] as a step.
-// The index selects among the runs that [Tasks] lists; 0 is the oldest.
+// The index selects among the runs that [Tasks] lists; 0 is the oldest. If Then waits for a result
+// that cannot be stored, Finish returns an error, and the task stays open.
 func Finish[E, A, R any](s *Sandbox[E], task *Task[A, R], index int, result R) error {
 	t, open, err := s.find(task, index)
 	if err != nil {
 		return err
 	}
 	text, err := t.result.encodeResult("the result of task "+t.name, reflect.ValueOf(result))
-	if err != nil {
+	if err != nil && open.Then != nil {
 		return err
 	}
 	return s.end(open, open.Then, text)

@@ -7,7 +7,9 @@ import (
 	"math"
 	"math/rand"
 	"reflect"
+	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -256,8 +258,31 @@ func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 	if len(done.Cancellations) > 0 && !p.supports(cancelTasks) {
 		return errors.New("ovid.CancelTask " + needsNewerBox)
 	}
+	if err := done.check(); err != nil {
+		return err
+	}
 	if !readOnly {
 		rep.effects = done
+	}
+	return nil
+}
+
+// check rejects the keys and delays that a box would reject, so that a sandbox does too.
+func (done *effects) check() error {
+	isUnprintable := func(r rune) bool {
+		return unicode.IsControl(r) || strings.ContainsRune("\u2028\u2029\ufffe\uffff", r)
+	}
+	for _, sent := range done.Sends {
+		key := sent.EntityKey
+		if key == "" || len(key) > 1024 || strings.IndexFunc(key, isUnprintable) >= 0 {
+			return fmt.Errorf("cannot send to %s.%s: invalid key %.40q; expected 1 to 1,024 bytes "+
+				"without control characters", sent.EntityType, sent.Method, key)
+		}
+	}
+	for _, timer := range done.Timers {
+		if timer.Delay != nil && *timer.Delay > delayMax.Seconds() {
+			return fmt.Errorf("the delay of timer %s is over 100 years", timer.Method)
+		}
 	}
 	return nil
 }
