@@ -3,6 +3,15 @@
 declare const valueType: unique symbol;
 declare const signatureType: unique symbol;
 
+// This merges with the full declaration, if the project has the types of Node.js or of the DOM.
+declare global {
+  interface AbortSignal {
+    readonly aborted: boolean;
+    readonly reason: any;
+    throwIfAborted(): void;
+  }
+}
+
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
 /** A JSON Schema for the values of type `T`. */
@@ -59,6 +68,13 @@ export class Refused extends Error {}
 /** A query has no answer yet. A caller that waits asks again. */
 export class NotYet extends Error {}
 
+/** Fails an attempt of a task, and replaces the back-off before the next one. */
+export class RetryAfter extends Error {
+  /** It throws a `RangeError` unless the delay is from 0 seconds to 100 years. */
+  constructor(seconds: number, reason?: string, options?: { cause?: unknown });
+  readonly seconds: number;
+}
+
 /** Random numbers that repeat with a simulation's seed, and whose alternatives `explore` tries. */
 export interface Random {
   /** Returns an integer from 0 to `count - 1`. */
@@ -77,6 +93,12 @@ export interface Attempt {
   /** The key of the entity that has started the task. */
   readonly key: string;
   readonly timeout: number;
+  /**
+   * It aborts when nobody waits for this attempt any more. The name of its `reason` is then
+   * "TimeoutError" after `timeout`, and otherwise "AbortError": the task was cancelled, has given
+   * up, or has ended in another way. The property is not enumerable, so `{ ...attempt }` lacks it.
+   */
+  readonly signal: AbortSignal;
 }
 
 type NoInference<T> = [T][T extends unknown ? 0 : never];
@@ -85,12 +107,19 @@ type Fake<Args extends unknown[], Result> =
   | ((attempt: Attempt, ...args: Args) => Result | Refused | Generator<Result | Refused>);
 
 export interface Task<Args extends unknown[] = any, Result = unknown> {
-  /** Runs at least once, until it returns or throws `Refused`. Other exceptions are retried. */
+  /**
+   * Runs until it returns, throws `Refused`, gives up or is cancelled. Other exceptions are retried.
+   * A result that is not JSON of at most 1 MiB parks the task, if an `onResult` waits for it.
+   */
   readonly run: (attempt: Attempt, ...args: Args) => Result | Promise<Result>;
   /** The seconds after which another attempt begins. The late one may still take effect. */
   readonly timeout: number;
   /** The most attempts that a shard runs at once; 256 by default. */
   readonly concurrency?: number;
+  /** It gives up after this many failed attempts. Even 1 does not mean at most once. */
+  readonly attempts?: number;
+  /** It gives up this many seconds after the step that has started it, even during an attempt. */
+  readonly giveUpAfter?: number;
   /** The earlier name of a renamed task. */
   readonly storedAs?: string;
 }
@@ -112,6 +141,7 @@ export interface Started<Result> {
     handler: H,
     ...context: Context<H>
   ): this;
+  /** The handler also runs if the task gives up, although its work may have happened. */
   onRefusal<H extends (reason: string, ...context: any[]) => unknown>(
     handler: H,
     ...context: Context<H>
@@ -162,6 +192,8 @@ export abstract class Entity {
   after<H extends Handler>(seconds: number, handler: H, ...args: Parameters<H>): void;
   /** Removes the timer with this handler and equal arguments, if there is one. */
   cancel<H extends Handler>(handler: H, ...args: Parameters<H>): void;
+  /** Removes this entity's runs of a task with equal arguments, and calls none of their handlers. */
+  cancel<Args extends unknown[]>(task: Task<Args>, ...args: NoInference<Args>): void;
   /** Starts a task when the step has committed: `this.run(charge, 450).onResult(this.charged)`. */
   run<Args extends unknown[], Result>(
     task: Task<Args, Result>,
@@ -283,7 +315,7 @@ export class Sandbox<C extends EntityClass> {
   readonly sends: [type: EntityClass, key: string, method: string, ...args: Json[]][];
   get timers(): [method: string, secondsLeft: number, ...args: Json[]][];
   get tasks(): [task: Task, ...args: Json[]][];
-  /** Lets time pass, and fires each timer when it is due. */
+  /** Lets time pass. Each timer fires when it is due, and each task gives up at its `giveUpAfter`. */
   advance(seconds: number): void;
   /** Ends an open run of a task, by default the oldest, and calls its continuation. */
   finish<Result>(
@@ -291,4 +323,6 @@ export class Sandbox<C extends EntityClass> {
     result: NoInference<Result> | Refused,
     index?: number,
   ): void;
+  /** Ends an open run of a task with limits, as if its last attempt had failed with `error`. */
+  giveUp(task: Task, error?: string | Error, index?: number): void;
 }

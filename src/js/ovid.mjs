@@ -1,7 +1,7 @@
 // Ovid's entities for Node.js 18 and later. ovid.d.mts documents the API, and the manual's page
 // "The worker protocol" what this file exchanges with Ovid.
 
-import { createHook } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { existsSync, fstatSync, readFileSync, readSync, realpathSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -15,7 +15,11 @@ import { inspect } from "node:util";
 const PROTOCOL = 1;
 const DESCRIPTOR = 3;
 const LINE_BYTES_MAX = 64 * 2 ** 20;
+const RESULT_BYTES_MAX = 2 ** 20;
 const KEY_BYTES_MAX = 1024;
+const ERROR_LENGTH_MAX = 4096;
+const TRACEBACK_LENGTH_MAX = 16384;
+const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
 const READS_PER_TURN = 64;
 const LEVELS = ["debug", "info", "warning", "error"];
@@ -31,6 +35,16 @@ export class Refused extends Error {
 
 export class NotYet extends Error {
   name = "NotYet";
+}
+
+export class RetryAfter extends Error {
+  name = "RetryAfter";
+
+  constructor(seconds, reason, options) {
+    checkDelay(seconds);
+    super(reason ?? `the task has asked for a delay of ${seconds} s`, options);
+    Object.defineProperty(this, "seconds", { value: seconds, enumerable: true });
+  }
 }
 
 /** A method is unknown, or the arguments do not fit it. */
@@ -52,13 +66,37 @@ function rejectOptions(options, owner) {
   for (const name of Object.keys(options)) fail(`unknown option ${name} of ${owner}`);
 }
 
+/** Returns undefined if `read` throws, as any look at a value of the application can. */
+function unlessThrown(read) {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+const isInstance = (value, Class) => unlessThrown(() => value instanceof Class);
+const isDelay = (value) => typeof value === "number" && value >= 0 && value <= DELAY_SECONDS_MAX;
+
+function checkDelay(seconds) {
+  if (isDelay(seconds)) return;
+  fail(`the delay is ${show(seconds)}; expected 0 seconds to 100 years`, RangeError);
+}
+
+/** The first arguments of tasks. They can be stored, without their hidden `signal`. */
+const attemptArguments = new WeakSet();
+
 function quote(text, path) {
   if (/\p{Cs}/u.test(text)) fail(`${path} has a lone surrogate, which JSON cannot store as UTF-8`);
   return JSON.stringify(text);
 }
 
-/** Returns JSON with sorted keys. Whatever JSON would drop or change is an error. */
-function encode(value, path, ancestors = []) {
+/**
+ * Returns JSON with sorted keys. Whatever JSON would drop or change is an error. Before it encodes
+ * each part, it calls `count` with a lower bound on the bytes that this part adds.
+ */
+function encode(value, path, count = undefined, ancestors = []) {
+  count?.(typeof value === "string" ? value.length + 2 : 1);
   if (typeof value === "string") return quote(value, path);
   if (typeof value === "boolean" || value === null || Number.isFinite(value)) return String(value);
   const isArray = Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype;
@@ -70,18 +108,29 @@ function encode(value, path, ancestors = []) {
   const inner = [...ancestors, value];
   const keys = isArray ? [] : Object.keys(value).sort();
   const items = isArray
-    ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, inner))
+    ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, count, inner))
     : keys.map((key) => {
         const { get, value: item } = Object.getOwnPropertyDescriptor(value, key);
         if (get) fail(`${path}.${key} is a getter, which JSON cannot store`);
-        return `${quote(key, path)}:${encode(item, `${path}.${key}`, inner)}`;
+        count?.(key.length + 3);
+        return `${quote(key, path)}:${encode(item, `${path}.${key}`, count, inner)}`;
       });
   const all = Reflect.ownKeys(value);
-  if (all.length > items.length + (isArray ? 1 : 0)) {
+  if (all.length > items.length + (isArray || attemptArguments.has(value) ? 1 : 0)) {
     const lost = isArray ? all.at(-1) : all.find((key) => !keys.includes(key));
     fail(`${path} has the property ${String(lost)}, which JSON cannot store`);
   }
   return isArray ? `[${items.join()}]` : `{${items.join()}}`;
+}
+
+/** Encodes what a task has returned. It stops at the limit, before a huge value fills the memory. */
+function encodeResult(value, path) {
+  const check = (bytes) =>
+    bytes <= RESULT_BYTES_MAX || fail(`${path} has over ${RESULT_BYTES_MAX} bytes of JSON`);
+  let total = 0;
+  const text = encode(value ?? null, path, (bytes) => check((total += bytes)));
+  check(Buffer.byteLength(text));
+  return text;
 }
 
 /** Removes the prototypes from parsed JSON, so that a key such as "constructor" is plain data. */
@@ -171,18 +220,31 @@ export { publicMethod as public };
 export const query = (...parameters) => new Signature("query", parameters, json);
 
 class Task {
-  constructor({ run, timeout, fake, concurrency = 256, storedAs, ...others }) {
+  constructor({ run, timeout, fake, concurrency = 256, storedAs, ...more }) {
+    const { attempts, giveUpAfter, ...others } = more;
     rejectOptions(others, "ovid.task");
     if (typeof run !== "function") fail("a task needs a function `run`");
     if (!Number.isFinite(timeout) || timeout <= 0) fail("a task needs a `timeout` in seconds");
     if (fake !== undefined && typeof fake !== "function" && !Array.isArray(fake)) {
       fail(`fake is ${show(fake)}; expected an array of results, or a function`);
     }
-    Object.assign(this, { run, timeout, fake, concurrency, storedAs });
+    const isCount = Number.isInteger(attempts) && attempts >= 1 && attempts < 2 ** 32;
+    if (attempts !== undefined && !isCount) {
+      fail(`attempts is ${show(attempts)}; expected an integer from 1 to 2 ** 32 - 1`, RangeError);
+    }
+    if (giveUpAfter !== undefined && !(isDelay(giveUpAfter) && giveUpAfter > 0)) {
+      const expected = "more than 0 seconds, and at most 100 years";
+      fail(`giveUpAfter is ${show(giveUpAfter)}; expected ${expected}`, RangeError);
+    }
+    Object.assign(this, { run, timeout, fake, concurrency, storedAs, attempts, giveUpAfter });
   }
 }
 
 export const task = (definition) => new Task(definition);
+
+const runOf = (task, args) => ({ task, args: encode(args, "the task's arguments") });
+const withoutRun = (runs, { task, args }) =>
+  runs.filter((each) => each.task !== task || each.args !== args);
 
 function checkKey(key) {
   const isPrintable = typeof key === "string" && /^[^\p{Cc}\p{Cs}]+$/u.test(key);
@@ -215,6 +277,7 @@ class Step {
   sends = [];
   timers = [];
   tasks = [];
+  cancellations = []; // These apply to the tasks of earlier steps.
   log = [];
 
   constructor(key, { now, unixTime, random } = {}) {
@@ -237,10 +300,10 @@ function readClock(entity, clock) {
   return step[clock];
 }
 
-function ownMethod(entity, action, body) {
+function ownMethod(entity, action, body, expected = "a handler") {
   const method = typeOf(entity.constructor).methods.find((each) => each.body === body);
   if (method && method.access !== "query") return method;
-  fail(`${action} expects a handler of this entity, such as this.expire, not ${show(body)}`);
+  fail(`${action} expects ${expected} of this entity, such as this.expire, not ${show(body)}`);
 }
 
 export class Entity {
@@ -276,22 +339,27 @@ export class Entity {
 
   after(seconds, body, ...args) {
     const step = stepOf(this, "after");
-    if (typeof seconds !== "number" || !(seconds >= 0 && seconds <= DELAY_SECONDS_MAX)) {
-      fail(`the delay is ${show(seconds)}; expected 0 seconds to 100 years`, RangeError);
-    }
+    checkDelay(seconds);
     if (step.deletes) fail("a timer that is set after delete would never fire");
     const method = ownMethod(this, "after", body);
     step.timers.push({ method, args: method.encodeArguments(args), delay: seconds });
   }
 
-  cancel(body, ...args) {
-    const method = ownMethod(this, "cancel", body);
-    stepOf(this, "cancel").timers.push({ method, args: method.encodeArguments(args) });
+  cancel(target, ...args) {
+    const step = stepOf(this, "cancel");
+    if (target instanceof Task) {
+      const cancellation = runOf(target, args);
+      step.tasks = withoutRun(step.tasks, cancellation);
+      step.cancellations.push(cancellation);
+    } else {
+      const method = ownMethod(this, "cancel", target, "a task or a handler");
+      step.timers.push({ method, args: method.encodeArguments(args) });
+    }
   }
 
   run(task, ...args) {
     if (!(task instanceof Task)) fail(`run expects the result of ovid.task, not ${show(task)}`);
-    const start = { task, args: encode(args, "the task's arguments") };
+    const start = runOf(task, args);
     stepOf(this, "run").tasks.push(start);
     const continueWith = (action, body, context) => {
       stepOf(this, action);
@@ -550,13 +618,99 @@ function worldOf(application, lists, read) {
   };
 }
 
+const shortened = (text, length) => (text.length > length ? `${text.slice(0, length)}...` : text);
+
+/** Describes any thrown value, and never throws. */
 function failure(error) {
-  const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
-  return { error: text, traceback: inspect(error).slice(0, 16384) };
+  const details = unlessThrown(() => inspect(error));
+  const summary = unlessThrown(() =>
+    error instanceof Error ? `${error.name}: ${error.message}` : undefined,
+  );
+  const text = summary || details || "a value that cannot be shown was thrown";
+  return {
+    error: shortened(text, ERROR_LENGTH_MAX),
+    traceback: shortened(details || text, TRACEBACK_LENGTH_MAX),
+  };
+}
+
+function reasonOf(error) {
+  const reason = unlessThrown(() => String(error.message)) ?? "the reason cannot be shown";
+  return reason.length > RESULT_BYTES_MAX ? shortened(reason, ERROR_LENGTH_MAX) : reason;
 }
 
 const refusalOrFailure = (error) =>
-  error instanceof Refused ? { refusal: String(error.message) } : failure(error);
+  isInstance(error, Refused) ? { refusal: reasonOf(error) } : failure(error);
+
+/** The attempt that has created the running callback or promise, if there is one. */
+const currentAttempt = new AsyncLocalStorage();
+
+/** One execution of a task. */
+class Attempt {
+  #controller = new AbortController();
+  #timer;
+  #isLate = false;
+  #stray; // This is the first failure that the attempt's own function could not catch.
+  #resolve;
+
+  constructor(task, request) {
+    const { task_id: id, attempt, entity_key: key, timeout = task.timeout } = request;
+    const first = { id, attempt, key, timeout };
+    // The signal is hidden, so that a copy of the argument is still JSON.
+    Object.defineProperty(first, "signal", { value: this.#controller.signal });
+    attemptArguments.add(first);
+    const args = [first, ...JSON.parse(request.arguments)];
+    const label = `attempt ${attempt} of task ${task.name} (${id})`;
+    Object.assign(this, { task, id, timeout, label, args });
+  }
+
+  /** Returns a promise of the reply. `execute` returns one too, which must not reject. */
+  run(execute) {
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      this.#expireIn(this.timeout * 1000);
+      currentAttempt.run(this, execute).then(resolve);
+    }).finally(() => clearTimeout(this.#timer));
+  }
+
+  cancel() {
+    this.#abort("the task was cancelled", "AbortError");
+  }
+
+  /**
+   * Takes a failure of one of the attempt's callbacks or promises. The function may still return,
+   * and must then not be repeated. But it may also wait for that callback for ever, so the failure
+   * becomes the reply once the attempt has timed out.
+   */
+  blame(stray) {
+    this.#stray ??= stray;
+    if (this.#isLate) this.#resolve(this.#stray);
+  }
+
+  #abort(message, name) {
+    currentAttempt.run(this, () => this.#controller.abort(new DOMException(message, name)));
+  }
+
+  #expireIn(ms) {
+    const next = () => (ms > TIMER_MS_MAX ? this.#expireIn(ms - TIMER_MS_MAX) : this.#expire());
+    this.#timer = setTimeout(next, Math.min(ms, TIMER_MS_MAX));
+  }
+
+  #expire() {
+    this.#isLate = true;
+    this.#abort(`the attempt has timed out after ${this.timeout} s`, "TimeoutError");
+    if (this.#stray) this.#resolve(this.#stray);
+  }
+}
+
+/** Logs an exception or a rejection that nothing has caught, which would end the process. */
+function reportStray(kind, error) {
+  const attempt = currentAttempt.getStore();
+  const stray = failure(error);
+  process.stderr.write(`${kind}${attempt ? ` in ${attempt.label}` : ""}: ${stray.traceback}\n`);
+  attempt?.blame(stray);
+}
+
+const needsNewerBox = (what) => `${what} needs Ovid 0.6.0 or later`;
 
 /** Hashes a module and those that it imports by a literal relative path or a subpath import. */
 function hashOf(main) {
@@ -580,6 +734,8 @@ function hashOf(main) {
 /** Translates between the requests of the protocol and the code of an application. */
 class Application {
   #storedNames = new Map();
+  #running = new Set();
+  #features = [];
 
   constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
     rejectOptions(others, "ovid.serve");
@@ -607,7 +763,16 @@ class Application {
     Object.assign(this, { workload, codeVersion });
   }
 
-  describe() {
+  /** Returns the description for a box with these features, and uses no others from then on. */
+  greet(features) {
+    this.#features = features ?? [];
+    const describeTask = ({ name, storedName, timeout, concurrency, attempts, giveUpAfter }) => {
+      if ((attempts || giveUpAfter) && !this.#features.includes("task_limits")) {
+        fail(needsNewerBox(`the option ${attempts ? "attempts" : "giveUpAfter"} of task ${name}`));
+      }
+      const limits = { timeout, concurrency, attempts, give_up_after: giveUpAfter };
+      return { name, stored_name: storedName, ...limits };
+    };
     const describeMethod = ({ name, storedName, access, parameters, result }) => ({
       name,
       stored_name: storedName,
@@ -622,12 +787,7 @@ class Application {
         stored_name: storedName,
         methods: type.methods.map(describeMethod),
       })),
-      tasks: [...this.tasks.values()].map(({ name, storedName, timeout, concurrency }) => ({
-        name,
-        stored_name: storedName,
-        timeout,
-        concurrency,
-      })),
+      tasks: [...this.tasks.values()].map(describeTask),
       checks: this.checks.map(({ name, kind, furtherCalls }) => ({
         name,
         kind,
@@ -672,7 +832,10 @@ class Application {
           this.#checkArguments(request);
           return {};
         case "task":
-          return this.#runTask(request).catch(refusalOrFailure);
+          return this.#runTask(request);
+        case "cancel":
+          for (const attempt of this.#running) if (attempt.id === request.task_id) attempt.cancel();
+          return {};
         case "fake":
           return this.#fakeTask(request);
         case "check":
@@ -685,8 +848,8 @@ class Application {
           return { error: `unknown request ${request.type}` };
       }
     } catch (error) {
-      const isInvalid = error instanceof InvalidCall && request.type === "handle";
-      return isInvalid ? { invalid: error.message } : failure(error);
+      const isInvalid = isInstance(error, InvalidCall) && request.type === "handle";
+      return isInvalid ? { invalid: reasonOf(error) } : failure(error);
     }
   }
 
@@ -725,8 +888,8 @@ class Application {
       const { result, state } = method.run(step, args, this.stored(request));
       outcome = step.isQuery ? { result } : this.#outcome(step, result, state);
     } catch (error) {
-      if (!(error instanceof NotYet)) outcome = refusalOrFailure(error);
-      else if (step.isQuery) outcome = { not_yet: String(error.message) };
+      if (!isInstance(error, NotYet)) outcome = refusalOrFailure(error);
+      else if (step.isQuery) outcome = { not_yet: reasonOf(error) };
       else outcome = { error: `${method.label} has thrown NotYet, which only a query may throw` };
     }
     outcome.log = unlessEmpty(step.log);
@@ -740,7 +903,14 @@ class Application {
     return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
   }
 
-  #outcome({ deletes, sends, timers, tasks }, result, state) {
+  #outcome({ deletes, sends, timers, tasks, cancellations }, result, state) {
+    const cancelled = unlessEmpty(cancellations)?.map(({ task, args }) => ({
+      name: this.storedNameOf(task),
+      arguments: args,
+    }));
+    if (cancelled && !this.#features.includes("cancel_tasks")) {
+      fail(needsNewerBox(`cancelling the task ${this.tasks.get(cancelled[0].name).name}`));
+    }
     const continuation = (next) =>
       next && { method: next.method.storedName, context: next.context };
     return {
@@ -759,18 +929,52 @@ class Application {
         then: continuation(onResult),
         otherwise: continuation(onRefusal),
       })),
+      cancellations: cancelled,
     };
   }
 
-  #attempt({ name, task_id: id, attempt, entity_key: key, timeout, arguments: args }) {
-    const task =
-      this.tasks.get(name) ?? fail(`unknown task ${name}; if it was renamed, set storedAs`);
-    return { task, args: [{ id, attempt, key, timeout }, ...JSON.parse(args)] };
+  #attempt(request) {
+    const task = this.tasks.get(request.name);
+    if (task) return new Attempt(task, request);
+    fail(`unknown task ${request.name}; if it was renamed, set storedAs`);
   }
 
-  async #runTask(request) {
-    const { task, args } = this.#attempt(request);
-    return { result: encode((await task.run(...args)) ?? null, `the result of ${task.name}`) };
+  /** Returns the reply for a task that has returned. */
+  #returned(value, path) {
+    try {
+      return { result: encodeResult(value, path) };
+    } catch (error) {
+      const reason = `${path} cannot be stored: ${failure(error).error}`;
+      if (this.#features.includes("unstorable_results")) return { unstorable: reason };
+      return { error: `${needsNewerBox("parking an unstorable result")}; ${reason}` };
+    }
+  }
+
+  /** Returns the reply for a task that has thrown. */
+  #thrown(error) {
+    const reply = refusalOrFailure(error);
+    const seconds = unlessThrown(() => error instanceof RetryAfter && error.seconds);
+    if (!isDelay(seconds)) return reply;
+    if (this.#features.includes("retry_after")) return { error: reply.error, retry_after: seconds };
+    return { error: `${needsNewerBox("the delay of RetryAfter")}; ${reply.error}` };
+  }
+
+  /** Registers the attempt before it returns, because the next request may cancel it. */
+  #runTask(request) {
+    const attempt = this.#attempt(request);
+    const { task, args } = attempt;
+    const execute = async () => {
+      try {
+        let value = task.run(...args);
+        // `await` alone would take a result whose `then` cannot be read for an exception.
+        if (unlessThrown(() => value?.then)) value = await value;
+        return this.#returned(value, `the result of ${task.name}`);
+      } catch (error) {
+        return this.#thrown(error);
+      }
+    };
+    this.#running.add(attempt);
+    return attempt.run(execute).finally(() => this.#running.delete(attempt));
   }
 
   #fakeTask(request) {
@@ -785,10 +989,10 @@ class Application {
       if (!options?.length) fail(`task ${task.name} needs fake results, as in fake: [true, false]`);
       const random = randomFrom(request.choices ?? [], choices);
       const result = options.length > 1 ? random.choice(options) : options[0];
-      if (result instanceof Refused) throw result;
-      return { result: encode(result ?? null, `the fake of ${task.name}`), choices };
+      if (isInstance(result, Refused) || isInstance(result, RetryAfter)) throw result;
+      return { ...this.#returned(result, `the fake of ${task.name}`), choices };
     } catch (error) {
-      return { ...refusalOrFailure(error), choices };
+      return { ...this.#thrown(error), choices };
     }
   }
 
@@ -844,12 +1048,12 @@ function requestParser() {
 function replyLine({ id }, reply) {
   reply.id = id;
   // A lone surrogate, as in a text that was cut short, would make the line malformed.
-  const text = JSON.stringify(reply).replace(
-    /(\\\\)|\\ud[89a-f]../g,
-    (_, backslash) => backslash ?? "\ufffd",
-  );
-  const line = Buffer.from(`${text}\n`);
-  if (line.length <= LINE_BYTES_MAX) return line;
+  const repair = (text) =>
+    text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd");
+  // The text may also exceed the longest string that Node.js can hold.
+  const text = unlessThrown(() => JSON.stringify(reply));
+  const line = text?.length < LINE_BYTES_MAX && Buffer.from(`${repair(text)}\n`);
+  if (line && line.length <= LINE_BYTES_MAX) return line;
   return replyLine({ id }, { error: "the state, result, effects and log exceed 64 MiB" });
 }
 
@@ -883,14 +1087,14 @@ async function work(file, definition) {
     stream.on("error", () => {});
   }
   await setImmediate(); // The rest of the main module runs first.
-  process.on("uncaughtException", (error) => console.error("uncaught exception:", error));
-  process.on("unhandledRejection", (error) => console.error("unhandled rejection:", error));
+  process.on("uncaughtException", (error) => reportStray("uncaught exception", error));
+  process.on("unhandledRejection", (error) => reportStray("unhandled rejection", error));
 
   let application;
-  const greet = () => {
+  const greet = ({ features }) => {
     try {
       application = new Application(definition);
-      const description = application.describe();
+      const description = application.greet(features);
       return { protocol: PROTOCOL, code_hash: hashOf(file), pipelining: true, ...description };
     } catch (error) {
       return { protocol: PROTOCOL, ...failure(error) };
@@ -901,7 +1105,7 @@ async function work(file, definition) {
   for (let reads = 1; ; reads++) {
     for (const request of parse(buffer.subarray(0, transfer(readSync, buffer, 0)))) {
       const isHello = request.type === "hello";
-      const line = replyLine(request, isHello ? greet() : application.reply(request));
+      const line = replyLine(request, isHello ? greet(request) : application.reply(request));
       for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
       if (isHello && request.role === "tasks") return serveTasks(application);
     }
@@ -938,13 +1142,15 @@ export function serve(main, definition) {
   process.exit(2);
 }
 
+const nanoseconds = (seconds) => Math.round(seconds * 1e9);
+
 export class Sandbox {
   sends = [];
   log = [];
   #type;
   #key;
   #state;
-  #now = 0;
+  #now = 0; // This and each `due` are whole nanoseconds, so that sums of fractions are exact.
   #timers = [];
   #tasks = [];
   #draws = 0;
@@ -969,7 +1175,7 @@ export class Sandbox {
   get timers() {
     return this.#timers.map(({ method, args, due }) => [
       method.property,
-      due - this.#now,
+      (due - this.#now) / 1e9,
       ...JSON.parse(args),
     ]);
   }
@@ -980,31 +1186,57 @@ export class Sandbox {
 
   advance(seconds) {
     if (!(seconds >= 0)) fail(`cannot advance by ${show(seconds)} seconds`, RangeError);
-    const end = this.#now + seconds;
-    while (this.#timers[0]?.due <= end) {
-      const { method, args, due } = this.#timers.shift();
-      this.#now = due;
-      this.#step(method, args, 0.001); // A timer that repeats without delay must let time pass.
+    const end = this.#now + nanoseconds(seconds);
+    for (;;) {
+      const expiring = this.#tasks.filter(({ due }) => due !== undefined);
+      const [next] = [...this.#timers.slice(0, 1), ...expiring].sort((a, b) => a.due - b.due);
+      if (!(next?.due <= end)) break;
+      this.#now = next.due;
+      if (next.task) {
+        this.#end(next, new Refused("gave up at its deadline"));
+      } else {
+        this.#timers.shift();
+        this.#step(next.method, next.args, 0.001); // A timer that repeats at once must let time pass.
+      }
     }
     this.#now = end;
   }
 
   finish(task, result, index = 0) {
+    this.#end(this.#openRun(task, index), result);
+  }
+
+  giveUp(task, error = "failed", index = 0) {
+    const start = this.#openRun(task, index);
+    const { attempts, giveUpAfter } = task;
+    if (!attempts && !giveUpAfter) fail("a task without attempts or giveUpAfter never gives up");
+    const failures = attempts > 1 ? `${attempts} failed attempts` : "1 failed attempt";
+    const text = typeof error === "string" ? error : failure(error).error;
+    this.#end(start, new Refused(`gave up after ${failures}: ${text}`));
+  }
+
+  #openRun(task, index) {
     const start = this.#tasks.filter((each) => each.task === task)[index];
-    if (!start) fail(`the task has no open run with index ${index}`, RangeError);
+    return start ?? fail(`the task has no open run with index ${index}`, RangeError);
+  }
+
+  #end(start, result) {
     const isRefused = result instanceof Refused;
     const next = isRefused ? start.onRefusal : start.onResult;
-    if (!next && start.onResult)
-      fail("the task has no onRefusal, so its entity would wait forever");
+    // A result that cannot be stored leaves the task open, as a service parks it.
+    const first = next && encodeResult(isRefused ? result.message : result, "the task's result");
     this.#tasks = this.#tasks.filter((each) => each !== start);
-    if (!next) return;
-    const first = isRefused ? result.message : (result ?? null);
-    this.#step(next.method, next.method.encodeArguments([first, ...JSON.parse(next.context)]));
+    if (next) {
+      const args = [JSON.parse(first), ...JSON.parse(next.context)];
+      this.#step(next.method, next.method.encodeArguments(args));
+    } else if (start.onResult) {
+      fail("the task has no onRefusal, so its entity would wait forever");
+    }
   }
 
   #step(method, args, delayMin = 0) {
-    const random = this.#random;
-    const step = new Step(this.#key, { now: this.#now, unixTime: 1.7e9 + this.#now, random });
+    const now = this.#now / 1e9;
+    const step = new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random });
     let outcome;
     try {
       outcome = method.run(step, method.decodeArguments(args), { state: this.#state });
@@ -1017,14 +1249,18 @@ export class Sandbox {
     for (const { method, args, delay } of step.timers) {
       this.#timers = this.#timers.filter((each) => each.method !== method || each.args !== args);
       if (delay === undefined) continue;
-      this.#timers.push({ method, args, due: this.#now + Math.max(delay, delayMin) });
+      this.#timers.push({ method, args, due: this.#now + nanoseconds(Math.max(delay, delayMin)) });
     }
     this.#timers.sort((a, b) => a.due - b.due);
-    this.#tasks.push(...step.tasks);
+    this.#tasks = step.cancellations.reduce(withoutRun, this.#tasks);
+    for (const start of step.tasks) {
+      const { giveUpAfter } = start.task;
+      this.#tasks.push({ ...start, due: giveUpAfter && this.#now + nanoseconds(giveUpAfter) });
+    }
     if (step.deletes) {
       this.#state = undefined;
       this.#timers = [];
-      this.#tasks = this.#tasks.map(({ task, args }) => ({ task, args }));
+      this.#tasks = this.#tasks.map(({ task, args, due }) => ({ task, args, due }));
     } else if (!step.isQuery) {
       this.#state = outcome.state;
     }

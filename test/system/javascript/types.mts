@@ -11,6 +11,15 @@ ovid.task({ run: async (_, cents: number) => cents, timeout: 1, fake: (_, cents)
 ovid.task({ run: async () => {}, timeout: 1, fake: [undefined] });
 // @ts-expect-error: The fake has another type than the result.
 ovid.task({ run: async () => true, timeout: 1, fake: ["yes"] });
+ovid.task({
+  run({ signal }) {
+    signal.throwIfAborted();
+    throw new ovid.RetryAfter(30, "rate limited", { cause: signal.reason });
+  },
+  timeout: 1,
+  attempts: 3,
+  giveUpAfter: 60,
+});
 
 const line = ovid.object({ item: ovid.string, size: ovid.oneOf("S", "L") });
 
@@ -50,6 +59,7 @@ class Order extends ovid.Entity {
     this.send(Order, "17").expire();
     this.after(1, this.remind, 2);
     this.cancel(this.expire);
+    this.cancel(charge, "17", 450);
     this.run(charge, "17", 450).onResult(this.charged, 450).onRefusal(this.failed);
     this.run(charge, "17", 450).onResult(this.expire);
   }
@@ -76,6 +86,8 @@ class Order extends ovid.Entity {
     this.after(1, this.expire, 2);
     // @ts-expect-error: The argument is missing.
     this.cancel(this.remind);
+    // @ts-expect-error: A task is cancelled with all its arguments.
+    this.cancel(charge, "17");
     // @ts-expect-error: The arguments are swapped.
     this.run(charge, 450, "17");
     // @ts-expect-error: There are too many arguments.
@@ -133,3 +145,4 @@ sandbox.call.add(sandbox.state.free).toFixed();
 new ovid.Sandbox(Stock, "tea", { fre: 1 });
 // @ts-expect-error: The task has another result.
 sandbox.finish(charge, "yes");
+sandbox.giveUp(charge, "down");
