@@ -107,6 +107,7 @@ function encode(value, path, count = undefined, ancestors = []) {
   if (ancestors.includes(value)) fail(`${path} is a cycle, which JSON cannot store`);
   const inner = [...ancestors, value];
   const keys = isArray ? [] : Object.keys(value).sort();
+  count?.(isArray ? value.length : keys.length);
   const items = isArray
     ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, count, inner))
     : keys.map((key) => {
@@ -641,8 +642,13 @@ function reasonOf(error) {
 const refusalOrFailure = (error) =>
   isInstance(error, Refused) ? { refusal: reasonOf(error) } : failure(error);
 
-/** The attempt that has created the running callback or promise, if there is one. */
+// Before these versions, AsyncLocalStorage makes a stack overflow in async code end the process.
+const [major, minor] = process.versions.node.split(".").map(Number);
+const canTraceAttempts = major >= 24 || minor >= { 20: 20, 22: 22 }[major];
+
+/** The attempt that has created the running callback or promise, if that is known. */
 const currentAttempt = new AsyncLocalStorage();
+const within = (attempt, act) => (canTraceAttempts ? currentAttempt.run(attempt, act) : act());
 
 /** One execution of a task. */
 class Attempt {
@@ -668,7 +674,7 @@ class Attempt {
     return new Promise((resolve) => {
       this.#resolve = resolve;
       this.#expireIn(this.timeout * 1000);
-      currentAttempt.run(this, execute).then(resolve);
+      within(this, execute).then(resolve);
     }).finally(() => clearTimeout(this.#timer));
   }
 
@@ -683,11 +689,16 @@ class Attempt {
    */
   blame(stray) {
     this.#stray ??= stray;
-    if (this.#isLate) this.#resolve(this.#stray);
+    this.#endIfLost();
+  }
+
+  /** Leaves the function one turn of the event loop, in which it can react to its signal. */
+  #endIfLost() {
+    if (this.#isLate && this.#stray) setImmediate(this.#stray).then(this.#resolve);
   }
 
   #abort(message, name) {
-    currentAttempt.run(this, () => this.#controller.abort(new DOMException(message, name)));
+    within(this, () => this.#controller.abort(new DOMException(message, name)));
   }
 
   #expireIn(ms) {
@@ -698,7 +709,7 @@ class Attempt {
   #expire() {
     this.#isLate = true;
     this.#abort(`the attempt has timed out after ${this.timeout} s`, "TimeoutError");
-    if (this.#stray) this.#resolve(this.#stray);
+    this.#endIfLost();
   }
 }
 
@@ -1224,7 +1235,7 @@ export class Sandbox {
     const isRefused = result instanceof Refused;
     const next = isRefused ? start.onRefusal : start.onResult;
     // A result that cannot be stored leaves the task open, as a service parks it.
-    const first = next && encodeResult(isRefused ? result.message : result, "the task's result");
+    const first = next && encodeResult(isRefused ? reasonOf(result) : result, "the task's result");
     this.#tasks = this.#tasks.filter((each) => each !== start);
     if (next) {
       const args = [JSON.parse(first), ...JSON.parse(next.context)];

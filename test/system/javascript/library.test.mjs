@@ -11,12 +11,14 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import * as ovid from "../../../src/js/ovid.mjs";
+import { THROWN, UNSTORABLE } from "./hostile.mjs";
 import { Cart, echo } from "./program.mjs";
 
 const PROGRAM = fileURLToPath(new URL("program.mjs", import.meta.url));
+const HOSTILE = fileURLToPath(new URL("hostile.mjs", import.meta.url));
 const LIBRARY = new URL("../../../src/js/ovid.mjs", import.meta.url);
 
-async function start(t, role, program = PROGRAM) {
+async function start(t, role, program = PROGRAM, features = undefined) {
   const child = spawn(process.execPath, [program], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
   t.after(() => child.kill());
   const worker = { child, socket: child.stdio[3], output: "" };
@@ -32,7 +34,7 @@ async function start(t, role, program = PROGRAM) {
     new Promise((resolve) => {
       worker.socket.write(`${JSON.stringify({ ...request, id: waiting.push(resolve) - 1 })}\n`);
     });
-  worker.hello = await worker.ask({ type: "hello", protocol: 1, role });
+  worker.hello = await worker.ask({ type: "hello", protocol: 1, role, features });
   return worker;
 }
 
@@ -187,6 +189,78 @@ test("tasks run concurrently, harm no other, and end with the socket", async (t)
   assert.match(worker.output, /stray rejection[^]*SyntaxError/);
 });
 
+test("nothing that a task returns, throws or leaves behind ends the worker", async (t) => {
+  const worker = await start(t, "tasks", HOSTILE, ["retry_after", "unstorable_results"]);
+  const task = { type: "task", name: "act", task_id: "9", attempt: 2, timeout: 60 };
+  const run = (args, more) => worker.ask({ ...task, arguments: JSON.stringify(args), ...more });
+  const isShortText = (text) => text.length > 0 && text.length < 20_000 && !/\p{Cs}/u.test(text);
+
+  await t.test("a value that JSON cannot hold is unstorable", async () => {
+    for (const name of Object.keys(UNSTORABLE)) {
+      const { unstorable } = await run(["return", name]);
+      assert.match(unstorable, /^the result of act cannot be stored: /, name);
+      assert.ok(isShortText(unstorable), name);
+    }
+  });
+
+  await t.test("any thrown value is an error, and a refusal stays one", async () => {
+    for (const name of Object.keys(THROWN)) {
+      const { error, traceback } = await run(["throw", name]);
+      assert.ok(isShortText(error) && isShortText(traceback), name);
+    }
+    assert.equal((await run(["refuse"])).refusal, "the reason cannot be shown");
+    assert.match((await run(["recurse"])).error, /^RangeError/);
+  });
+
+  await t.test("a delay that is no number of seconds is a plain error", async () => {
+    assert.equal((await run(["delay", 0])).retry_after, 0);
+    for (const seconds of ["30", null, -1]) {
+      const reply = await run(["delay", seconds]);
+      assert.match(reply.error, /the delay is .*; expected 0 seconds/);
+      assert.equal(reply.retry_after, undefined);
+    }
+  });
+
+  await t.test("a stray failure does not take the place of a result", async () => {
+    for (const name of Object.keys(THROWN)) {
+      assert.equal((await run(["stray", name])).result, '"done"', name);
+    }
+  });
+
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  const skip = !(major >= 24 || minor >= { 20: 20, 22: 22 }[major]) && "Node.js is too old";
+  await t.test("a stray failure ends an attempt that has timed out", { skip }, async () => {
+    for (const kind of ["timer", "promise"]) {
+      assert.equal((await run(["forget", kind], { timeout: 0.05 })).error, `Error: lost ${kind}`);
+    }
+  });
+
+  await t.test("the signal tells a cancellation from a timeout", async () => {
+    worker.socket.cork(); // The worker reads these requests at once.
+    const replies = [run(["watch"]), run(["watch"]), run(["wait"], { task_id: "8", timeout: 1e9 })];
+    worker.ask({ type: "cancel", task_id: "9" });
+    worker.socket.uncork();
+    const results = (await Promise.all(replies)).map(({ result }) => result);
+    assert.deepEqual(results, ['"AbortError"', '"AbortError"', "false"]);
+    assert.equal((await run(["watch"], { timeout: 0.01 })).result, '"TimeoutError"');
+  });
+
+  worker.socket.end();
+  assert.deepEqual(await once(worker.child, "close"), [0, null]);
+  assert.match(worker.output, /uncaught exception.*: Error: bad listener/);
+  if (!skip) assert.match(worker.output, /in attempt 2 of task act \(9\): Error: lost timer/);
+});
+
+test("nothing that a handler throws ends the worker", async (t) => {
+  const { ask } = await start(t, "handlers", HOSTILE);
+  const send = { type: "handle", cause: "send", entity_type: "Thrower", entity_key: "a" };
+  for (const name of Object.keys(THROWN)) {
+    const { error, log } = await ask({ ...send, method: "go", arguments: `["${name}"]` });
+    assert.ok(error.length > 0 && error.length < 5000, name);
+    assert.equal(log[0].text, "before");
+  }
+});
+
 test("the hash covers imported modules, and an invalid class fails the greeting", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "ovid-test-"));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -229,6 +303,11 @@ test("mistakes in a schema or a task are named", () => {
   assert.throws(() => ovid.query().returns(ovid.object({ id: String })), /id is .*String/);
   assert.throws(() => task({ stored_as: "old" }), /unknown option stored_as/);
   assert.throws(() => task({ fake: "paid" }), /fake is 'paid'/);
+  for (const value of [0, -1, "3", null, NaN, Infinity, 2 ** 32, 3n]) {
+    assert.throws(() => task({ attempts: value }), /attempts is .*; expected/);
+    assert.throws(() => task({ giveUpAfter: value }), /giveUpAfter is .*; expected/);
+  }
+  assert.throws(() => task({ attempts: 1.5 }), /attempts is 1\.5/);
 });
 
 test("a program that is run by hand says what it is for", () => {
@@ -316,4 +395,18 @@ test("the sandbox fires timers, finishes tasks and deletes", () => {
   sandbox.call.cancel_();
   sandbox.finish(echo, "late");
   assert.equal(sandbox.exists, false);
+});
+
+test("the sandbox adds fractions of a second exactly", () => {
+  const sandbox = new ovid.Sandbox(Cart, "a");
+  sandbox.call.checkOut();
+  for (let count = 0; count < 200; count++) sandbox.advance(0.3);
+  assert.deepEqual(sandbox.state.notes, ["soon"]);
+});
+
+test("in the sandbox, an unstorable result leaves its task open", () => {
+  const sandbox = new ovid.Sandbox(Cart, "a");
+  sandbox.call.checkOut();
+  assert.throws(() => sandbox.finish(echo, new Set()), /result is an instance of Set/);
+  assert.deepEqual(sandbox.tasks, [[echo, "ok"]]);
 });
