@@ -108,7 +108,7 @@ type Fake<Args extends unknown[], Result> =
 
 export interface Task<Args extends unknown[] = any, Result = unknown> {
   /**
-   * Runs until it returns, throws `Refused`, gives up or is cancelled. Other exceptions are retried.
+   * Runs until it returns, throws `Refused`, gives up or is cancelled. Other errors are retried.
    * A result that is not JSON of at most 1 MiB parks the task, if an `onResult` waits for it.
    */
   readonly run: (attempt: Attempt, ...args: Args) => Result | Promise<Result>;
@@ -192,7 +192,7 @@ export abstract class Entity {
   after<H extends Handler>(seconds: number, handler: H, ...args: Parameters<H>): void;
   /** Removes the timer with this handler and equal arguments, if there is one. */
   cancel<H extends Handler>(handler: H, ...args: Parameters<H>): void;
-  /** Removes this entity's runs of a task with equal arguments, and calls none of their handlers. */
+  /** Removes the entity's runs of a task with equal arguments. None of their handlers runs. */
   cancel<Args extends unknown[]>(task: Task<Args>, ...args: NoInference<Args>): void;
   /** Starts a task when the step has committed: `this.run(charge, 450).onResult(this.charged)`. */
   run<Args extends unknown[], Result>(
@@ -315,7 +315,7 @@ export class Sandbox<C extends EntityClass> {
   readonly sends: [type: EntityClass, key: string, method: string, ...args: Json[]][];
   get timers(): [method: string, secondsLeft: number, ...args: Json[]][];
   get tasks(): [task: Task, ...args: Json[]][];
-  /** Lets time pass. Each timer fires when it is due, and each task gives up at its `giveUpAfter`. */
+  /** Lets time pass. Each timer fires when it is due, and each task gives up at its deadline. */
   advance(seconds: number): void;
   /** Ends an open run of a task, by default the oldest, and calls its continuation. */
   finish<Result>(

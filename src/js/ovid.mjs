@@ -50,6 +50,9 @@ export class RetryAfter extends Error {
 /** A method is unknown, or the arguments do not fit it. */
 class InvalidCall extends TypeError {}
 
+/** A value cannot be stored. The message names its path. */
+class Unstorable extends TypeError {}
+
 const show = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });
 const isObject = (value) => typeof value === "object" && value !== null;
 const isRecord = (value) =>
@@ -87,8 +90,8 @@ function checkDelay(seconds) {
 const attemptArguments = new WeakSet();
 
 function quote(text, path) {
-  if (/\p{Cs}/u.test(text)) fail(`${path} has a lone surrogate, which JSON cannot store as UTF-8`);
-  return JSON.stringify(text);
+  if (!/\p{Cs}/u.test(text)) return JSON.stringify(text);
+  fail(`${path} has a lone surrogate, which JSON cannot store as UTF-8`, Unstorable);
 }
 
 /**
@@ -102,9 +105,9 @@ function encode(value, path, count = undefined, ancestors = []) {
   const isArray = Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype;
   if (!isArray && !isRecord(value)) {
     const what = isObject(value) ? `an instance of ${value.constructor?.name}` : show(value);
-    fail(`${path} is ${what}, which JSON cannot store`);
+    fail(`${path} is ${what}, which JSON cannot store`, Unstorable);
   }
-  if (ancestors.includes(value)) fail(`${path} is a cycle, which JSON cannot store`);
+  if (ancestors.includes(value)) fail(`${path} is a cycle, which JSON cannot store`, Unstorable);
   const inner = [...ancestors, value];
   const keys = isArray ? [] : Object.keys(value).sort();
   count?.(isArray ? value.length : keys.length);
@@ -112,22 +115,23 @@ function encode(value, path, count = undefined, ancestors = []) {
     ? Array.from(value, (item, index) => encode(item, `${path}[${index}]`, count, inner))
     : keys.map((key) => {
         const { get, value: item } = Object.getOwnPropertyDescriptor(value, key);
-        if (get) fail(`${path}.${key} is a getter, which JSON cannot store`);
+        if (get) fail(`${path}.${key} is a getter, which JSON cannot store`, Unstorable);
         count?.(key.length + 3);
         return `${quote(key, path)}:${encode(item, `${path}.${key}`, count, inner)}`;
       });
   const all = Reflect.ownKeys(value);
   if (all.length > items.length + (isArray || attemptArguments.has(value) ? 1 : 0)) {
     const lost = isArray ? all.at(-1) : all.find((key) => !keys.includes(key));
-    fail(`${path} has the property ${String(lost)}, which JSON cannot store`);
+    fail(`${path} has the property ${String(lost)}, which JSON cannot store`, Unstorable);
   }
   return isArray ? `[${items.join()}]` : `{${items.join()}}`;
 }
 
-/** Encodes what a task has returned. It stops at the limit, before a huge value fills the memory. */
+/** Encodes what a task has returned. It stops at the limit, before the memory is full. */
 function encodeResult(value, path) {
   const check = (bytes) =>
-    bytes <= RESULT_BYTES_MAX || fail(`${path} has over ${RESULT_BYTES_MAX} bytes of JSON`);
+    bytes <= RESULT_BYTES_MAX ||
+    fail(`${path} has over ${RESULT_BYTES_MAX} bytes of JSON`, Unstorable);
   let total = 0;
   const text = encode(value ?? null, path, (bytes) => check((total += bytes)));
   check(Buffer.byteLength(text));
@@ -233,9 +237,8 @@ class Task {
     if (attempts !== undefined && !isCount) {
       fail(`attempts is ${show(attempts)}; expected an integer from 1 to 2 ** 32 - 1`, RangeError);
     }
-    if (giveUpAfter !== undefined && !(isDelay(giveUpAfter) && giveUpAfter > 0)) {
-      const expected = "more than 0 seconds, and at most 100 years";
-      fail(`giveUpAfter is ${show(giveUpAfter)}; expected ${expected}`, RangeError);
+    if (giveUpAfter !== undefined && !(isDelay(giveUpAfter) && giveUpAfter >= 0.001)) {
+      fail(`giveUpAfter is ${show(giveUpAfter)}; expected 0.001 seconds to 100 years`, RangeError);
     }
     Object.assign(this, { run, timeout, fake, concurrency, storedAs, attempts, giveUpAfter });
   }
@@ -955,7 +958,9 @@ class Application {
     try {
       return { result: encodeResult(value, path) };
     } catch (error) {
-      const reason = `${path} cannot be stored: ${failure(error).error}`;
+      const reason = isInstance(error, Unstorable)
+        ? shortened(error.message, ERROR_LENGTH_MAX)
+        : `${path} cannot be encoded: ${failure(error).error}`;
       if (this.#features.includes("unstorable_results")) return { unstorable: reason };
       return { error: `${needsNewerBox("parking an unstorable result")}; ${reason}` };
     }
@@ -1207,7 +1212,7 @@ export class Sandbox {
         this.#end(next, new Refused("gave up at its deadline"));
       } else {
         this.#timers.shift();
-        this.#step(next.method, next.args, 0.001); // A timer that repeats at once must let time pass.
+        this.#step(next.method, next.args, 0.001); // A repeating timer must let time pass.
       }
     }
     this.#now = end;

@@ -198,7 +198,7 @@ test("nothing that a task returns, throws or leaves behind ends the worker", asy
   await t.test("a value that JSON cannot hold is unstorable", async () => {
     for (const name of Object.keys(UNSTORABLE)) {
       const { unstorable } = await run(["return", name]);
-      assert.match(unstorable, /^the result of act cannot be stored: /, name);
+      assert.match(unstorable, /^the result of act\b/, name);
       assert.ok(isShortText(unstorable), name);
     }
   });
