@@ -1,0 +1,322 @@
+"""The two places in which the entity of a case lives: a library's sandbox, and its workers.
+
+Each public method is a command of the table, and returns the fields that a step can expect. For the
+entity, those are the end of its last handler, VIEW, `exists`, and the `delays` left to its timers.
+"""
+import contextlib
+import dataclasses
+import json
+import math
+import os
+import socket
+import subprocess
+from collections.abc import Sequence
+from typing import Any
+
+from support import TIMEOUT
+from table import FAILURES, Fields
+
+FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results")
+VIEW = ("notes", "log", "sends", "timers", "tasks")
+ENTITY = {"entity_type": "Subject", "entity_key": "k"}
+ENDS = ("result", "refusal", "not_yet", "invalid", "error", "unstorable", "postponed")
+TEXT_CHARACTERS_MAX = 2**20
+
+
+class Process:
+    """A child that exchanges lines of JSON at descriptor 3, as in the worker protocol."""
+
+    def __init__(self, command: Sequence[Any], **environment: str) -> None:
+        self._socket, theirs = socket.socketpair()
+        self._socket.settimeout(TIMEOUT)
+        self._lines = self._socket.makefile("rb")
+        self._last_id = 0
+        self._replies: dict[int, Fields] = {}
+        with theirs:
+            self._child = subprocess.Popen(["sh", "-c", 'exec "$@" 3<&0 <&-', "sh", *command],
+                                           stdin=theirs, env=os.environ | environment)
+
+    def send(self, **request: Any) -> int:
+        self._last_id += 1
+        self._socket.sendall(json.dumps({"id": self._last_id, **request}).encode() + b"\n")
+        return self._last_id
+
+    def receive(self, request_id: int) -> Fields:
+        while request_id not in self._replies:
+            line = self._lines.readline()
+            assert line, "the process has exited"
+            reply = json.loads(line.decode())
+            assert reply["id"] not in self._replies, "a request has two replies"
+            self._replies[reply["id"]] = {k: v for k, v in reply.items() if v is not None}
+        return self._replies.pop(request_id)
+
+    def ask(self, **request: Any) -> Fields:
+        return self.receive(self.send(**request))
+
+    def close(self) -> None:
+        self._lines.close()
+        self._socket.close()
+        self._child.kill()
+        self._child.wait()
+
+
+class Library:
+    """The commands of one language's programs, and the processes that its cases share."""
+
+    def __init__(self, worker: Sequence[Any], sandbox: Sequence[Any]) -> None:
+        self.worker_command, self._sandbox_command = worker, sandbox
+        self._processes: dict[str, Process] = {}
+        self.description: Fields = {}
+
+    def process(self, role: str) -> Process:
+        if role not in self._processes:
+            command = self._sandbox_command if role == "sandbox" else self.worker_command
+            process = self._processes[role] = Process(command)
+            if role != "sandbox":
+                hello = process.ask(type="hello", protocol=1, role=role, features=FEATURES)
+                assert "error" not in hello, hello
+                # Python's worker sends no description, because its box imports the module.
+                self.description = (hello if "tasks" in hello
+                                    else self.process("sandbox").ask(type="describe"))
+        return self._processes[role]
+
+    def close(self) -> None:
+        while self._processes:
+            self._processes.popitem()[1].close()
+
+
+def script(words: Sequence[str]) -> list[list[str]]:
+    actions: list[list[str]] = [[]]
+    for word in words:
+        if word == ";":
+            actions.append([])
+        else:
+            actions[-1].append(word)
+    return list(filter(None, actions))
+
+
+def shown(view: Fields) -> Fields:
+    """Turns each pending item, which is a name and an argument, into a text such as "ring a".
+
+    Go lists them for one name at a time, so only their order within a name is kept.
+    """
+    def text(name: str, argument: Any) -> str:
+        return f"{name} {','.join(sorted(argument)) if isinstance(argument, dict) else argument}"
+
+    return view | {field: [text(*each) for each in sorted(view[field], key=lambda each: each[0])]
+                   for field in ("sends", "timers", "tasks")}
+
+
+class Sandbox(contextlib.ExitStack):
+    """Passes each command to the language's program that holds a real sandbox."""
+
+    def __init__(self, library: Library) -> None:
+        super().__init__()
+        self._process = library.process("sandbox")
+        self.given()
+
+    def _ask(self, command: str, **more: Any) -> Fields:
+        return shown(self._process.ask(type=command, **more))
+
+    def given(self, *notes: str) -> Fields:
+        """As a case's first command, gives the entity a state."""
+        return self._ask("new", notes=notes)
+
+    def call(self, *words: str) -> Fields:
+        return self._ask("call", script=script(words))
+
+    def query(self, *words: str) -> Fields:
+        return self._ask("query", script=script(words))
+
+    def advance(self, seconds: str) -> Fields:
+        return self._ask("advance", seconds=float(seconds))
+
+    def finish(self, task: str, result: str, index: str = "0") -> Fields:
+        part, _, count = result.partition("*")
+        return self._ask("finish", task=task, text=part * int(count or 1), index=int(index))
+
+    def refuse(self, task: str, reason: str, index: str = "0") -> Fields:
+        return self._ask("refuse", task=task, text=reason, index=int(index))
+
+    def give_up(self, task: str, error: str, index: str = "0") -> Fields:
+        return self._ask("give_up", task=task, text=error, index=int(index))
+
+
+@dataclasses.dataclass(eq=False)
+class OpenTask:
+    name: str
+    arguments: str
+    deadline: float
+    continuations: Fields  # `then` and `otherwise`
+
+
+class Worker(contextlib.ExitStack):
+    """Plays the box. It stores effects by the rules of src/entities, but its time is virtual."""
+
+    def __init__(self, library: Library) -> None:
+        super().__init__()
+        self._library = library
+        self._own_processes: dict[str, Process] = {}
+        self._attempts: dict[str, int] = {}  # the id of each request, by the case's name for it
+        self._now = 0.0
+        self._state: str | None = None
+        self._log: list[str] = []
+        self._sends: list[tuple[str, str]] = []
+        self._timers: dict[tuple[str, str], float] = {}  # the deadlines
+        self._tasks: list[OpenTask] = []
+
+    def _process(self, role: str) -> Process:
+        return self._own_processes.get(role) or self._library.process(role)
+
+    @staticmethod
+    def _checked(reply: Fields) -> Fields:
+        """Asserts what holds for every outcome, and parses its result."""
+        assert len(reply.keys() & ENDS) == 1, f"{reply!r:.600} must have exactly one end"
+        for name in reply.keys() & {*ENDS, "traceback"}:
+            assert len(reply[name]) <= TEXT_CHARACTERS_MAX, f"the {name} is too long"
+        json.dumps(reply, ensure_ascii=False).encode()  # A box rejects a lone surrogate.
+        assert reply.get("error") != "" and reply.get("unstorable") != ""
+        return reply | {"result": json.loads(reply.get("result", "null"))}
+
+    def _viewed(self, reply: Fields) -> Fields:
+        def argument(arguments: str) -> Any:
+            return json.loads(arguments)[0]
+
+        return reply | shown({
+            "notes": json.loads(self._state)["notes"] if self._state else [],
+            "exists": self._state is not None,
+            "delays": sorted(deadline - self._now for deadline in self._timers.values()),
+            "log": list(self._log),
+            "sends": [(key, argument(arguments)) for key, arguments in self._sends],
+            "timers": [(method, argument(arguments))
+                       for method, arguments in sorted(self._timers, key=self._timers.__getitem__)],
+            "tasks": [(each.name, argument(each.arguments)) for each in self._tasks]})
+
+    def _store(self, reply: Fields) -> None:
+        self._sends += [(each["entity_key"], each["arguments"]) for each in reply.get("sends", ())]
+        cancelled = [(each["name"], each["arguments"]) for each in reply.get("cancellations", ())]
+        self._tasks = [each for each in self._tasks if (each.name, each.arguments) not in cancelled]
+        for each in reply.get("tasks", ()):
+            limit = self.describe(each["name"]).get("give_up_after") or math.inf
+            self._tasks.append(OpenTask(each["name"], each["arguments"], self._now + limit, each))
+        for each in reply.get("timers", ()):
+            self._timers.pop((each["method"], each["arguments"]), None)
+            if each.get("delay") is not None:
+                self._timers[each["method"], each["arguments"]] = self._now + each["delay"]
+        if reply.get("deletes"):
+            self._state, self._timers = None, {}
+            for task in self._tasks:
+                task.continuations = {}
+        else:
+            self._state = reply["state"]
+
+    def event(self, cause: str, method: str, arguments: str) -> Fields:
+        """Runs any handler, with arguments as they arrive or as they are stored."""
+        reply = self._checked(self._process("handlers").ask(
+            type="handle", cause=cause, **ENTITY, method=method, arguments=arguments, choices=[],
+            state=self._state, state_version=int(bool(self._state)), now=self._now,
+            unix_time=self._now))
+        self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
+        if reply.keys() & ENDS == {"result"}:
+            if cause == "query":
+                assert not any(map(reply.get, ("deletes", "sends", "timers", "tasks",
+                                               "cancellations"))), "a query has effects"
+            else:
+                self._store(reply)
+        return self._viewed(reply)
+
+    def given(self, *notes: str) -> Fields:
+        self._state = json.dumps({"notes": notes})
+        return self._viewed({})
+
+    def call(self, *words: str) -> Fields:
+        return self.event("call", "act", json.dumps([script(words)]))
+
+    def query(self, *words: str) -> Fields:
+        return self.event("query", "peek", json.dumps([script(words)]))
+
+    def advance(self, seconds: str) -> Fields:
+        """Stops at a handler that fails, whose event a box would park."""
+        end = round(self._now + float(seconds), 9)
+        while True:
+            due: dict[Any, float] = {**self._timers, **{t: t.deadline for t in self._tasks}}
+            if not due or due[first := min(due, key=due.__getitem__)] > end:
+                self._now = end
+                return self._viewed({})
+            self._now = due[first]
+            if isinstance(first, OpenTask):
+                outcome = self._end(first, "otherwise", "gave up at its deadline")
+            else:
+                del self._timers[first]
+                outcome = self.event("timer", *first)
+            if outcome.keys() & FAILURES:
+                return outcome
+
+    def _open(self, task: str, index: str) -> OpenTask:
+        return [each for each in self._tasks if each.name == task][int(index)]
+
+    def _end(self, task: OpenTask, way: str, text: str) -> Fields:
+        self._tasks.remove(task)
+        if not (continuation := task.continuations.get(way)):
+            return self._viewed({})
+        arguments = json.dumps([text, *json.loads(continuation["context"])])
+        return self.event("result", continuation["method"], arguments)
+
+    def finish(self, task: str, result: str, index: str = "0") -> Fields:
+        return self._end(self._open(task, index), "then", result)
+
+    def refuse(self, task: str, reason: str, index: str = "0") -> Fields:
+        return self._end(self._open(task, index), "otherwise", reason)
+
+    def give_up(self, task: str, error: str, index: str = "0") -> Fields:
+        count = self.describe(task).get("attempts") or 1
+        reason = f"gave up after {count} failed attempt{'s' * (count > 1)}: {error}"
+        return self.refuse(task, reason, index)
+
+    def describe(self, task: str) -> Fields:
+        self._library.process("handlers")
+        return next(each for each in self._library.description["tasks"] if each["name"] == task)
+
+    def hello(self, role: str, features: str, variant: str = "") -> Fields:
+        """Starts a worker for the rest of the case.
+
+        `features` is `-NAME` or `+NAME` for a change of FEATURES, or `none` as from Ovid 0.5.0.
+        With the variant `unlimited`, no task of the application has limits.
+        """
+        listed = {} if features == "none" else {"features": sorted({*FEATURES} ^ {features[1:]})}
+        process = self._own_processes[role] = Process(self._library.worker_command, VARIANT=variant)
+        self.callback(process.close)
+        return process.ask(type="hello", protocol=1, role=role, **listed)
+
+    def _request(self, kind: str, name: str, arguments: str, task_id: str) -> int:
+        return self._process("handlers" if kind == "fake" else "tasks").send(
+            type=kind, name=name, arguments=arguments, task_id=task_id, **ENTITY, attempt=2,
+            timeout=600, choices=[])
+
+    def task(self, name: str, arguments: str) -> Fields:
+        """Runs one attempt of any task."""
+        request = self._request("task", name, arguments, "t")
+        return self._checked(self._process("tasks").receive(request))
+
+    def attempt(self, *words: str) -> Fields:
+        return self.task("perform", json.dumps([script(words)]))
+
+    def fake(self, *words: str) -> Fields:
+        request = self._request("fake", "perform", json.dumps([script(words)]), "t")
+        return self._checked(self._process("handlers").receive(request))
+
+    def begin(self, name: str, *words: str) -> Fields:
+        """Starts an attempt, and does not wait. `a` and `a/2` are two attempts of the task `a`."""
+        self._attempts[name] = self._request("task", "perform", json.dumps([script(words)]),
+                                             name.partition("/")[0])
+        return {}
+
+    def signal(self, task_id: str) -> Fields:
+        return self._process("tasks").ask(type="cancel", task_id=task_id)
+
+    def join(self, name: str) -> Fields:
+        return self._checked(self._process("tasks").receive(self._attempts.pop(name)))
+
+    def request(self, role: str, kind: str) -> Fields:
+        """Sends a request that has only a type."""
+        return self._process(role).ask(type=kind)

@@ -1,0 +1,49 @@
+// Holds a sandbox for hosts.Sandbox.
+
+import { Socket } from "node:net";
+import { createInterface } from "node:readline";
+
+import * as ovid from "../../../../src/js/ovid.mjs";
+import { Subject, tasks } from "./subject.mjs";
+
+let sandbox;
+
+const commands = {
+  new({ notes }) {
+    sandbox = new ovid.Sandbox(Subject, "k", notes.length > 0 ? { notes } : undefined);
+  },
+  call: ({ script }) => sandbox.call.act(script),
+  query: ({ script }) => sandbox.call.peek(script),
+  advance: ({ seconds }) => sandbox.advance(seconds),
+  finish: ({ task, text, index }) => sandbox.finish(tasks[task], text, index),
+  refuse: ({ task, text, index }) => sandbox.finish(tasks[task], new ovid.Refused(text), index),
+  give_up: ({ task, text, index }) => sandbox.giveUp(tasks[task], text, index),
+};
+
+function end(request) {
+  try {
+    return { result: commands[request.type](request) };
+  } catch (error) {
+    if (error instanceof ovid.Refused) return { refusal: error.message };
+    return error instanceof ovid.NotYet ? { not_yet: error.message } : { error: String(error) };
+  }
+}
+
+const nameOf = (task) => Object.keys(tasks).find((name) => tasks[name] === task);
+
+const socket = new Socket({ fd: 3 });
+for await (const line of createInterface({ input: socket })) {
+  const request = JSON.parse(line);
+  const reply = {
+    id: request.id,
+    ...end(request),
+    notes: sandbox.state.notes,
+    log: sandbox.log,
+    exists: sandbox.exists,
+    delays: sandbox.timers.map(([, delay]) => delay),
+    sends: sandbox.sends.map(([, key, , label]) => [key, label]),
+    timers: sandbox.timers.map(([method, , label]) => [method, label]),
+    tasks: sandbox.tasks.map(([task, argument]) => [nameOf(task), argument]),
+  };
+  socket.write(`${JSON.stringify(reply)}\n`);
+}

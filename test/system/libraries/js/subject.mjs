@@ -1,0 +1,155 @@
+// The application that the table's cases drive. ../python/subject.py explains the actions.
+
+import { setTimeout } from "node:timers/promises";
+
+import * as ovid from "../../../../src/js/ovid.mjs";
+
+const limits = (given) => (process.env.VARIANT === "unlimited" ? {} : given);
+const number = (word) => (word === "inf" ? Infinity : Number(word));
+
+function text(word) {
+  const [part, count = 1] = word.split("*");
+  return part.replace("<broken>", "a\ud800b").repeat(count);
+}
+
+function oddity(kind) {
+  const cycle = [];
+  cycle.push(cycle);
+  const ownCause = new Error("down");
+  ownCause.cause = ownCause;
+  const trap = () => {
+    throw hostile;
+  };
+  const hostile = new Proxy({}, { get: trap, getPrototypeOf: trap, ownKeys: trap });
+  if (kind === "overflow") oddity(kind);
+  return { nothing: undefined, value: 42, hostile, cycle, own_cause: ownCause }[kind];
+}
+
+function common([verb, word, ...rest]) {
+  if (verb === "return") return text(word);
+  if (verb === "refuse") throw new ovid.Refused(text(word));
+  if (verb === "fail") throw new Error(text(word));
+  if (verb === "throw") throw oddity(word);
+  if (verb === "not_yet") throw new ovid.NotYet();
+  if (verb === "retry") throw new ovid.RetryAfter(number(word), ...rest.map(text));
+  process.exit(2);
+}
+
+const gate = { openings: 0, waiting: [] };
+
+const perform = ovid.task({
+  async run(task, script) {
+    let result = "";
+    for (const action of script) {
+      const [verb, word] = action;
+      if (verb === "identify") result = `${task.id} ${task.key} ${task.attempt}`;
+      else if (verb === "enter") {
+        if (gate.openings-- <= 0) await new Promise((resolve) => gate.waiting.push(resolve));
+      } else if (verb === "open") {
+        if (gate.openings++ < 0) gate.waiting.shift()();
+      } else if (verb === "look") result = task.signal.aborted ? "cancelled" : "wanted";
+      else if (verb === "sleep") {
+        result = await setTimeout(word * 1000, "slept", task).catch(() => "woken");
+      } else result = common(action);
+    }
+    return result;
+  },
+  timeout: 600,
+  fake: (task, script) => script.map(common).at(-1),
+});
+
+const produce = ovid.task({
+  run(task, kind) {
+    let value = { number: ["nan", "inf"].includes(kind) ? number(kind) : 1.5 };
+    if (kind === "cycle") value.next = value;
+    for (let depth = 0; kind === "deep" && depth < 100_000; depth++) value = { next: value };
+    return kind === "foreign" ? { next: new Set() } : value;
+  },
+  timeout: 600,
+});
+
+const echo = (options) => ovid.task({ run: (task, label) => label, timeout: 5, ...options });
+
+export const tasks = {
+  charge: echo(),
+  mail: echo({ concurrency: 7, ...limits({ attempts: 3 }) }),
+  hold: echo(limits({ giveUpAfter: 60 })),
+  ship: echo({ timeout: 0.25, ...limits({ attempts: 1, giveUpAfter: 30.5 }) }),
+  pack: echo(),
+};
+
+const argument = (task, word) =>
+  task === "pack" ? Object.fromEntries(word.split(",").map((key) => [key, 1])) : text(word);
+
+const script = ["script", ovid.array(ovid.array(ovid.string))];
+
+export class Subject extends ovid.Entity {
+  static api = {
+    act: ovid.public(script).returns(ovid.string),
+    peek: ovid.query(script).returns(ovid.string),
+    add: ovid.public(["count", ovid.integer]).returns(ovid.integer),
+  };
+
+  notes = [];
+  reactions = {};
+
+  act(script) {
+    return this._perform(script);
+  }
+  peek(script) {
+    return this._perform(script);
+  }
+  add(count) {
+    return count + 1;
+  }
+  ring(label) {
+    this._react(`ring ${label} at ${this.now}`, label);
+  }
+  chime(label) {
+    this._react(`chime ${label} at ${this.now}`, label);
+  }
+  done(result, label) {
+    this._react(`done ${label}: ${result}`, label);
+  }
+  failed(reason, label) {
+    this._react(`failed ${label}: ${reason}`, label);
+  }
+  bare(result) {
+    this.notes.push(`bare: ${result}`);
+  }
+
+  _react(note, label) {
+    this.notes.push(note);
+    this._perform(this.reactions[label] ?? []);
+  }
+
+  _perform(script) {
+    let result = "";
+    for (const action of script) {
+      const [verb, first, second, third] = action;
+      if (verb === "note") this.notes.push(text(first));
+      else if (verb === "read") result = [this.key, ...this.notes].join();
+      else if (verb === "clock") this.notes.push(`at ${this.now}`);
+      else if (verb === "log") this.log(text(first));
+      else if (verb === "on") (this.reactions[first] ??= []).push(action.slice(2));
+      else if (verb === "send") this.send(Subject, text(first)).ring(text(second));
+      else if (verb === "after") this.after(number(first), this[second], text(third));
+      else if (verb === "cancel") this.cancel(tasks[first] ?? this[first], argument(first, second));
+      else if (verb === "run") {
+        this._continue(this.run(tasks[first], argument(first, second)), action.slice(3));
+      } else if (verb === "delete") this.delete();
+      else result = common(action);
+    }
+    return result;
+  }
+
+  _continue(started, [way, label, ...rest]) {
+    if (!way) return;
+    if (way === "otherwise") started.onRefusal(this.failed, label);
+    else if (label === "-") started.onResult(this.bare);
+    else started.onResult(this.done, label);
+    this._continue(started, rest);
+  }
+}
+
+ovid.serve(import.meta.url, { entities: { Subject }, tasks: { perform, produce, ...tasks } });

@@ -1,0 +1,58 @@
+"""Holds a sandbox for hosts.Sandbox."""
+import json
+import os
+import socket
+from typing import Any
+
+import ovid
+from ovid._application import Application
+from subject import TASKS, Subject
+
+
+def describe() -> dict[str, Any]:
+    """Returns what a box reads from the module, in the form of another language's `hello`."""
+    _, tasks = Application("subject", os.path.dirname(__file__)).schema()
+    return {"tasks": [{"name": name, "timeout": timeout / 1e9, "concurrency": concurrency,
+                       "attempts": attempts, "give_up_after": deadline and deadline / 1e9}
+                      for name, _, timeout, concurrency, attempts, deadline in tasks]}
+
+
+def obey(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> Any:
+    match request:
+        case {"type": "call", "script": script}:
+            return sandbox.call(Subject.act, script)
+        case {"type": "query", "script": script}:
+            return sandbox.call(Subject.peek, script)
+        case {"type": "advance", "seconds": seconds}:
+            sandbox.advance(seconds)
+        case {"type": "finish", "task": task, "text": text, "index": index}:
+            sandbox.finish(TASKS[task], text, index)
+        case {"type": "refuse", "task": task, "text": text, "index": index}:
+            sandbox.finish(TASKS[task], ovid.Refused(text), index)
+        case {"type": "give_up", "task": task, "text": text, "index": index}:
+            sandbox.give_up(TASKS[task], error=text, index=index)
+
+
+def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str, Any]:
+    try:
+        end = {"result": obey(sandbox, request)}
+    except ovid.Refused as refusal:
+        end = {"refusal": refusal.reason}
+    except ovid.NotYet as not_yet:
+        end = {"not_yet": str(not_yet)}
+    except Exception as error:
+        end = {"error": f"{type(error).__name__}: {error}"}
+    return end | {"notes": sandbox.state.notes, "log": sandbox.log, "exists": sandbox.exists,
+                  "delays": [delay for _, delay, _ in sandbox.timers],
+                  "sends": [(key, label) for _, key, label in sandbox.sends],
+                  "timers": [(method.__name__, label) for method, _, label in sandbox.timers],
+                  "tasks": [(task.name, argument) for task, argument in sandbox.tasks]}
+
+
+with socket.socket(fileno=3).makefile("rw") as lines:
+    for request in map(json.loads, iter(lines.readline, "")):
+        if request["type"] == "new":
+            fields = {"notes": request["notes"]} if request["notes"] else {}
+            sandbox = ovid.Sandbox(Subject, "k", **fields)
+        reply = describe() if request["type"] == "describe" else outcome(sandbox, request)
+        print(json.dumps({"id": request["id"], **reply}), file=lines, flush=True)

@@ -1,0 +1,195 @@
+"""The application that the table's cases drive. go/main.go and js/subject.mjs do the same.
+
+A handler or a task performs a script: a list of actions, each of which is a list of words.
+"""
+import os
+import threading
+from datetime import timedelta
+from typing import Any
+
+import ovid
+
+Script = list[list[str]]
+gate = threading.Semaphore(0)
+
+
+def limits(**given: object) -> Any:
+    return {} if os.environ.get("VARIANT") == "unlimited" else given
+
+
+def text(word: str) -> str:
+    """`ab*3` is "ababab", and `<broken>` is a text that UTF-8 cannot hold."""
+    part, _, count = word.partition("*")
+    return part.replace("<broken>", "a\ud800b") * int(count or 1)
+
+
+class Hostile(Exception):
+    def __str__(self) -> str:
+        raise self
+
+
+def oddity(kind: str) -> BaseException:
+    """Returns something to throw that is no ordinary error."""
+    cycle: list[Any] = []
+    cycle.append(cycle)
+    own_cause = OSError("down")
+    own_cause.__cause__ = own_cause
+    if kind == "overflow":
+        oddity(kind)
+    return {"exit": SystemExit(3), "nothing": KeyboardInterrupt(), "value": BaseException(42),
+            "hostile": Hostile(), "cycle": OSError(cycle), "own_cause": own_cause}[kind]
+
+
+def common(action: list[str]) -> str:
+    """Performs an action that handlers and tasks share, and returns their result."""
+    match action:
+        case ["return", word]:
+            return text(word)
+        case ["refuse", reason]:
+            raise ovid.Refused(text(reason))
+        case ["fail", message]:
+            raise OSError(text(message))
+        case ["throw", kind]:
+            raise oddity(kind)
+        case ["not_yet"]:
+            raise ovid.NotYet
+        case ["retry", seconds, *reason]:
+            raise ovid.RetryAfter(float(seconds), *map(text, reason))
+    os._exit(2)  # An exception could pass for the one that a case expects.
+
+
+@ovid.task(timeout=600)
+def perform(task: ovid.Task, script: Script) -> str:
+    result = ""
+    for action in script:
+        match action:
+            case ["identify"]:
+                result = f"{task.id} {task.key} {task.attempt}"
+            case ["enter"]:  # waits for another attempt's `open`
+                gate.acquire()
+            case ["open"]:
+                gate.release()
+            case ["look"]:
+                result = "cancelled" if task.cancelled else "wanted"
+            case ["sleep", seconds]:
+                result = "slept" if task.sleep(float(seconds)) else "woken"
+            case _:
+                result = common(action)
+    return result
+
+
+@ovid.task(timeout=600)
+def produce(task: ovid.Task, kind: str) -> dict[str, Any]:
+    value: dict[str, Any] = {"number": float(kind) if kind in ("nan", "inf") else 1.5}
+    if kind == "cycle":
+        value["next"] = value
+    for _ in range(100_000 if kind == "deep" else 0):
+        value = {"next": value}
+    return {"next": Hostile()} if kind == "foreign" else value
+
+
+@ovid.task(timeout=5)
+def charge(task: ovid.Task, label: str) -> str:
+    return label
+
+
+@ovid.task(timeout=5, concurrency=7, **limits(attempts=3))
+def mail(task: ovid.Task, label: str) -> str:
+    return label
+
+
+@ovid.task(timeout=5, **limits(give_up_after=timedelta(minutes=1)))
+def hold(task: ovid.Task, label: str) -> str:
+    return label
+
+
+@ovid.task(timeout=0.25, **limits(attempts=1, give_up_after=30.5))
+def ship(task: ovid.Task, label: str) -> str:
+    return label
+
+
+@ovid.task(timeout=5)
+def pack(task: ovid.Task, items: dict[str, int]) -> str:
+    return ""
+
+
+TASKS: dict[str, Any] = {each.name: each for each in (charge, mail, hold, ship, pack)}
+
+
+def argument(task: str, word: str) -> Any:
+    """The argument of `pack` is a map, whose keys are inserted in the order of `a,b`."""
+    return dict.fromkeys(word.split(","), 1) if task == "pack" else text(word)
+
+
+class Subject(ovid.Entity):
+    notes: list[str] = []
+    reactions: dict[str, Script] = {}  # what a timer or continuation with this label does
+
+    @ovid.public
+    def act(self, script: Script) -> str:
+        return self._perform(script)
+
+    @ovid.query
+    def peek(self, script: Script) -> str:
+        return self._perform(script)
+
+    @ovid.public
+    def add(self, count: int) -> int:
+        return count + 1
+
+    def ring(self, label: str) -> None:
+        self._react(f"ring {label} at {self.now:g}", label)
+
+    def chime(self, label: str) -> None:
+        self._react(f"chime {label} at {self.now:g}", label)
+
+    def done(self, result: str, label: str) -> None:
+        self._react(f"done {label}: {result}", label)
+
+    def _failed(self, reason: str, label: str) -> None:  # A helper can be a continuation too.
+        self._react(f"failed {label}: {reason}", label)
+
+    def bare(self, result: str) -> None:
+        self.notes.append(f"bare: {result}")
+
+    def _react(self, note: str, label: str) -> None:
+        self.notes.append(note)
+        self._perform(self.reactions.get(label, []))
+
+    def _perform(self, script: Script) -> str:
+        result = ""
+        for action in script:
+            match action:
+                case ["note", word]:
+                    self.notes.append(text(word))
+                case ["read"]:
+                    result = ",".join([self.key, *self.notes])
+                case ["clock"]:
+                    self.notes.append(f"at {self.now:g}")
+                case ["log", word]:
+                    self.log(text(word))
+                case ["on", label, *reaction]:
+                    self.reactions.setdefault(label, []).append(reaction)
+                case ["send", key, label]:
+                    self.send(Subject.ring, text(key), text(label))
+                case ["after", seconds, method, label]:
+                    self.after(float(seconds), getattr(self, method), text(label))
+                case ["cancel", name, word]:
+                    self.cancel(TASKS.get(name) or getattr(self, name), argument(name, word))
+                case ["run", name, word, *continuations]:
+                    self._continue(self.run(TASKS[name], argument(name, word)), continuations)
+                case ["delete"]:
+                    self.delete()
+                case _:
+                    result = common(action)
+        return result
+
+    def _continue(self, started: Any, words: list[str]) -> None:
+        """Takes `then LABEL` and `otherwise LABEL`. `then -` passes no context."""
+        for way, label in zip(words[::2], words[1::2]):
+            if way == "otherwise":
+                started.otherwise(self._failed, label)
+            elif label == "-":
+                started.then(self.bare)
+            else:
+                started.then(self.done, label)
