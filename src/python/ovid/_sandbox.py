@@ -10,9 +10,10 @@ from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
 from ._entity_type import entity_type
 from ._errors import text_of
 from ._json_form import to_json
-from ._native import Access, Question
+from ._native import Access, Question, TaskEnd
 from ._step import StepError
 from ._task import Refused, TaskFunction
+from ._task_result import returned
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -144,6 +145,9 @@ class Sandbox(Generic[E]):
         start = opened.start
         text = (to_json(text_of(result)) if isinstance(result, Refused)
                 else start.task.signature.encode_result(result))
+        if start.then and not isinstance(result, Refused):
+            if (ended := returned(start.task, result)).end == TaskEnd.UNSTORABLE:
+                raise ValueError(f"{start.task!r} would be parked: {ended.text}")
         self._tasks.remove(opened)
         if isinstance(result, Refused) and start.then and not start.otherwise:
             raise StepError(f"{start.task!r} has `then` but no `otherwise`, so its entity would "
