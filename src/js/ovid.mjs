@@ -251,7 +251,8 @@ const withoutRun = (runs, { task, args }) =>
   runs.filter((each) => each.task !== task || each.args !== args);
 
 function checkKey(key) {
-  const isPrintable = typeof key === "string" && /^[^\p{Cc}\p{Cs}]+$/u.test(key);
+  const isPrintable =
+    typeof key === "string" && /^[^\p{Cc}\p{Cs}\u2028\u2029\ufffe\uffff]+$/u.test(key);
   if (isPrintable && Buffer.byteLength(key) <= KEY_BYTES_MAX) return key;
   fail(`invalid key ${show(key)}; expected 1 to 1,024 bytes of text without control characters`);
 }

@@ -14,7 +14,7 @@ from ._task import TaskFunction
 # It takes a question and a count, and returns nanoseconds or a number below the count.
 Environment = Callable[[Question, int], int]
 _KEY_BYTES_MAX = 1024
-_UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
+_UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufffe\uffff]")
 
 
 def stored_name_of(declared: object, name: str) -> str:
