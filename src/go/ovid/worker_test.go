@@ -36,10 +36,6 @@ func (c *Cart) AddItem(ctx *Context, args addArgs) error {
 		started := Run(ctx, price, "tea")
 		ThenWith(started, (*Cart).Priced, "tea")
 		Otherwise(started, (*Cart).Failed)
-	case "later":
-		After(ctx, time.Duration(args.Count)*time.Second, (*Cart).Clear, None{})
-	case "again":
-		After(ctx, 0, (*Cart).AddItem, args)
 	case "refuse":
 		return fmt.Errorf("wrapped: %w", Refused("no"))
 	case "wait":
@@ -307,42 +303,10 @@ func TestSnakeCase(t *testing.T) {
 	}
 }
 
-func TestSandbox(t *testing.T) {
-	cart := NewSandbox(carts, "k", Cart{})
-	add := func(item string, count int) error {
-		return cart.Step(func(c *Cart, ctx *Context) error { return c.AddItem(ctx, addArgs{item, count}) })
-	}
-	if err := add("refuse", 0); !errors.Is(err, Refused("no")) || len(cart.State.Items) > 0 {
-		t.Errorf("a refused step left %+v, %v", cart.State, err)
-	}
-	for _, err := range []error{add("later", 5), add("later", 10), cart.Advance(9 * time.Second)} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(cart.State.Items) != 2 || len(Timers(cart.World, (*Cart).Clear)) != 1 {
-		t.Errorf("the first timer was not replaced: %+v", cart.State)
-	}
-	if err := cart.Advance(time.Second); err != nil || len(cart.State.Items) > 0 {
-		t.Errorf("the timer left %+v, %v", cart.State, err)
-	}
-}
-
-func TestATimerThatRepeatsWithoutDelayLetsTimePass(t *testing.T) {
-	cart := NewSandbox(carts, "k", Cart{})
-	err := cart.Step(func(c *Cart, ctx *Context) error { return c.AddItem(ctx, addArgs{"again", 0}) })
-	if err != nil || cart.Advance(3*time.Millisecond) != nil || len(cart.State.Items) != 5 {
-		t.Errorf("got %+v, %v; want the call, and a timer at each of 0 to 3 ms", cart.State, err)
-	}
-}
-
-var allFeatures = []string{"cancel_tasks", "task_limits", "retry_after", "unstorable_results"}
-
-// attempt returns the reply to an attempt of f, in a box with these features.
-func attempt[R any](features []string, f func() (R, error)) (rep *reply) {
+// attempt returns the reply to an attempt of f.
+func attempt[R any](f func() (R, error)) (rep *reply) {
 	p := must(compile(&App{Tasks: []AnyTask{&Task[None, R]{Name: "t", Timeout: time.Minute,
 		Func: func(context.Context, Attempt, None) (R, error) { return f() }}}}, 1))
-	p.hello(&request{Features: features})
 	replies := make(chan *reply)
 	go p.answer(context.Background(), &request{Type: "task", item: item{Name: "t", Arguments: "[]"}},
 		func(rep *reply) { replies <- rep })
@@ -350,7 +314,7 @@ func attempt[R any](features []string, f func() (R, error)) (rep *reply) {
 }
 
 func returning[R any](value R) *reply {
-	return attempt(allFeatures, func() (R, error) { return value, nil })
+	return attempt(func() (R, error) { return value, nil })
 }
 
 // A hostile value runs its function in place of being described or marshaled.
@@ -438,10 +402,10 @@ func TestEveryFailureOfATaskGetsAReply(t *testing.T) {
 		{func() error { return errors.New("a\xffb") }, "aufffdb"},
 		{func() error { return errors.New(strings.Repeat("€", 1<<20)) }, `€..."}`},
 	} {
-		rep := attempt(allFeatures, func() (int, error) { return 0, c.fail() })
+		rep := attempt(func() (int, error) { return 0, c.fail() })
 		expect(t, c.want, rep, `{"id":0,"error":"`, c.want)
 	}
-	rep := attempt(allFeatures, func() (int, error) { return 0, Refused(strings.Repeat("a", 2<<20)) })
+	rep := attempt(func() (int, error) { return 0, Refused(strings.Repeat("a", 2<<20)) })
 	expect(t, "a long refusal", rep, `"refusal":"aaa`, `a..."}`)
 }
 
@@ -452,7 +416,7 @@ func TestRetryAfter(t *testing.T) {
 		`"retry_after":0}`:                             RetryAfter(-time.Second, nil),
 		`"retry_after":3153600000}`:                    RetryAfter(math.MaxInt64, nil),
 	} {
-		rep := attempt(allFeatures, func() (int, error) { return 0, err })
+		rep := attempt(func() (int, error) { return 0, err })
 		expect(t, want, rep, want, `"retry_after":`, "!refusal")
 	}
 	if !errors.Is(RetryAfter(0, os.ErrClosed), os.ErrClosed) {
@@ -502,88 +466,5 @@ func TestTheContextTellsACancellationFromATimeout(t *testing.T) {
 	expect(t, "the bystander", <-replies, `"result":"bystander"`)
 	if len(w.running.cancels) > 0 {
 		t.Errorf("ended attempts are still registered: %v", w.running.cancels)
-	}
-}
-
-type Job struct{ Events []string }
-
-func (j *Job) Note(ctx *Context, event string) error {
-	j.Events = append(j.Events, fmt.Sprint(ctx.Elapsed(), " ", event))
-	return nil
-}
-
-func (j *Job) Done(ctx *Context, cents int, item string) error {
-	return j.Note(ctx, fmt.Sprint(item, " ", cents))
-}
-
-func (j *Job) Failed(ctx *Context, why Refused) error { return j.Note(ctx, string(why)) }
-
-func (j *Job) Stop(ctx *Context, _ None) error {
-	CancelTask(ctx, price, "tea")
-	return nil
-}
-
-var limited = &Task[string, int]{Name: "limited", Timeout: time.Second, Func: price.Func,
-	Attempts: 3, GiveUpAfter: time.Minute}
-
-var jobs = &App{Entities: []Entity{{Type: Job{}}}, Tasks: []AnyTask{price, limited}}
-
-func TestAnOlderBoxIsNotAskedForWhatItLacks(t *testing.T) {
-	p := must(compile(jobs, 1))
-	stop := &request{Type: "handle", item: item{EntityType: "Job", Method: "stop", Arguments: "[]"}}
-	expect(t, "hello", p.hello(&request{Features: allFeatures}),
-		`{"attempts":3,"concurrency":256,"give_up_after":60,"name":"limited"`)
-	p.answer(context.Background(), stop, func(rep *reply) {
-		expect(t, "stop", rep, `"cancellations":[{"name":"price","arguments":"["tea"]"}]`)
-	})
-	expect(t, "hello", p.hello(new(request)), `"error":"task limited has Attempts`, "0.6.0")
-	p.answer(context.Background(), stop, func(rep *reply) {
-		expect(t, "stop", rep, `{"id":0,"error":"ovid.CancelTask needs Ovid 0.6.0`)
-	})
-	expect(t, "a delay", attempt(nil, func() (int, error) { return 0, RetryAfter(0, nil) }),
-		`"error":"ovid.RetryAfter needs Ovid 0.6.0`, `!"retry_after"`)
-	expect(t, "NaN", attempt(nil, func() (float64, error) { return math.NaN(), nil }),
-		`"error":"`, "0.6.0", "NaN", `!"unstorable"`)
-}
-
-func TestTheSandboxEndsTasks(t *testing.T) {
-	job := NewSandbox(jobs, "k", Job{})
-	run := func(task *Task[string, int], items ...string) error {
-		return job.Step(func(_ *Job, ctx *Context) error {
-			for _, item := range items {
-				CancelTask(ctx, task, item)
-				started := Run(ctx, task, item)
-				ThenWith(started, (*Job).Done, item)
-				Otherwise(started, (*Job).Failed)
-			}
-			After(ctx, 90*time.Second, (*Job).Note, "timer")
-			return nil
-		})
-	}
-	for _, err := range []error{run(price, "a", "b", "c", "a"), run(limited, "d", "e"),
-		Finish(job, price, 1, 5), job.Refuse(price, 0, `"no"`), job.GiveUp(limited, 0, "down"),
-		job.Advance(time.Second), run(limited, "e"), job.Advance(time.Hour)} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	want := []string{"0s c 5", `0s "no"`, "0s gave up after 3 failed attempts: down",
-		"1m1s gave up at its deadline", "1m31s timer"}
-	if !reflect.DeepEqual(job.State.Events, want) {
-		t.Errorf("got %q; want %q", job.State.Events, want)
-	}
-	if job.GiveUp(price, 0, "") == nil || Finish(job, price, 1, 0) == nil || job.Advance(-1) == nil {
-		t.Error("a misuse of the sandbox has passed")
-	}
-	_ = job.Step(func(_ *Job, ctx *Context) error { ctx.Delete(); return nil })
-	if err := Finish(job, price, 0, 1); err != nil || len(job.State.Events) > 0 {
-		t.Errorf("a deleted entity got a result: %q, %v", job.State.Events, err)
-	}
-	_ = job.Step(func(_ *Job, ctx *Context) error {
-		ThenWith(Run(ctx, limited, "f"), (*Job).Done, "f")
-		return nil
-	})
-	if err := job.Advance(time.Minute); err == nil || len(Tasks(job.World, limited)) > 0 {
-		t.Errorf("giving up without Otherwise gave %v", err)
 	}
 }

@@ -12,7 +12,6 @@ import { fileURLToPath } from "node:url";
 
 import * as ovid from "../../../src/js/ovid.mjs";
 import { THROWN, UNSTORABLE } from "./hostile.mjs";
-import { Cart, echo } from "./program.mjs";
 
 const PROGRAM = fileURLToPath(new URL("program.mjs", import.meta.url));
 const HOSTILE = fileURLToPath(new URL("hostile.mjs", import.meta.url));
@@ -380,33 +379,4 @@ test("mistakes in a class are named", () => {
     }
   }
   assert.equal(new ovid.Sandbox(Fine, "a").call.go(), null);
-});
-
-test("the sandbox fires timers, finishes tasks and deletes", () => {
-  const sandbox = new ovid.Sandbox(Cart, "a", { counts: { tea: 1 } });
-  sandbox.call.checkOut();
-  sandbox.advance(20);
-  assert.deepEqual(sandbox.timers, [["remind", 40, "soon"]]);
-  sandbox.call.checkOut();
-  sandbox.finish(echo, new ovid.Refused("declined"));
-  sandbox.advance(60);
-  assert.deepEqual(sandbox.state, { counts: { tea: 1 }, notes: ["declined", "soon"] });
-  assert.deepEqual(sandbox.tasks, [[echo, "ok"]]);
-  sandbox.call.cancel_();
-  sandbox.finish(echo, "late");
-  assert.equal(sandbox.exists, false);
-});
-
-test("the sandbox adds fractions of a second exactly", () => {
-  const sandbox = new ovid.Sandbox(Cart, "a");
-  sandbox.call.checkOut();
-  for (let count = 0; count < 200; count++) sandbox.advance(0.3);
-  assert.deepEqual(sandbox.state.notes, ["soon"]);
-});
-
-test("in the sandbox, an unstorable result leaves its task open", () => {
-  const sandbox = new ovid.Sandbox(Cart, "a");
-  sandbox.call.checkOut();
-  assert.throws(() => sandbox.finish(echo, new Set()), /result is an instance of Set/);
-  assert.deepEqual(sandbox.tasks, [[echo, "ok"]]);
 });

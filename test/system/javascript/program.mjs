@@ -2,7 +2,7 @@
 
 import * as ovid from "../../../src/js/ovid.mjs";
 
-export const echo = ovid.task({
+const echo = ovid.task({
   async run(attempt, mode) {
     if (mode === "refuse") throw new ovid.Refused("declined");
     if (mode === "throw") throw new RangeError("broken");
@@ -24,7 +24,7 @@ export const echo = ovid.task({
 
 const shared = [];
 
-export class Cart extends ovid.Entity {
+class Cart extends ovid.Entity {
   static api = {
     addItem: ovid.public(["name", ovid.string], ["count", ovid.withDefault(ovid.integer, 1)]),
     attach: ovid.public(["data", ovid.json]),

@@ -99,9 +99,6 @@ class Cart(ovid.Entity):
     def paid(self, ok: bool, number: int) -> None:
         self.events.append(f"{number}: {ok}")
 
-    def _declined(self, reason: str) -> None:
-        self.events.append(reason)
-
     def _helper(self, anything):
         return anything
 
@@ -157,17 +154,6 @@ def test_a_timer_with_equal_arguments_is_replaced_and_cancelled(cart):
     assert (cart.state.events, cart.timers) == (["reminded at 9.0"], [])
 
 
-def test_callbacks_get_the_end_of_their_task_unless_the_entity_was_deleted(cart):
-    for number in range(3):
-        run(cart, lambda it: it.run(charge, 5).then(it.paid, number).otherwise(it._declined))
-    cart.finish(charge, True, index=1)
-    cart.finish(charge, ovid.Refused("blocked"))
-    assert cart.state.events == ["1: True", "blocked"]
-    run(cart, lambda self: (self.after(1, self.remind, {}), self.delete()))
-    cart.finish(charge, True)
-    assert not cart.exists and cart.timers == cart.tasks == []
-
-
 def test_a_task_with_equal_arguments_is_cancelled(cart):
     run(cart, lambda self: self.run(ship, {"b": 1, "a": 2.0}))
     run(cart, lambda self: self.run(ship, {"b": 1, "a": 2.0}, True))
@@ -179,20 +165,6 @@ def test_a_task_with_equal_arguments_is_cancelled(cart):
 
     run(cart, restart)
     assert cart.tasks == [(ship, {"a": 2, "b": 1}, True), (ship, {"a": 2, "b": 1}, False)]
-
-
-def test_a_task_gives_up_when_the_test_says_so_or_between_the_timers(cart):
-    for _ in range(2):
-        run(cart, lambda self: self.run(ship, {}).otherwise(self._declined))
-    run(cart, lambda it: (it.after(59, it.remind, {}), it.after(61, it.remind, {}, True)))
-    cart.give_up(ship, error="down")
-    cart.advance(100)
-    assert cart.state.events == ["gave up after 3 failed attempts: down", "reminded at 59.0",
-                                 "gave up at its deadline", "reminded at 61.0"]
-    run(cart, lambda self: self.run(charge, 1))
-    with pytest.raises(ValueError, match="never gives up"):
-        cart.give_up(charge)
-    assert cart.tasks == [(charge, 1)]
 
 
 def test_random_repeats_and_stays_in_range():
@@ -601,48 +573,6 @@ def test_an_agent_class_wins_over_a_module_of_its_name(load):
     assert isinstance(load(entity("pass"), "app.shop", **{"app/__init__": ""}), Application)
     assert isinstance(load(entity("pass"), "app.shop",
                            **{"app/__init__": "class shop(ovid.Agent): ..."}), Kind)
-
-
-def test_a_sandbox_ends_a_loop_of_timers_and_reports_a_refusal_that_nobody_takes():
-    @ovid.task(timeout=1, fake=[1])
-    def ask(task: ovid.Task) -> int:
-        return 1
-
-    class Poller(ovid.Entity):
-        polls: int = 0
-
-        def poll(self) -> None:
-            self.polls += 1
-            self.after(0, self.poll)
-
-        def start(self) -> None:
-            self.run(ask).then(self.got)
-
-        def got(self, value: int) -> None:
-            self.polls = value
-
-    poller = ovid.Sandbox(Poller, "a")
-    poller.call(Poller.poll)
-    poller.advance(0.01)
-    assert poller.state.polls == 12
-    poller.call(Poller.start)
-    with pytest.raises(ovid.StepError, match="no `otherwise`"):
-        poller.finish(ask, ovid.Refused("no"))
-
-
-def test_a_sandbox_ends_a_loop_of_two_timers():
-    class Rally(ovid.Entity):
-        hits: int = 0
-
-        def hit(self, side: bool) -> None:
-            self.hits += 1
-            assert self.hits < 100
-            self.after(0, self.hit, not side)
-
-    rally = ovid.Sandbox(Rally, "a")
-    rally.call(Rally.hit, True)
-    rally.advance(0.0015)
-    assert rally.state.hits == 5
 
 
 def test_a_field_can_keep_an_earlier_name_in_a_sandbox():

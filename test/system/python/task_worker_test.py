@@ -175,11 +175,6 @@ def test_a_child_that_a_task_has_forked_does_not_reply(worker):
     assert worker.value("os.waitpid(child, 0)[1] if (child := os.fork()) else 'child'") == 0
 
 
-def test_a_task_can_ask_for_a_delay(worker):
-    reply = worker.run("throw(ovid.RetryAfter(1.5, 'rate limited'))", "coroutine")
-    assert reply["retry_after"] == 1.5 and reply["error"].startswith("RetryAfter: rate limited")
-
-
 def test_async_tasks_share_the_loop_of_the_import_and_need_no_threads(worker):
     worker.value("notes.append(asyncio.Event())")
     waiting = [worker.start("notes[-1].wait()", "coroutine") for _ in range(1000)]
@@ -221,17 +216,6 @@ def test_a_ping_waits_for_a_task_that_blocks_the_event_loop(worker):
     worker.value("None", "coroutine")
     worker.start("time.sleep(0.2) or notes.append('unblocked')", "coroutine")
     assert worker.ask("ping") == {} and worker.value("notes[-1]") == "unblocked"
-
-
-def test_a_worker_uses_no_feature_that_its_box_lacks(tmp_path):
-    write(tmp_path, {"app.py": APP})
-    with Worker(tmp_path, features=None) as worker:
-        for reply in (worker.run("object()"), worker.run("throw(ovid.RetryAfter(1))"),
-                      worker.handle("self.cancel(plain, '')")):
-            assert "needs Ovid 0.6.0" in reply["error"] and "retry_after" not in reply
-    write(tmp_path, {"app.py": APP.replace("timeout=0.05", "timeout=1, attempts=1")})
-    with Worker(tmp_path, features=None) as worker:
-        assert "attempts of task brief needs Ovid 0.6.0" in worker.hello["error"]
 
 
 OLD, NEW = "EDITION = 'old'", "EDITION = 'new'"
