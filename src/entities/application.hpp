@@ -154,7 +154,7 @@ struct Task {
   auto operator<=>(const Task&) const = default;
 };
 
-/// Removes the entity's tasks with this name and these arguments, compared as bytes.
+/// Removes the entity's tasks with this name and these arguments, compared by sorted_json().
 struct TaskCancellation {
   std::string name;
   std::string arguments;

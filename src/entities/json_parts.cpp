@@ -21,6 +21,23 @@ std::string_view without_quotes(std::string_view text) {
   return text;
 }
 
+void append_sorted(std::string& to, std::string_view value, int depth_left) {
+  const bool is_object = value.starts_with('{');
+  if (depth_left == 0 || (!is_object && !value.starts_with('['))) {
+    to += value;
+    return;
+  }
+  std::vector<JsonPart> parts = json_parts(value);
+  if (is_object) std::ranges::stable_sort(parts, {}, &JsonPart::name);
+  to += value.front();
+  for (const JsonPart& part : parts) {
+    if (&part != parts.data()) to += ',';
+    if (is_object) ((to += '"') += part.name) += "\":";
+    append_sorted(to, part.value, depth_left - 1);
+  }
+  to += value.back();
+}
+
 }  // namespace
 
 std::string JsonPart::decoded_name() const {
@@ -54,6 +71,13 @@ std::vector<JsonPart> json_parts(std::string_view container) {
     }
   }
   return parts;
+}
+
+std::string sorted_json(std::string_view value) {
+  constexpr int kSortedDepthMax = 32;
+  std::string sorted;
+  append_sorted(sorted, value, value.find('{') == std::string_view::npos ? 0 : kSortedDepthMax);
+  return sorted;
 }
 
 }  // namespace ovid::entities

@@ -21,4 +21,8 @@ struct JsonPart {
 /// Accepts any bytes, and does not recurse, since a client chooses the depth.
 std::vector<JsonPart> json_parts(std::string_view container);
 
+/// Returns the same text for values that differ only in the order of their objects' members, down
+/// to a fixed depth. It accepts any bytes.
+std::string sorted_json(std::string_view value);
+
 }  // namespace ovid::entities

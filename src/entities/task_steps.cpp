@@ -13,6 +13,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/blake2b.hpp"
+#include "entities/json_parts.hpp"
 #include "entities/partition_calls.hpp"
 
 namespace ovid::entities {
@@ -198,12 +199,13 @@ Reply finish_attempt(ShardStep& step, const Finish& finish) {
 void cancel_tasks(ShardStep& step, const EntityId& entity,
                   const std::vector<TaskCancellation>& cancellations) {
   if (cancellations.empty()) return;
-  const std::set<TaskCancellation> wanted(cancellations.begin(), cancellations.end());
+  std::set<TaskCancellation> wanted;
+  for (const auto& [name, arguments] : cancellations) wanted.insert({name, sorted_json(arguments)});
   const table::Table before = step.records.table();
   before.scan(prefix_of(Space::TaskIndex, entity), {}, [&](table::Table::Entry index) {
     const OutboxId id{partition_of(entity.key), sequence_in(index.key)};
     const auto open = open_task(step.records, id);
-    if (open && wanted.contains({open->task.name, open->task.arguments})) {
+    if (open && wanted.contains({open->task.name, sorted_json(open->task.arguments)})) {
       step.effects.count_state("task cancelled");
       TaskStep(step, *open, id.sequence).erase();
     }
@@ -221,7 +223,7 @@ void cancel_tasks(ShardStep& step, const EntityId& entity,
 }
 
 std::string digest_of_task(const std::string& name, const std::string& arguments) {
-  return blake2b_128(name + '\0' + arguments);
+  return blake2b_128(name + '\0' + sorted_json(arguments));
 }
 
 void drop_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence) {

@@ -243,15 +243,13 @@ class Entity:
     def run(self, task: TaskFunction[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Started[R]:
         """Starts a `task` when this step has committed: ``self.run(charge, 450).then(self.paid)``.
 
-        Meanwhile the entity handles other events. So that `cancel` can compare the arguments, a
-        dict among them arrives with sorted keys, unless it is annotated as an ``OrderedDict``.
+        Meanwhile the entity handles other events.
         """
         self._ovid.check("run")
         if not isinstance(task, TaskFunction):
             raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
         self._ovid.check_member(task, task.name)
-        start = TaskStart(task, task.signature.canonical_forms(args, kwargs)[0])
-        self._ovid.tasks.append(start)
+        self._ovid.tasks.append(start := TaskStart(task, task.signature.encode(args, kwargs)))
         return Started(self, start)
 
     def delete(self) -> None:

@@ -1,6 +1,7 @@
 """What an entity's methods and their caller share: the handlers, and the effects of one step."""
 import dataclasses
 import functools
+import json
 import random
 import re
 from collections.abc import Callable, Container, Mapping, Sequence
@@ -66,6 +67,15 @@ class TaskStart:
     arguments: str
     then: Continuation | None = None
     otherwise: Continuation | None = None
+
+    def is_cancelled_by(self, cancellations: Sequence["Cancellation"]) -> bool:
+        """Compares as a box does, which ignores the order of an object's members."""
+        return any(task is self.task and _sorted_json(arguments) == _sorted_json(self.arguments)
+                   for task, arguments in cancellations)
+
+
+def _sorted_json(text: str) -> str:
+    return json.dumps(json.loads(text), sort_keys=True) if "{" in text else text
 
 
 Cancellation = tuple[TaskFunction[..., Any], str]  # with the arguments
@@ -137,12 +147,13 @@ class Step:
                     named: Mapping[str, Any]) -> None:
         self.check("cancel")
         self.check_member(task, task.name)
-        # Earlier code may have had fewer parameters, and Ovid 0.5.0 has not sorted dicts.
-        forms = dict.fromkeys([*task.signature.canonical_forms(values, named),
-                               task.signature.encode(values, named)])
-        self.tasks = [each for each in self.tasks
-                      if each.task is not task or each.arguments not in forms]
-        self.cancellations += [(task, each) for each in forms]
+        # Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as
+        # a list of pairs.
+        forms = task.signature.canonical_forms(values, named)
+        forms.append(task.signature.encode(values, named))
+        added = [(task, each) for each in dict.fromkeys(forms)]
+        self.tasks = [each for each in self.tasks if not each.is_cancelled_by(added)]
+        self.cancellations += added
 
 
 class Choices(random.Random):

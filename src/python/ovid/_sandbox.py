@@ -171,7 +171,7 @@ class Sandbox(Generic[E]):
         self.sends += [(to.function, key, *to.signature.decode(encoded))
                        for to, key, encoded in step.sends]
         self._tasks = [each for each in self._tasks
-                       if (each.start.task, each.start.arguments) not in step.cancellations]
+                       if not each.start.is_cancelled_by(step.cancellations)]
         self._tasks += [_OpenTask(each, self._now_ns + (each.task.give_up_after_ns or math.inf))
                         for each in step.tasks]
         for to, encoded, delay in step.timers:

@@ -194,8 +194,10 @@ class Worker(contextlib.ExitStack):
 
     def _store(self, reply: Fields) -> None:
         self._sends += [(each["entity_key"], each["arguments"]) for each in reply.get("sends", ())]
-        cancelled = [(each["name"], each["arguments"]) for each in reply.get("cancellations", ())]
-        self._tasks = [each for each in self._tasks if (each.name, each.arguments) not in cancelled]
+        cancelled = [(each["name"], json.loads(each["arguments"]))
+                     for each in reply.get("cancellations", ())]
+        self._tasks = [each for each in self._tasks
+                       if (each.name, json.loads(each.arguments)) not in cancelled]
         for each in reply.get("tasks", ()):
             limit = self.describe(each["name"]).get("give_up_after") or math.inf
             self._tasks.append(OpenTask(each["name"], each["arguments"], self._now + limit, each))

@@ -165,6 +165,7 @@ def test_a_task_with_equal_arguments_is_cancelled(cart):
 
     run(cart, restart)
     assert cart.tasks == [(ship, {"a": 2, "b": 1}, True), (ship, {"a": 2, "b": 1}, False)]
+    assert list(cart.tasks[0][1]) == ["b", "a"]
 
 
 def test_random_repeats_and_stays_in_range():

@@ -197,6 +197,16 @@ TEST_F(EntityTasks, ACancellationSparesTheTasksOfItsOwnStepAndReachesALateAttemp
   EXPECT_FALSE(is_signalled(1));
 }
 
+TEST_F(EntityTasks, CancellingIgnoresTheOrderOfMembersButNotOfItems) {
+  begin("a", R"([{"b":[{"y":1,"x":"}"}],"a":2}])");
+  begin("a", R"([{"a":[1,2]}])");
+  EXPECT_EQ(runner->attempts[0].first.arguments, R"([{"b":[{"y":1,"x":"}"}],"a":2}])");
+  cancel("a", R"([{"a":2,"b":[{"x":"}","y":1}]}])");
+  cancel("a", R"([{"a":[2,1]}])");
+  EXPECT_TRUE(is_signalled(0));
+  EXPECT_FALSE(is_signalled(1));
+}
+
 TEST_F(EntityTasks, CancellingRemovesAParkedResult) {
   shard.application->throws_in("done");
   for (const char* arguments : {"[1]", "[2]"}) {
