@@ -262,7 +262,7 @@ struct TaskResult {
 /// How a box starts the processes that run an application's handlers and tasks.
 struct WorkerProgram {
   std::vector<std::string> command{};
-  /// If this is not empty, a worker of handlers gets it, and loads its code from it.
+  /// If this is not empty, each worker gets it, and loads its code from it.
   std::string sources{};
   base::Duration start_timeout = std::chrono::seconds(10);     ///< for a worker of handlers
   base::Duration handler_deadline = std::chrono::seconds(10);  ///< unless an attribute sets it

@@ -40,6 +40,8 @@ void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
   Pool& pool = pools_[entry.name];
   if (before == State::Ready) pool.ready.remove(without_sequence(entry.index), id, entry.turn);
   if (state == State::Ready) pool.ready.add(without_sequence(entry.index), id, entry.turn);
+  // A task that the runner has turned away keeps its place.
+  if (state != State::Ready && state != State::Waiting) entry.turn = base::kNever;
   if (before == State::Held) --pool.held;
   if (state == State::Held) ++pool.held;
   if (before == State::Parked) {
@@ -166,7 +168,7 @@ void TaskQueue::review(OutboxId id, const View& shard) {
     return enter(id, entry, State::Held, std::min(expiry, *entry.held_until));
   if (progress.is_parked(box_.code)) return enter(id, entry, State::Parked, expiry);
   if (retry > now) return enter(id, entry, State::Waiting, std::min(expiry, retry));
-  if (entry.state != State::Ready)
+  if (entry.turn == base::kNever)
     entry.turn = now + (progress.failures > 0 ? kRetryYield : base::Duration());
   enter(id, entry, State::Ready, expiry);
 }

@@ -56,8 +56,8 @@ class TaskQueue {
     std::uint32_t attempts = 0;  // that have begun, as far as this relay knows
     bool was_offered = false;    // to the runner
     State state = State::Waiting;
-    base::Time due = base::kNever;  // of its next review
-    base::Time turn{};              // orders it while it is ready
+    base::Time due = base::kNever;   // of its next review
+    base::Time turn = base::kNever;  // orders it while it is ready
     std::optional<base::Time> held_until{};
   };
   /// The tasks with one name that are in the states Ready and Held.

@@ -18,7 +18,7 @@ class TaskRunner {
   /// Returns whether any attempt could begin now. Otherwise relays ask again soon.
   virtual bool is_ready() const { return true; }
   /// Begins the attempt at once. Returns false instead if this one task has to wait; it is then
-  /// offered again soon. Calls `on_result` at most once, and never before it has returned.
+  /// offered again soon. Calls `on_result` at most once, and never from within start() or cancel().
   virtual bool start(const TaskAttempt& attempt, OnResult on_result) = 0;
   /// Tells the running attempts of a task, if there are any, that nobody waits for them. Relays
   /// call this for each task that has left the outbox, for whatever reason, after they have offered
