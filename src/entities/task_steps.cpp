@@ -101,8 +101,7 @@ class TaskStep {
   Reply record_failure(const TaskResult& result, std::uint32_t attempt) {
     if (progress_.is_parked(step_.host.code)) return {};
     const std::uint32_t reported = std::max(progress_.attempts, progress_.failures);
-    if (result.retry_after)
-      progress_.retry_at = now() + std::clamp(*result.retry_after, base::Duration(), kDelayMax);
+    if (result.retry_after) wait(std::clamp(*result.retry_after, base::Duration(), kDelayMax));
     if (attempt != 0 && attempt <= reported) {
       step_.effects.count_state("second report of an attempt ignored");
       store();
@@ -120,12 +119,18 @@ class TaskStep {
       if (++progress_.crashes >= TaskProgress::kCrashesMax)
         return park(fmt::format("it has crashed {} times: {}", progress_.crashes, result.text));
     }
-    if (!result.retry_after) progress_.retry_at = now() + back_off(counts ? progress_.failures : 1);
+    if (!result.retry_after) wait(back_off(counts ? progress_.failures : 1));
     if (std::has_single_bit(progress_.attempts))
       log(base::Severity::Warning, fmt::format("attempt {} of {} will be repeated: {}",
                                                progress_.attempts, describe(), result.text));
     store();
     return {};
+  }
+
+  /// A former leader's attempt may fail after another has asked for a longer delay.
+  void wait(base::Duration delay) {
+    const base::Duration until = now() + delay;
+    progress_.retry_at = std::max(until, progress_.retry_at.value_or(until));
   }
 
   /// The jitter spreads out the tasks that have failed together.
