@@ -52,20 +52,24 @@ void Attempts::set_due(OutboxId id, Entry& entry, base::Time due) {
 }
 
 /// The runner may call this outside the box's step, so it leaves requests to work(). An attempt
-/// that has timed out may still have done the work, and its result then replaces a later failure.
+/// that has timed out may still do the work, and its result then replaces a later failure. It may
+/// also still crash.
 void Attempts::ended(OutboxId id, const TaskAttempt& attempt, TaskResult result) {
+  const TimeLimits& limits = limits_[id.partition];
+  // The next leader may have other code, which is not to blame.
+  if (result.end == TaskResult::End::Crashed && limits.running != base::kNever)
+    result.end = TaskResult::End::Failed;
+  const bool counts_late = result.is_final() || result.end == TaskResult::End::Crashed;
   const auto found = entries_.find(id);
   if (found == entries_.end()) {
-    if (!result.is_final() || box_.now() >= limits_[id.partition].reporting) return;
-    abandon_at_ = std::min(abandon_at_, limits_[id.partition].reporting);
+    if (!counts_late || box_.now() >= limits.reporting) return;
+    abandon_at_ = std::min(abandon_at_, limits.reporting);
     return set_result(id, add(id, attempt), std::move(result));
   }
   Entry& entry = found->second;
-  // The next leader may have other code, which is not to blame.
-  if (result.end == TaskResult::End::Crashed && limits_[id.partition].running != base::kNever)
-    result.end = TaskResult::End::Failed;
+  const bool is_open = !entry.result || (counts_late && !entry.result->is_final());
   const bool counts = result.is_final() ? !entry.result || !entry.result->ends_task()
-                                        : !entry.result && attempt.number == entry.number;
+                                        : is_open && attempt.number == entry.number;
   if (counts) set_result(id, entry, std::move(result));
 }
 
@@ -110,6 +114,7 @@ void Attempts::abandon_late() {
       continue;
     }
     if (!entry.is_cancelled && limits.running != limits.reporting) ++abandoned;
+    // It gets no signal, because its task is still open, and must not be told otherwise.
     settle(id);
   }
   if (abandoned > 0)

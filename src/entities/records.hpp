@@ -118,8 +118,9 @@ struct TaskProgress {
   std::string error{};         ///< of the latest attempt that has ended
   std::uint32_t attempts = 0;  ///< the highest number of an attempt that has ended
   std::uint32_t crashes = 0;
-  std::uint64_t crashed_code = 0;  ///< the HostState::code that `crashes` refers to
-  bool is_unstorable = false;      ///< It has returned a result that cannot be stored.
+  std::uint64_t crashed_code = 0;     ///< the HostState::code that `crashes` refers to
+  std::uint32_t crashed_attempt = 0;  ///< the number of the latest one that has crashed
+  bool is_unstorable = false;         ///< It has returned a result that cannot be stored.
   // These two are in the time of the partition.
   std::optional<base::Duration> since{};     ///< Schema::Task::give_up_after counts from here.
   std::optional<base::Duration> retry_at{};  ///< No attempt begins earlier.
@@ -129,8 +130,8 @@ struct TaskProgress {
   }
   static auto fields(auto& self) { return std::tie(self.is_orphan, self.failures, self.error); }
   static auto added(auto& self) {
-    return std::tie(self.attempts, self.crashes, self.crashed_code, self.is_unstorable, self.since,
-                    self.retry_at);
+    return std::tie(self.attempts, self.crashes, self.crashed_code, self.crashed_attempt,
+                    self.is_unstorable, self.since, self.retry_at);
   }
 };
 

@@ -102,22 +102,27 @@ class TaskStep {
     if (progress_.is_parked(step_.host.code)) return {};
     const std::uint32_t reported = std::max(progress_.attempts, progress_.failures);
     if (result.retry_after) wait(std::clamp(*result.retry_after, base::Duration(), kDelayMax));
-    if (attempt != 0 && attempt <= reported) {
-      step_.effects.count_state("second report of an attempt ignored");
-      store();
-      return {};
+    const bool is_new = attempt == 0 || attempt > reported;
+    const bool counts = is_new && result.end != TaskResult::End::Interrupted;
+    if (is_new) {
+      progress_.attempts = attempt != 0 ? attempt : reported + 1;
+      progress_.error = result.text;
     }
-    progress_.attempts = attempt != 0 ? attempt : reported + 1;
-    progress_.error = result.text;
-    const bool counts = result.end != TaskResult::End::Interrupted;
     if (counts) ++progress_.failures;
     if (counts && known_ && known_->attempts && progress_.failures >= *known_->attempts)
       return give_up();
-    if (result.end == TaskResult::End::Crashed) {
+    // An attempt may crash after its timeout has been reported.
+    if (result.end == TaskResult::End::Crashed && attempt > progress_.crashed_attempt) {
+      progress_.crashed_attempt = attempt;
       if (std::exchange(progress_.crashed_code, step_.host.code) != step_.host.code)
         progress_.crashes = 0;
       if (++progress_.crashes >= TaskProgress::kCrashesMax)
         return park(fmt::format("it has crashed {} times: {}", progress_.crashes, result.text));
+    }
+    if (!is_new) {
+      step_.effects.count_state("second report of an attempt ignored");
+      store();
+      return {};
     }
     if (!result.retry_after) wait(back_off(counts ? progress_.failures : 1));
     if (std::has_single_bit(progress_.attempts))

@@ -196,15 +196,12 @@ void TaskWorker::ping(Worker& worker, base::Time now) {
   worker.process->request({{"type", "ping"}}, [this, &worker](const nlohmann::json&) {
     const base::Time pinged = *std::exchange(worker.pinged, std::nullopt);
     if (worker.group == Suspects::kShared) return;
-    // A suspect that only hangs is no culprit, and must not keep a process from the others.
-    bool is_needed = false;
-    for (const auto& [id, attempt] : worker.attempts) {
-      if (pinged >= attempt.timeout)
-        suspects_.clear(id);
-      else
-        is_needed = true;
-    }
-    if (!is_needed) enter(worker, Worker::State::Retired);
+    // A suspect that has timed out may still crash, but must not keep a process for ever.
+    base::Time first_timeout = pinged;
+    for (const auto& [id, attempt] : worker.attempts)
+      first_timeout = std::min(first_timeout, attempt.timeout);
+    if (!suspects_.keeps_idle(worker.group, pinged - first_timeout, pinged))
+      enter(worker, Worker::State::Retired);
   });
 }
 
@@ -239,16 +236,21 @@ Suspects::Loss TaskWorker::loss_of(const Worker& worker) const {
 
 void TaskWorker::end_attempts(Worker& worker, base::Time now) {
   const std::string& why = worker.process->lifecycle().ending()->why;
-  TaskResult result{TaskResult::End::Interrupted,
-                    "interrupted, but may have happened: the task worker " + why};
+  bool is_crash = false;
   if (worker.state != Worker::State::Dismissed && !worker.attempts.empty()) {
     if (worker.group != Suspects::kShared) setup_.log(base::Severity::Warning, about_group(why));
-    if (suspects_.blame(loss_of(worker), now))
-      result = {TaskResult::End::Crashed,
-                "a worker that ran only this task " + why + "; the attempt may have happened"};
+    is_crash = suspects_.blame(loss_of(worker), now);
   }
   enter(worker, Worker::State::Retired);
-  for (const auto& [id, attempt] : std::exchange(worker.attempts, {})) attempt.on_result(result);
+  const auto attempts = std::exchange(worker.attempts, {});
+  // One death is one crash, even if earlier attempts of the task were still running.
+  for (const auto& [id, attempt] : attempts)
+    if (is_crash && &attempt == &attempts.rbegin()->second)
+      attempt.on_result({TaskResult::End::Crashed, "a worker that ran only this task " + why +
+                                                       "; the attempt may have happened"});
+    else
+      attempt.on_result({TaskResult::End::Interrupted,
+                         "interrupted, but may have happened: the task worker " + why});
 }
 
 }  // namespace ovid::workers

@@ -112,6 +112,12 @@ def test_a_task_that_keeps_ending_its_worker_is_parked_and_costs_others_one_atte
     assert box.log("a").count("task worker: crashing") == starts
 
 
+def test_a_task_that_ends_its_worker_only_after_its_timeout_is_parked(box):
+    box.it.call(Chore.start_hanging, "leaking", "time.sleep(1), os._exit(70)", 1)
+    wait_until(box.parked, "the parked task")
+    assert box.log("a").count("task worker: has ended") == 1
+
+
 @pytest.mark.parametrize("command, how", [("run", signal.SIGKILL), ("run", signal.SIGINT),
                                           ("grid", signal.SIGINT)])
 def test_no_worker_outlives_its_box(command, how):

@@ -98,6 +98,22 @@ TEST_F(EntityTasks, ThreeCrashesParkATaskUntilTheCodeChanges) {
   EXPECT_EQ(starts(), 5U);
 }
 
+TEST_F(EntityTasks, ACrashAfterTheTimeoutCountsOnce) {
+  begin("a");
+  for (int crash = 0; crash < 3; ++crash) {
+    EXPECT_FALSE(tasks().at(0).is_parked);
+    runner->is_up = false;
+    run_for(11s);
+    loses_replies = true;
+    end_latest({End::Crashed, "out of memory"});
+    loses_replies = false;
+    runner->is_up = true;
+    run_for(2s);
+  }
+  EXPECT_TRUE(tasks().at(0).is_parked);
+  EXPECT_EQ(tasks().at(0).failures, 3U);
+}
+
 TEST_F(EntityTasks, OnlyATasksOwnFailuresCountTowardsItsAttemptsAndEachOnce) {
   declared().attempts = 2;
   begin("a");
@@ -278,6 +294,7 @@ TEST_F(EntityTasks, AHoldEndsWhenTheTimeIsUpOrTheFormerLeaderIsLost) {
   EXPECT_EQ(starts(), 1U);
   run_for(500ms);
   EXPECT_EQ(runner->attempts.at(1).first.number, 2U);
+  EXPECT_FALSE(is_signalled(0));
   hand_over();
   run_for(1s);
   drain.reset();
