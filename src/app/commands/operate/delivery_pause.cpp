@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "app/commands/operate/entity_pages.hpp"
 #include "drivers/net/now.hpp"
 #include "entities/requests.hpp"
 
@@ -18,15 +19,19 @@ constexpr int kPauseAttempts = 3;
 
 DeliveryPause::DeliveryPause(CallClient& client, std::string agent)
     : client_(client), agent_(std::move(agent)), renewed_(net::now()) {
-  for (std::optional<entities::Partition> next = entities::Partition{0}; next;) {
-    const entities::Partition partition = *next;
-    std::optional<entities::Page> page;
-    for (int attempt = 0; attempt < kPauseAttempts && !page; ++attempt)
-      page = freeze(partition, kPauseLease);
-    if (!page) return;
-    frozen_.push_back(partition);
-    next = page->partition;
-  }
+  entities::Partition asked = 0;
+  const auto call = [&](const std::string& text, entities::Partition partition) {
+    asked = partition;
+    cluster::Result result = client_.call(agent_, text);
+    for (int left = kPauseAttempts - 1; left > 0 && result.outcome != cluster::Outcome::Replied;
+         --left)
+      result = client_.call(agent_, text);
+    return result;
+  };
+  walk_pages(entities::Freeze{0, kPauseLease}, call, [&](const entities::Page&) {
+    frozen_.push_back(asked);
+    return true;
+  });
 }
 
 DeliveryPause::~DeliveryPause() {
@@ -39,13 +44,8 @@ void DeliveryPause::renew() {
   renewed_ = net::now();
 }
 
-std::optional<entities::Page> DeliveryPause::freeze(entities::Partition partition,
-                                                    base::Duration duration) {
-  const auto [outcome, text] = client_.call(
-      agent_, entities::text_of(entities::Request(entities::Freeze{partition, duration})));
-  const auto reply =
-      outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
-  return reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
+void DeliveryPause::freeze(entities::Partition partition, base::Duration duration) {
+  client_.call(agent_, entities::text_of(entities::Request(entities::Freeze{partition, duration})));
 }
 
 }  // namespace ovid::app

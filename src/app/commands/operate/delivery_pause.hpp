@@ -3,7 +3,6 @@
 // Stops the delivery of an application's sends while `ovid entities` drops some. A loop of sends
 // nearly always has one in flight, which would otherwise survive the drop and continue the loop.
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +24,7 @@ class DeliveryPause {
   void renew();
 
  private:
-  std::optional<entities::Page> freeze(entities::Partition partition, base::Duration duration);
+  void freeze(entities::Partition partition, base::Duration duration);
 
   CallClient& client_;
   const std::string agent_;

@@ -18,6 +18,7 @@
 #include <nlohmann/json.hpp>
 
 #include "app/commands/operate/delivery_pause.hpp"
+#include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
@@ -209,8 +210,7 @@ class EntitiesCommand {
 
  private:
   /// The work that a drop is meant to stop may keep the shard too busy for the first attempts.
-  cluster::Result call(const Visit& request) {
-    const std::string text = entities::text_of(entities::Request(request));
+  cluster::Result call(const std::string& text) {
     if (options_.action != EntitiesAction::Drop) return client_.call(options_.agent, text);
     for (const base::Time end = net::now() + kRetryPatience;;) {
       if (pause_) pause_->renew();
@@ -220,30 +220,36 @@ class EntitiesCommand {
     }
   }
 
+  std::optional<PageError> walk(const Visit& request,
+                                const std::function<bool(entities::Page&)>& take) {
+    return walk_pages(
+        request, [this](const std::string& text, entities::Partition) { return call(text); }, take);
+  }
+
+  void visit(const Visit& request, const std::function<void(Item&)>& take) {
+    std::size_t count = 0;
+    const auto error = walk(request, [&](entities::Page& page) {
+      for (Item& item : page.items) {
+        if (!has_method(item, request.method)) continue;  // A box of 0.5.0 does not select.
+        take(item);
+        if (++count == items_max_) return false;
+      }
+      return true;
+    });
+    if (!error) return;
+    if (error->is_rejection) throw base::CannotStart(error->text);
+    throw base::CannotStart((request.action == Visit::Action::List
+                                 ? "the list is incomplete: "
+                                 : "the work may be incomplete: ") +
+                            error->text);
+  }
+
   void visit(Visit::Subject subject, Visit::Action action, const std::function<void(Item&)>& take) {
     Visit request = filter_;
     request.subject = subject;
     request.action = action;
     request.method = options_.method;
-    for (std::size_t count = 0;;) {
-      const auto [outcome, text] = call(request);
-      const auto reply =
-          outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
-      if (reply && reply->status != entities::Status::Ok) throw base::CannotStart(reply->text);
-      auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
-      if (!page)
-        throw base::CannotStart((action == Visit::Action::List ? "the list is incomplete: "
-                                                               : "the work may be incomplete: ") +
-                                base::on_one_line(text));
-      for (Item& item : page->items) {
-        if (!has_method(item, request.method)) continue;  // A box of 0.5.0 does not select.
-        take(item);
-        if (++count == items_max_) return;
-      }
-      if (!page->partition) return;
-      request.partition = *page->partition;
-      request.from = std::move(page->from);
-    }
+    visit(request, take);
   }
 
   std::vector<Item> items(Visit::Subject subject, Visit::Action action = Visit::Action::List) {
@@ -380,13 +386,11 @@ class EntitiesCommand {
 
   /// Drops a send that cannot exist, which fails below level 5 before any timer is gone.
   void require_droppable_sends() {
-    const cluster::Result result = call({.subject = Visit::Subject::Messages,
-                                         .action = Visit::Action::Drop,
-                                         .sequence = std::uint64_t{1} << 47});
-    if (const auto reply = entities::parse_reply(result.text);
-        result.outcome == cluster::Outcome::Replied && reply &&
-        reply->status != entities::Status::Ok)
-      throw base::CannotStart(reply->text);
+    const auto error = walk({.subject = Visit::Subject::Messages,
+                             .action = Visit::Action::Drop,
+                             .sequence = std::uint64_t{1} << 47},
+                            [](const entities::Page&) { return false; });
+    if (error && error->is_rejection) throw base::CannotStart(error->text);
   }
 
   int end_drop(bool timers, bool sends) const {

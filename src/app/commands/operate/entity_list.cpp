@@ -2,13 +2,12 @@
 
 #include <cstdint>
 #include <stdexcept>
-#include <utility>
 #include <variant>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
-#include "core/base/shown.hpp"
+#include "app/commands/operate/entity_pages.hpp"
 #include "entities/requests.hpp"
 #include "server/service/call_client.hpp"
 
@@ -17,18 +16,6 @@ namespace {
 
 /// A batch ends with the first page of a shard that takes it beyond this size.
 constexpr std::size_t kEntityBatchMin = 1000;
-
-entities::Page read_entity_page(CallClient& client, const std::string& agent,
-                                const entities::Visit& visit) {
-  const auto [outcome, text] = client.call(agent, entities::text_of(entities::Request(visit)));
-  const auto reply =
-      outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
-  auto page = reply && reply->status == entities::Status::Ok
-                  ? cluster::decode<entities::Page>(reply->text)
-                  : std::nullopt;
-  if (!page) throw std::runtime_error(base::on_one_line(reply ? reply->text : text));
-  return *std::move(page);
-}
 
 }  // namespace
 
@@ -49,17 +36,19 @@ std::string list_entities(const OperatorOptions& options, const std::string& req
   if (!std::get<bool>(kind)) throw std::invalid_argument(agent + " is not an application");
   Json found = Json::array();
   std::vector<std::uint8_t> cursor;
-  do {
-    entities::Page page = read_entity_page(client, agent, visit);
+  const auto call = [&](const std::string& text, entities::Partition) {
+    return client.call(agent, text);
+  };
+  const auto failure = walk_pages(visit, call, [&](const entities::Page& page) {
     for (const entities::Item& item : page.items)
       found.push_back({{"type", item.entity.type}, {"key", item.entity.key}});
     cursor.clear();
-    if (!page.partition) break;
-    visit.partition = *page.partition;
-    visit.from = std::move(page.from);
-    cursor.push_back(visit.partition);
-    cursor.insert(cursor.end(), visit.from.begin(), visit.from.end());
-  } while (found.size() < kEntityBatchMin);
+    if (!page.partition) return false;
+    cursor.push_back(*page.partition);
+    cursor.insert(cursor.end(), page.from.begin(), page.from.end());
+    return found.size() < kEntityBatchMin;
+  });
+  if (failure) throw std::runtime_error(failure->text);
   const Json batch{{"entities", found}, {"cursor", cursor.empty() ? Json() : Json(cursor)}};
   return batch.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

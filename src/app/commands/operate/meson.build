@@ -7,6 +7,7 @@ app_commands_operate_files = files(
   'delivery_pause.cpp',
   'entities_command.cpp',
   'entity_list.cpp',
+  'entity_pages.cpp',
   'file_differences.cpp',
   'fatal_call.cpp',
   'method_report.cpp',

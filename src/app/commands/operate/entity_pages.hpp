@@ -1,0 +1,27 @@
+#pragma once
+
+// Takes a request through the shards of an application. Each reply is a page, which names the
+// cursor for the next request.
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "cluster/layout/calls.hpp"
+#include "entities/requests.hpp"
+
+namespace ovid::app {
+
+struct PageError {
+  std::string text;
+  bool is_rejection = false;  ///< A shard has replied, and has changed nothing.
+};
+
+/// Gets the text of a request and the partition to which it goes, and calls the application.
+using CallShard = std::function<cluster::Result(const std::string&, entities::Partition)>;
+
+/// Repeats a Visit or a Freeze from its cursor on, until the pages end or `take` returns false.
+std::optional<PageError> walk_pages(entities::Request request, const CallShard& call,
+                                    const std::function<bool(entities::Page&)>& take);
+
+}  // namespace ovid::app
