@@ -97,7 +97,8 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            Group {{ $labels.group }} has parked events; see `ovid entities FILE AGENT parked`
+            Group {{ $labels.group }} has parked events or tasks; see
+            `ovid entities FILE AGENT parked`
 
       - alert: TaskOld
         expr: max without (node) (ovid_oldest_task_seconds) > 300

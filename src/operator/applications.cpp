@@ -53,6 +53,12 @@ std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Durat
   return std::chrono::floor<std::chrono::seconds>(unix_now - status.oldest_task).count();
 }
 
+std::string parked_work(std::uint64_t events, std::uint64_t tasks) {
+  const std::string of_events = base::counted(events, "parked event");
+  const std::string of_tasks = base::counted(tasks, "parked task");
+  return tasks == 0 ? of_events : events == 0 ? of_tasks : of_events + " and " + of_tasks;
+}
+
 void review_applications(const GridHealth& health, base::Duration unix_now, rpc::Errors& problems,
                          rpc::Errors& warnings) {
   for (const auto& [agent, spec] : health.layout.spec.agents) {
@@ -60,18 +66,20 @@ void review_applications(const GridHealth& health, base::Duration unix_now, rpc:
       problems.push_back(fmt::format(
           "{0} is paused since its restore; inspect it, and then run `ovid resume FILE {0}`",
           agent));
-    std::uint64_t parked = 0;
+    std::uint64_t events = 0;
+    std::uint64_t tasks = 0;
     std::int64_t task_age = 0;
     for (const auto& [group, plan] : health.layout.groups) {
       const auto status = plan.agent == agent ? keyed_status(health, group) : std::nullopt;
       if (!status) continue;
-      parked += status->parked;
+      events += status->parked - std::min(status->parked, status->parked_tasks);
+      tasks += status->parked_tasks;
       task_age = std::max(task_age, oldest_task_seconds(*status, unix_now));
     }
     // These are warnings, because their remedy may be a rollout that waits for a healthy grid.
-    if (parked > 0)
+    if (events + tasks > 0)
       warnings.push_back(fmt::format("{0} has {1}; see `ovid entities FILE {0} parked`", agent,
-                                     base::counted(parked, "parked event")));
+                                     parked_work(events, tasks)));
     if (task_age >= kOldTaskSeconds)
       warnings.push_back(
           fmt::format("a task of {0} has been open for {1} s; see `ovid entities FILE {0} tasks`",

@@ -20,6 +20,9 @@ std::optional<cluster::KeyedStatus> keyed_status(const GridHealth& health, clust
 /// Returns the age of the oldest open task, in whole seconds.
 std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Duration unix_now);
 
+/// Returns a phrase such as "2 parked events and 1 parked task".
+std::string parked_work(std::uint64_t events, std::uint64_t tasks);
+
 /// Adds what needs an operator's attention. A remedy has the word FILE for the service file.
 void review_applications(const GridHealth& health, base::Duration unix_now, rpc::Errors& problems,
                          rpc::Errors& warnings);

@@ -268,7 +268,7 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_open_tasks", "Tasks without a result"}, &GroupFigures::tasks, true);
   add({"ovid_oldest_task_seconds", "Age of the oldest open task"}, &GroupFigures::oldest_task_s,
       true);
-  add({"ovid_parked_events", "Sends, timers and results whose handler has failed"},
+  add({"ovid_parked_events", "Events whose handler has failed, and parked tasks"},
       &GroupFigures::parked, true);
   add({"ovid_backlog_bytes", "Size of the unacknowledged sends and the open tasks"},
       &GroupFigures::backlog_bytes, true);

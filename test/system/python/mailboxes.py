@@ -9,6 +9,13 @@ def wait_for(task: ovid.Task, path: str) -> int:
     return os.stat(path).st_size
 
 
+@ovid.task(timeout=10, fake=[1])
+def weigh(task: ovid.Task) -> int:
+    with open("weighings", "a") as file:
+        file.write(".")
+    return 7 if os.path.exists("repaired") else "heavy"  # type: ignore[return-value]
+
+
 class Mailbox(ovid.Entity):
     letters: list[str] = []
     size: int = -1
@@ -38,6 +45,11 @@ class Mailbox(ovid.Entity):
     @ovid.public
     def measure(self, path: str) -> None:
         self.run(wait_for, path).then(self.measured)
+
+    @ovid.public
+    def ship(self, path: str = "") -> None:
+        started = self.run(wait_for, path) if path else self.run(weigh)
+        started.then(self.measured).otherwise(self.receive)
 
     def measured(self, size: int) -> None:
         self.size = size

@@ -2,10 +2,13 @@
 import json
 import os
 import pathlib
+import pty
 import shutil
+import subprocess
 import time
 
 import pytest
+import support
 from support import wait_until
 
 
@@ -33,6 +36,20 @@ class Operator:
     def fails(self, status, text, *arguments):
         result = self.run(*arguments)
         assert result.returncode == status and text in result.stderr, result
+
+    def answers(self, answer, *arguments):
+        """Runs `ovid entities` with a terminal for its input and errors. Returns what it shows."""
+        keys, screen = pty.openpty()
+        with open(keys, "r+b", buffering=0) as person, open(screen, "r+b", buffering=0):
+            person.write(answer.encode() + b"\n")
+            output = subprocess.check_output(
+                [support.OVID, "entities", self.service.file, "it", *arguments], stdin=screen,
+                stderr=screen, cwd=self.service.directory, timeout=support.TIMEOUT)
+            os.write(screen, b"<end>")
+            shown = b""
+            while not shown.endswith(b"<end>"):
+                shown += person.read(4096)
+        return (shown + output).decode()
 
     def total(self, field):
         return sum(group["application"][field] for group in self.service.status()["groups"]
@@ -105,6 +122,59 @@ def test_stuck_work_is_reported_and_can_be_retried_or_dropped(operator):
     (service.directory / "repaired").touch()
     assert operator.entities("retry", "Mailbox/y") == {"retried": 2, "parked": []}
     assert operator.read("y") == ["bad", "next"]
+
+
+def test_parked_tasks_are_listed_and_can_be_retried_refused_or_dropped(operator):
+    service = operator.service
+    weighings = service.directory / "weighings"
+    for key in "abcd":
+        operator.call(key + "/ship")
+    operator.call("e/ship", path="absent")
+    wait_until(lambda: operator.total("parked_tasks") == 4, "four parked tasks")
+    assert "it has 4 parked tasks;" in service.check("status", service.file)
+    assert sorted(each["parked"] for each in operator.entities("tasks")) == [False] + [True] * 4
+    assert [each["cause"] for each in operator.entities("parked")] == ["task"] * 4
+    task, = operator.entities("show", "Mailbox/a")["parked"]
+    assert (task["task"], task["then"], task["otherwise"]) == ("weigh", "measured", "receive")
+    for action in "parked", "tasks", "show":
+        assert operator.run("entities", action, "Mailbox/a").stdout.count(
+            ", parked: " + task["error"]) == 1
+
+    operator.fails(1, "is now repeated", "entities", "retry", task["id"])
+    operator.fails(1, "no parked", "entities", "retry", "Mailbox/e")
+    operator.fails(1, "not confirmed", "entities", "refuse", "Mailbox/b")
+    operator.fails(1, "by its id", "entities", "refuse", "Mailbox/e", "--yes")
+    assert len(operator.entities("refuse", "Mailbox/b", "--yes", "--reason", 'too "é"')) == 1
+    assert operator.read("b", 1) == ['too "é"']
+    operator.fails(0, "may wait for ever", "entities", "drop", "Mailbox/c", "--yes")
+    assert weighings.read_text() == "." * 5
+    (service.directory / "repaired").touch()
+    assert operator.entities("retry", "--all") == {"retried": 2, "parked": [], "open": []}
+    assert operator.entities("show", "Mailbox/a")["state"]["size"] == 7
+    assert weighings.read_text() == "." * 7
+    assert [each["entity"]["key"] for each in operator.entities("tasks")] == ["e"]
+
+
+def test_no_entity_loses_its_task_without_a_warning(operator):
+    def start(target):
+        operator.call(target, path="absent")
+        return operator.entities("tasks")[0]["id"]
+
+    task = start("a/ship")
+    operator.fails(2, "--reason", "entities", "drop", task, "--reason", "why")
+    operator.fails(2, "the limit is", "entities", "refuse", task, "--reason", "x" * 5000)
+    operator.fails(0, f"it refuse {task}` instead", "entities", "drop", task)
+    operator.fails(1, "no open task", "entities", "refuse", task)
+    operator.fails(0, "no `otherwise`", "entities", "refuse", start("a/measure"))
+    assert "may wait for ever" in operator.answers("n", "drop", start("a/ship"))
+    assert operator.read("a") == []
+    shown = operator.answers("y", "drop", start("a/ship"))
+    assert "Refuse it instead" in shown and "for ever" not in shown
+    assert operator.read("a", 1) == ["refused by an operator"]
+
+    operator.entities("refuse", start("b/ship"), "--reason", "bad")
+    result, = wait_until(lambda: operator.entities("parked"), "the parked refusal")
+    operator.fails(0, "Mailbox/b will never learn", "entities", "drop", result["id"])
 
 
 def test_a_loop_of_sends_is_named_and_can_be_stopped(operator):

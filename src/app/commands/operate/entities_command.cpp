@@ -3,21 +3,19 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <ctime>
 #include <functional>
 #include <limits>
-#include <map>
 #include <optional>
+#include <set>
 #include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "app/commands/operate/delivery_pause.hpp"
+#include "app/commands/operate/entity_items.hpp"
 #include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
@@ -28,6 +26,7 @@
 #include "core/base/words.hpp"
 #include "drivers/net/now.hpp"
 #include "entities/requests.hpp"
+#include "operator/applications.hpp"
 #include "server/service/call_client.hpp"
 
 namespace ovid::app {
@@ -35,13 +34,14 @@ namespace {
 
 using entities::Item;
 using entities::Visit;
-using ItemJson = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds kRetryPatience{10};
 constexpr std::chrono::milliseconds kRetryPollInterval{50};
 constexpr std::size_t kInspectedItemsMax = 1000;
 /// A shard serves nothing while a handler hangs, and a drop has to outlast that.
 constexpr std::chrono::minutes kDropTimeout{2};
+constexpr std::size_t kRefusalBytesMax = 4096;
+constexpr const char* kDefaultRefusal = "refused by an operator";
 
 struct ItemList {
   Visit::Subject subject;
@@ -70,78 +70,9 @@ std::variant<Visit, std::string> filter_of(const std::string& subject) {
                .key = call->entity.key};
 }
 
-std::string id_of(const Item& item) {
-  if (item.sequence == 0) return {};  // A box of 0.5.0 gives its timers none.
-  return fmt::format("{}-{}", entities::partition_of(item.entity.key), item.sequence);
-}
-
-std::string date_of(base::Duration unix_time) {
-  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
-}
-
-std::string cause_of(const Item& parked) {
-  using Cause = entities::Event::Cause;
-  return parked.cause == Cause::Send ? "send" : parked.cause == Cause::Timer ? "timer" : "result";
-}
-
-ItemJson text_or_null(const std::string& text) {
-  return text.empty() ? ItemJson() : ItemJson(text);
-}
-
-ItemJson json_of(const entities::EntityId& entity) {
-  return {{"type", entity.type}, {"key", entity.key}};
-}
-
-ItemJson json_of(Visit::Subject subject, const Item& item) {
-  if (subject == Visit::Subject::Entities) return json_of(item.entity);
-  ItemJson json = ItemJson::object();
-  json["id"] = text_or_null(id_of(item));
-  json["entity"] = json_of(item.entity);
-  json[subject == Visit::Subject::Tasks ? "task" : "method"] = item.method;
-  json["arguments"] = item.json;
-  if (subject == Visit::Subject::Timers) json["due"] = date_of(item.unix_time);
-  if (subject == Visit::Subject::Messages) json["to"] = json_of(item.peer);
-  if (subject == Visit::Subject::Tasks)
-    json.update({{"task_id", item.task_id}, {"failures", item.failures}});
-  if (subject == Visit::Subject::Parked)
-    json.update(
-        {{"cause", cause_of(item)},
-         {"from", item.cause == entities::Event::Cause::Send ? json_of(item.peer) : ItemJson()}});
-  if (subject == Visit::Subject::Tasks || subject == Visit::Subject::Parked)
-    json.update({{"since", date_of(item.unix_time)}, {"error", text_or_null(item.error)}});
-  return json;
-}
-
-std::string line_of(Visit::Subject subject, const Item& item) {
-  const std::string entity = entities::path_of(item.entity);
-  const std::string date = date_of(item.unix_time);
-  switch (subject) {
-    case Visit::Subject::Entities:
-      return entity;
-    case Visit::Subject::Timers:
-      return fmt::format("{}  {}/{} {}, due {}", id_of(item), entity, item.method, item.json, date);
-    case Visit::Subject::Messages:
-      return fmt::format("{}  {}/{} {}, from {}", id_of(item), entities::path_of(item.peer),
-                         item.method, item.json, entity);
-    case Visit::Subject::Tasks:
-      return fmt::format(
-          "{}  {} {} of {}, since {}{}", id_of(item), item.method, item.json, entity, date,
-          item.failures == 0
-              ? ""
-              : fmt::format(", after {}: {}", base::counted(item.failures, "attempt"), item.error));
-    case Visit::Subject::Parked:
-      break;
-  }
-  const bool is_send = item.cause == entities::Event::Cause::Send;
-  return fmt::format("{}  {}/{} {}, a {}{}, since {}: {}", id_of(item), entity, item.method,
-                     item.json, cause_of(item),
-                     is_send ? " from " + entities::path_of(item.peer) : "", date,
-                     item.error.empty() ? "waits behind an earlier one" : item.error);
-}
-
-std::string dumped(const ItemJson& json) {
-  return json.dump(-1, ' ', false, ItemJson::error_handler_t::replace);
+/// A parked task is among the tasks and among the parked work. People see only the latter entry.
+bool is_listed_twice(Visit::Subject subject, const Item& item) {
+  return subject == Visit::Subject::Tasks && item.is_parked;
 }
 
 /// Returns whether a parked event is about to run, because it is released and first in its queue.
@@ -156,6 +87,35 @@ bool has_runnable(const std::vector<Item>& parked) {
   }
   return false;
 }
+
+/// Collects the tasks and results that a command has discarded although a method waits for them.
+class Unanswered {
+ public:
+  void add(const Item& item) {
+    if (count_++ == 0) first_ = item;
+  }
+
+  void warn(const OperatorOptions& options) const {
+    if (count_ == 0) return;
+    std::string advice = "the task has no `otherwise` that a refusal could call";
+    if (first_.cause == entities::Event::Cause::Result)
+      advice = "`retry` instead of `drop` would have run " + first_.method + " again";
+    else if (!first_.otherwise.empty())
+      advice = fmt::format("`ovid entities FILE {} refuse {}` instead of `drop` would have run {}",
+                           options.agent, item_id(first_), first_.otherwise);
+    const std::string warning = fmt::format(
+        "warning: {} will never learn how its task has ended, and may wait for ever; {}",
+        entities::path_of(first_.entity), advice);
+    print_error(base::on_one_line(with_complete_commands(warning, options)) + "\n");
+    if (count_ > 1)
+      print_error(fmt::format("warning: the entities of {} may wait for ever, too\n",
+                              base::counted(count_ - 1, "further task")));
+  }
+
+ private:
+  Item first_;
+  std::size_t count_ = 0;
+};
 
 class EntitiesCommand {
  public:
@@ -184,7 +144,9 @@ class EntitiesCommand {
         return retry();
       case EntitiesAction::Drop:
         if (options_.sends || options_.timers) return drop_pending(options_.timers, options_.sends);
-        return filter_.sequence == 0 ? drop() : drop_by_id();
+        return filter_.sequence == 0 ? drop_parked() : drop_by_id();
+      case EntitiesAction::Refuse:
+        return refuse_tasks();
       case EntitiesAction::Show:
         break;
     }
@@ -204,14 +166,16 @@ class EntitiesCommand {
     for (const ItemList& list : kItemLists)
       if (shows_entity || list.subject == listed)
         for (const Item& item : items(list.subject))
-          json[list.name].push_back(json_of(list.subject, item));
-    return dumped(json);
+          if (!shows_entity || !is_listed_twice(list.subject, item))
+            json[list.name].push_back(item_json(list.subject, item));
+    return dumped_items(json);
   }
 
  private:
   /// The work that a drop is meant to stop may keep the shard too busy for the first attempts.
   cluster::Result call(const std::string& text) {
-    if (options_.action != EntitiesAction::Drop) return client_.call(options_.agent, text);
+    if (options_.action != EntitiesAction::Drop && options_.action != EntitiesAction::Refuse)
+      return client_.call(options_.agent, text);
     for (const base::Time end = net::now() + kRetryPatience;;) {
       if (pause_) pause_->renew();
       cluster::Result result = client_.call(options_.agent, text, kDropTimeout);
@@ -230,7 +194,8 @@ class EntitiesCommand {
     std::size_t count = 0;
     const auto error = walk(request, [&](entities::Page& page) {
       for (Item& item : page.items) {
-        if (!has_method(item, request.method)) continue;  // A box of 0.5.0 does not select.
+        // A box of 0.5.0 applies neither of these filters.
+        if (!has_method(item, request.method) || (request.only_parked && !item.is_parked)) continue;
         take(item);
         if (++count == items_max_) return false;
       }
@@ -244,34 +209,73 @@ class EntitiesCommand {
                             error->text);
   }
 
-  void visit(Visit::Subject subject, Visit::Action action, const std::function<void(Item&)>& take) {
+  Visit request_for(Visit::Subject subject, Visit::Action action = Visit::Action::List) const {
     Visit request = filter_;
     request.subject = subject;
     request.action = action;
     request.method = options_.method;
-    visit(request, take);
+    return request;
   }
 
-  std::vector<Item> items(Visit::Subject subject, Visit::Action action = Visit::Action::List) {
+  Visit parked_tasks() const {
+    Visit request = request_for(Visit::Subject::Tasks);
+    request.only_parked = true;
+    return request;
+  }
+
+  /// Returns the request for one task. Tasks change only by their ids, because a box of 0.5.0 that
+  /// leads some other shard would reject a wider request, or drop tasks that are not parked.
+  Visit request_for(const Item& task, Visit::Action action) const {
+    return {.partition = entities::partition_of(task.entity.key),
+            .subject = Visit::Subject::Tasks,
+            .action = action,
+            .sequence = task.sequence,
+            .only_parked = filter_.sequence == 0,
+            .reason = options_.reason.empty() ? kDefaultRefusal : options_.reason};
+  }
+
+  /// Visits one of the lists that operators see.
+  void visit_list(Visit::Subject subject, const std::function<void(Item&)>& take) {
+    visit(request_for(subject), take);
+    if (subject == Visit::Subject::Parked) visit(parked_tasks(), take);
+  }
+
+  std::vector<Item> items(Visit::Subject subject) {
     std::vector<Item> all;
-    visit(subject, action, [&](Item& item) { all.push_back(std::move(item)); });
+    visit_list(subject, [&](Item& item) { all.push_back(std::move(item)); });
+    if (all.size() > items_max_) all.resize(items_max_);
+    return all;
+  }
+
+  std::vector<Item> items(const Visit& request) {
+    std::vector<Item> all;
+    visit(request, [&](Item& item) { all.push_back(std::move(item)); });
     return all;
   }
 
   std::size_t count_of(Visit::Subject subject) {
     std::size_t count = 0;
-    visit(subject, Visit::Action::List, [&](const Item&) { ++count; });
+    visit(request_for(subject), [&](const Item&) { ++count; });
     return count;
   }
 
-  /// Prints the items as they arrive, because there may be millions. Returns their number.
-  std::size_t print_items(Visit::Subject subject, Visit::Action action) {
+  /// Items are printed as they arrive, because there may be millions.
+  void print_item(Visit::Subject subject, const Item& item, const char* verb = "") {
+    print_result(options_.json
+                     ? (printed_ == 0 ? "[\n" : ",\n") + dumped_items(item_json(subject, item))
+                     : verb + item_line(subject, item) + "\n");
+    ++printed_;
+  }
+
+  /// Drops or refuses items, and prints them. Returns their number.
+  std::size_t discard(const Visit& request) {
     const std::size_t before = printed_;
-    const std::string verb = action == Visit::Action::Drop ? "dropped " : "";
-    visit(subject, action, [&](const Item& item) {
-      print_result(options_.json ? (printed_ == 0 ? "[\n" : ",\n") + dumped(json_of(subject, item))
-                                 : verb + base::on_one_line(line_of(subject, item)) + "\n");
-      ++printed_;
+    const bool is_refusal = request.action == Visit::Action::Refuse;
+    visit(request, [&](const Item& item) {
+      print_item(request.subject, item, is_refusal ? "refused " : "dropped ");
+      const bool is_awaited = item.cause == entities::Event::Cause::Result ||
+                              !item.then.empty() || !item.otherwise.empty();
+      if (is_awaited && (!is_refusal || item.otherwise.empty())) unanswered_.add(item);
     });
     return printed_ - before;
   }
@@ -282,81 +286,145 @@ class EntitiesCommand {
   }
 
   int list(Visit::Subject subject) {
-    print_items(subject, Visit::Action::List);
+    visit_list(subject, [&](const Item& item) { print_item(subject, item); });
     return end_items();
   }
 
   int show() {
     const std::vector<Item> stored = items(Visit::Subject::Entities);
     const std::string state = stored.empty() ? "null" : stored[0].json;
-    ItemJson json = json_of({filter_.type, filter_.key});
+    ItemJson json = entity_json({filter_.type, filter_.key});
     json["version"] = stored.empty() ? ItemJson() : ItemJson(stored[0].version);
     std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
     for (const auto& [subject, list, label] : kItemLists) {
       json[list] = ItemJson::array();
       for (const Item& item : items(subject)) {
-        json[list].push_back(json_of(subject, item));
-        text += fmt::format("{}: {}\n", label, base::on_one_line(line_of(subject, item)));
+        json[list].push_back(item_json(subject, item));
+        if (!is_listed_twice(subject, item))
+          text += fmt::format("{}: {}\n", label, item_line(subject, item));
       }
     }
     if (text.empty()) throw base::CannotStart(base::shown(options_.subject) + " does not exist");
     // The state is not parsed, which would round large integers.
-    if (options_.json) text = dumped(json).insert(1, "\"state\":" + state + ",") + "\n";
+    if (options_.json) text = dumped_items(json).insert(1, "\"state\":" + state + ",") + "\n";
     print_result(text);
     return 0;
   }
 
-  int retry() {
-    const std::size_t released = items(Visit::Subject::Parked, Visit::Action::Retry).size();
-    if (released == 0 && !options_.all) throw base::CannotStart(nothing_found());
-    std::vector<Item> left = items(Visit::Subject::Parked);
-    for (const base::Time end = net::now() + kRetryPatience; has_runnable(left) && net::now() < end;
-         left = items(Visit::Subject::Parked))
-      std::this_thread::sleep_for(kRetryPollInterval);
-    ItemJson json{{"retried", released}, {"parked", ItemJson::array()}};
-    std::string text;
-    for (const Item& item : left) {
-      json["parked"].push_back(json_of(Visit::Subject::Parked, item));
-      text += base::on_one_line(line_of(Visit::Subject::Parked, item)) + "\n";
-    }
-    text += fmt::format("retried {}; {} still parked{}\n", base::counted(released, "event"),
-                        left.size(), has_runnable(left) ? ", of which some have yet to run" : "");
-    print_result(options_.json ? dumped(json) + "\n" : text);
-    return left.empty() ? 0 : 1;
+  /// This is the outcome of a retry so far.
+  struct Remainder {
+    std::vector<Item> events{};  // that are parked
+    std::vector<Item> tasks{};   // that are parked
+    std::vector<Item> open{};    // the retried tasks that have not ended, and are not parked
+  };
+
+  Remainder remainder(const std::set<std::string>& retried) {
+    Remainder left;
+    // The tasks come first, because one that ends meanwhile may leave a parked result.
+    visit(retried.empty() ? parked_tasks() : request_for(Visit::Subject::Tasks), [&](Item& task) {
+      if (task.is_parked || retried.contains(task.task_id))
+        (task.is_parked ? left.tasks : left.open).push_back(std::move(task));
+    });
+    left.events = items(request_for(Visit::Subject::Parked));
+    return left;
   }
 
-  int drop() {
-    std::vector<Visit::Subject> subjects{Visit::Subject::Parked};
-    if (filter_.sequence != 0) {
-      subjects.push_back(Visit::Subject::Tasks);
-    } else if (!options_.yes) {
-      if (const std::size_t count = items(Visit::Subject::Parked).size(); count > 0)
-        require_confirmation(
-            fmt::format("Drop {} for good?", base::counted(count, "parked event")));
+  int retry() {
+    const std::vector<Item> tasks = items(parked_tasks());
+    if (!tasks.empty()) {
+      print_error(
+          "warning: a parked task runs again from its start; if it was parked for its result, "
+          "its work was done and is now repeated\n");
+      if (filter_.sequence == 0 && !options_.yes && is_interactive())
+        require_confirmation(fmt::format("Retry {}?", parked_work(0, tasks.size())));
     }
-    ItemJson json = ItemJson::array();
-    for (const Visit::Subject subject : subjects)
-      visit(subject, Visit::Action::Drop, [&](const Item& item) {
-        json.push_back(json_of(subject, item));
-        if (!options_.json)
-          print_result("dropped " + base::on_one_line(line_of(subject, item)) + "\n");
-      });
-    if (const std::size_t tasks = filter_.sequence == 0 ? items(Visit::Subject::Tasks).size() : 0)
-      print_error(fmt::format("warning: keeping {}; drop a task by its id\n",
-                              base::counted(tasks, "open task")));
-    if (json.empty() && !options_.all) throw base::CannotStart(nothing_found());
-    if (options_.json)
-      print_result(dumped(json) + "\n");
-    else if (json.empty())
-      print_result("nothing is parked\n");
-    return 0;
+    const std::size_t events =
+        items(request_for(Visit::Subject::Parked, Visit::Action::Retry)).size();
+    std::set<std::string> retried;
+    for (const Item& task : tasks)
+      visit(request_for(task, Visit::Action::Retry),
+            [&](const Item& item) { retried.insert(item.task_id); });
+    if (events + retried.size() == 0 && !options_.all) throw base::CannotStart(nothing_found());
+    Remainder left = remainder(retried);
+    for (const base::Time end = net::now() + kRetryPatience;
+         (has_runnable(left.events) || !left.open.empty()) && net::now() < end;
+         left = remainder(retried))
+      std::this_thread::sleep_for(kRetryPollInterval);
+    return report_retry(events, retried.size(), left);
+  }
+
+  int report_retry(std::size_t events, std::size_t tasks, const Remainder& left) const {
+    ItemJson json{{"retried", events + tasks}, {"parked", ItemJson::array()}};
+    std::string text;
+    const auto add = [&](const char* list, Visit::Subject subject, const std::vector<Item>& all) {
+      for (const Item& item : all) {
+        json[list].push_back(item_json(subject, item));
+        text += item_line(subject, item) + "\n";
+      }
+    };
+    if (tasks > 0) json["open"] = ItemJson::array();
+    add("parked", Visit::Subject::Parked, left.events);
+    add("parked", Visit::Subject::Parked, left.tasks);
+    add("open", Visit::Subject::Tasks, left.open);
+    const std::size_t parked = left.events.size() + left.tasks.size();
+    text += fmt::format(
+        "retried {}{}; {} still parked{}{}\n", base::counted(events, "event"),
+        tasks > 0 ? " and " + base::counted(tasks, "task") : "", parked,
+        has_runnable(left.events) ? ", of which some have yet to run" : "",
+        left.open.empty() ? "" : "; " + base::counted(left.open.size(), "task") + " still open");
+    print_result(options_.json ? dumped_items(json) + "\n" : text);
+    const auto has_failed = [](const Item& task) { return task.failures > 0; };
+    return parked > 0 || std::ranges::any_of(left.open, has_failed) ? 1 : 0;
+  }
+
+  int drop_parked() {
+    const std::vector<Item> tasks = items(parked_tasks());
+    if (const std::size_t events = options_.yes ? 0 : count_of(Visit::Subject::Parked);
+        !options_.yes && events + tasks.size() > 0)
+      require_confirmation(fmt::format("Drop {} for good?", parked_work(events, tasks.size())));
+    discard(request_for(Visit::Subject::Parked, Visit::Action::Drop));
+    for (const Item& task : tasks) discard(request_for(task, Visit::Action::Drop));
+    if (const std::size_t open = count_of(Visit::Subject::Tasks); open > 0)
+      print_error(fmt::format("warning: keeping {}; refuse or drop a task by its id\n",
+                              base::counted(open, "open task")));
+    return end_discarding();
   }
 
   int drop_by_id() {
     const bool is_timer = count_of(Visit::Subject::Timers) > 0;
     if (is_timer || count_of(Visit::Subject::Messages) > 0)
       return drop_pending(is_timer, !is_timer);
-    return drop();
+    if (!options_.yes && is_interactive())
+      for (const Item& task : items(Visit::Subject::Tasks))
+        if (!task.otherwise.empty() &&
+            confirms(base::on_one_line(
+                fmt::format("{} waits for this task. Refuse it instead, so that {} runs?",
+                            entities::path_of(task.entity), task.otherwise))))
+          return refuse_tasks();
+    for (const Visit::Subject subject : {Visit::Subject::Parked, Visit::Subject::Tasks})
+      discard(request_for(subject, Visit::Action::Drop));
+    return end_discarding();
+  }
+
+  int refuse_tasks() {
+    const bool has_id = filter_.sequence != 0;
+    const std::vector<Item> tasks =
+        items(has_id ? request_for(Visit::Subject::Tasks) : parked_tasks());
+    if (!has_id && !options_.yes && !tasks.empty())
+      require_confirmation(fmt::format("Refuse {}?", parked_work(0, tasks.size())));
+    for (const Item& task : tasks) discard(request_for(task, Visit::Action::Refuse));
+    if (printed_ > 0)
+      print_error("warning: the work of a refused task may have happened, or may still happen\n");
+    return end_discarding();
+  }
+
+  int end_discarding() const {
+    unanswered_.warn(options_);
+    if (printed_ == 0 && !options_.all) throw base::CannotStart(nothing_found());
+    if (printed_ == 0 && !options_.json)
+      print_result(options_.action == EntitiesAction::Refuse ? "no task is parked\n"
+                                                             : "nothing is parked\n");
+    return end_items();
   }
 
   int drop_pending(bool timers, bool sends) {
@@ -373,8 +441,8 @@ class EntitiesCommand {
     if (sends && timers) require_droppable_sends();
     if (sends) pause_.emplace(client_, options_.agent);
     // Timers go first, because one that fires meanwhile may send.
-    if (timers) print_items(Visit::Subject::Timers, Visit::Action::Drop);
-    if (sends && print_items(Visit::Subject::Messages, Visit::Action::Drop) > 0)
+    if (timers) discard(request_for(Visit::Subject::Timers, Visit::Action::Drop));
+    if (sends && discard(request_for(Visit::Subject::Messages, Visit::Action::Drop)) > 0)
       print_error("warning: a send that had arrived, or was in flight, may still take effect\n");
     pause_.reset();
     if (sends && filter_.sequence == 0)
@@ -406,8 +474,13 @@ class EntitiesCommand {
 
   std::string nothing_found() const {
     const std::string subject = base::shown(options_.subject);
-    if (options_.action != EntitiesAction::Drop) return "no parked event matches " + subject;
-    if (filter_.sequence != 0) return "no parked event, task, send or timer matches " + subject;
+    const bool has_id = filter_.sequence != 0;
+    if (options_.action == EntitiesAction::Retry)
+      return fmt::format("no parked event matches {}, and no parked task", subject);
+    if (options_.action == EntitiesAction::Refuse)
+      return has_id ? "no open task matches " + subject
+                    : fmt::format("no parked task matches {}; refuse another by its id", subject);
+    if (has_id) return "no parked event, task, send or timer matches " + subject;
     return fmt::format("no parked event matches {}; --sends and --timers drop those", subject);
   }
 
@@ -416,6 +489,7 @@ class EntitiesCommand {
   const Visit filter_;
   std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
   std::size_t printed_ = 0;
+  Unanswered unanswered_;
   std::optional<DeliveryPause> pause_;
 };
 
@@ -425,8 +499,13 @@ std::string entities_usage_error(const OperatorOptions& options) {
   const auto parsed = filter_of(options.subject);
   if (const auto* error = std::get_if<std::string>(&parsed)) return *error;
   const Visit& filter = std::get<Visit>(parsed);
+  const bool refuses = options.action == EntitiesAction::Refuse;
   const bool changes =
-      options.action == EntitiesAction::Retry || options.action == EntitiesAction::Drop;
+      refuses || options.action == EntitiesAction::Retry || options.action == EntitiesAction::Drop;
+  if (!refuses && !options.reason.empty()) return "--reason applies only to refuse";
+  if (options.reason.size() > kRefusalBytesMax)
+    return fmt::format("--reason has {} bytes; the limit is {}", options.reason.size(),
+                       kRefusalBytesMax);
   const bool drops_pending = options.sends || options.timers;
   if (drops_pending && options.action != EntitiesAction::Drop)
     return "--sends and --timers apply only to drop";
@@ -435,7 +514,7 @@ std::string entities_usage_error(const OperatorOptions& options) {
     return "--method applies only to sends, timers, drop --sends and drop --timers";
   if (changes && (options.subject.empty() ? !options.all && options.method.empty() : options.all))
     return "name an id, TYPE/KEY or TYPE, or else pass --all";
-  if (!changes && options.all) return "--all applies only to retry and drop";
+  if (!changes && options.all) return "--all applies only to retry, refuse and drop";
   if (options.action == EntitiesAction::Show && filter.key.empty()) return "show needs TYPE/KEY";
   if (options.action == EntitiesAction::Keys && filter.sequence != 0) return "keys takes a TYPE";
   return {};

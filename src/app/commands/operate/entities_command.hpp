@@ -1,6 +1,6 @@
 #pragma once
 
-// `ovid entities`: shows what a running application holds, and retries or drops its stuck work.
+// `ovid entities`: shows what a running application holds, and resolves its stuck work.
 
 #include <string>
 
@@ -11,7 +11,7 @@ namespace ovid::app {
 /// Returns the usage error in the action and its subject, or an empty string.
 std::string entities_usage_error(const OperatorOptions& options);
 int run_entities(const OperatorOptions& options);
-/// Returns an entity, the parked events or the tasks as a JSON object, whose lists are cut short if
+/// Returns an entity, the parked work or the tasks as a JSON object, whose lists are cut short if
 /// they are long. It only reads, whatever the action is. Throws base::CannotStart.
 std::string inspect_entities(const OperatorOptions& options);
 

@@ -6,6 +6,7 @@ app_commands_operate_files = files(
   'call_command.cpp',
   'delivery_pause.cpp',
   'entities_command.cpp',
+  'entity_items.cpp',
   'entity_list.cpp',
   'entity_pages.cpp',
   'file_differences.cpp',

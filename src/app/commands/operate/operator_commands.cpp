@@ -84,11 +84,14 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
                                    {"sends", EntitiesAction::Sends},
                                    {"timers", EntitiesAction::Timers},
                                    {"retry", EntitiesAction::Retry},
+                                   {"refuse", EntitiesAction::Refuse},
                                    {"drop", EntitiesAction::Drop}}),
-      "list keys, parked, tasks, sends or timers; show; retry; drop")
+      "list keys, parked, tasks, sends or timers; show; retry; refuse a task; drop")
       .required();
   add_text(command, "subject", "WHAT", options.subject, "TYPE, TYPE/KEY, or an id from a list");
-  add_flag(command, "--all", options.all, "retry or drop for all entities");
+  add_flag(command, "--all", options.all, "retry, refuse or drop for all entities");
+  add_text(command, "--reason", "TEXT", options.reason,
+           "what the `otherwise` method of a refused task gets");
   add_flag(command, "--sends", options.sends, "drop pending sends instead of parked events");
   add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
   add_text(command, "--method", "NAME", options.method,

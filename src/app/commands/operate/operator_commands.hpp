@@ -14,7 +14,17 @@
 namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
-enum class EntitiesAction : std::uint8_t { Keys, Show, Parked, Tasks, Sends, Timers, Retry, Drop };
+enum class EntitiesAction : std::uint8_t {
+  Keys,
+  Show,
+  Parked,
+  Tasks,
+  Sends,
+  Timers,
+  Retry,
+  Refuse,
+  Drop,
+};
 
 /// What a restore takes the data of one agent from.
 struct AgentSources {
@@ -39,6 +49,7 @@ struct OperatorOptions {
   EntitiesAction action = EntitiesAction::Keys;
   std::string subject{};
   std::string method{};
+  std::string reason{};
   bool all = false;
   bool sends = false;
   bool timers = false;

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <iostream>
 
+#include <unistd.h>
+
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -14,11 +16,19 @@ base::Duration from_seconds(double seconds) {
   return std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(seconds));
 }
 
-void require_confirmation(const std::string& question) {
+bool is_interactive() {
+  return isatty(STDIN_FILENO) != 0 && isatty(STDERR_FILENO) != 0;
+}
+
+bool confirms(const std::string& question) {
   print_error(question + " [y/N] ");
   std::string answer;
   if (!std::getline(std::cin, answer)) print_error("\n");
-  if (answer != "y" && answer != "Y" && answer != "yes")
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+void require_confirmation(const std::string& question) {
+  if (!confirms(question))
     throw base::CannotStart("not confirmed, so nothing was changed; --yes skips the prompt");
 }
 

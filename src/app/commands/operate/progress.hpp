@@ -13,6 +13,10 @@ namespace ovid::app {
 
 base::Duration from_seconds(double seconds);
 
+/// Returns whether a person would see a question, and could answer it.
+bool is_interactive();
+/// Asks on the terminal, and returns whether the answer is yes.
+bool confirms(const std::string& question);
 /// Asks on the terminal. Throws base::CannotStart unless the answer is yes.
 void require_confirmation(const std::string& question);
 

@@ -124,6 +124,7 @@ StatusJson application_status(const GridHealth& health, cluster::GroupId group) 
           {"sends", status->messages},
           {"tasks", status->tasks},
           {"parked", status->parked},
+          {"parked_tasks", status->parked_tasks},
           {"backlog_bytes", status->backlog_bytes},
           {"backlog_shares", shares},
           {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},

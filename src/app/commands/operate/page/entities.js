@@ -3,7 +3,7 @@
 
 const LOOKUP_TIMEOUT_MS = 30000;
 const LISTED_ITEMS_MAX = 50;
-const ITEM_LISTS = {timers: "Timers", sends: "Undelivered sends", tasks: "Open tasks", parked: "Parked events"};
+const ITEM_LISTS = {timers: "Timers", sends: "Undelivered sends", tasks: "Open tasks", parked: "Parked work"};
 let latestLookup = 0;
 
 // A narrow window leaves out the first three counts.
@@ -65,6 +65,7 @@ function entityLink({type, key}) {
 function itemRow(item) {
   const details = [item.to && ["to ", entityLink(item.to)], item.from && ["from ", entityLink(item.from)],
     item.due && `due ${item.due}`, item.since && `since ${item.since}`,
+    item.parked && "a parked task, which gets no further attempt",
     item.failures > 0 && `failed attempts: ${item.failures}`,
     item.cause && item.error === null && "waits behind an earlier one"].filter(Boolean);
   return html("li", {},

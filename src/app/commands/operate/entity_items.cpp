@@ -1,0 +1,111 @@
+#include "app/commands/operate/entity_items.hpp"
+
+#include <chrono>
+#include <ctime>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::app {
+namespace {
+
+using entities::Item;
+using entities::Visit;
+
+std::string date_of(base::Duration unix_time) {
+  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
+}
+
+std::string cause_of(const Item& parked) {
+  using Cause = entities::Event::Cause;
+  if (parked.is_parked) return "task";
+  return parked.cause == Cause::Send ? "send" : parked.cause == Cause::Timer ? "timer" : "result";
+}
+
+ItemJson text_or_null(const std::string& text) {
+  return text.empty() ? ItemJson() : ItemJson(text);
+}
+
+std::string progress_of_task(const Item& task) {
+  if (task.is_parked) return ", parked: " + task.error;
+  if (task.failures > 0)
+    return fmt::format(", after {}: {}", base::counted(task.failures, "attempt"), task.error);
+  return task.error.empty() ? "" : ": " + task.error;  // An interruption is no failure.
+}
+
+std::string unescaped_line(Visit::Subject subject, const Item& item) {
+  const std::string entity = entities::path_of(item.entity);
+  const std::string date = date_of(item.unix_time);
+  const std::string id = item_id(item);
+  switch (item.is_parked ? Visit::Subject::Tasks : subject) {
+    case Visit::Subject::Entities:
+      return entity;
+    case Visit::Subject::Timers:
+      return fmt::format("{}  {}/{} {}, due {}", id, entity, item.method, item.json, date);
+    case Visit::Subject::Messages:
+      return fmt::format("{}  {}/{} {}, from {}", id, entities::path_of(item.peer), item.method,
+                         item.json, entity);
+    case Visit::Subject::Tasks:
+      return fmt::format("{}  {} {} of {}, since {}{}", id, item.method, item.json, entity, date,
+                         progress_of_task(item));
+    case Visit::Subject::Parked:
+      break;
+  }
+  const bool is_send = item.cause == entities::Event::Cause::Send;
+  return fmt::format("{}  {}/{} {}, a {}{}, since {}: {}", id, entity, item.method, item.json,
+                     cause_of(item), is_send ? " from " + entities::path_of(item.peer) : "", date,
+                     item.error.empty() ? "waits behind an earlier one" : item.error);
+}
+
+}  // namespace
+
+std::string item_id(const Item& item) {
+  if (item.sequence == 0) return {};  // A box of 0.5.0 gives its timers none.
+  return fmt::format("{}-{}", entities::partition_of(item.entity.key), item.sequence);
+}
+
+ItemJson entity_json(const entities::EntityId& entity) {
+  return {{"type", entity.type}, {"key", entity.key}};
+}
+
+ItemJson item_json(Visit::Subject subject, const Item& item) {
+  if (subject == Visit::Subject::Entities) return entity_json(item.entity);
+  const bool is_task = subject == Visit::Subject::Tasks || item.is_parked;
+  ItemJson json = ItemJson::object();
+  json["id"] = text_or_null(item_id(item));
+  json["entity"] = entity_json(item.entity);
+  if (is_task) json["task"] = item.method;
+  // Scripts that read the parked events find all of their fields in a parked task, too.
+  if (subject != Visit::Subject::Tasks) json["method"] = item.method;
+  json["arguments"] = item.json;
+  if (subject == Visit::Subject::Timers) json["due"] = date_of(item.unix_time);
+  if (subject == Visit::Subject::Messages) json["to"] = entity_json(item.peer);
+  if (is_task)
+    json.update({{"task_id", item.task_id},
+                 {"failures", item.failures},
+                 {"parked", item.is_parked},
+                 {"then", text_or_null(item.then)},
+                 {"otherwise", text_or_null(item.otherwise)}});
+  if (subject == Visit::Subject::Parked) {
+    const bool is_send = item.cause == entities::Event::Cause::Send;
+    json.update(
+        {{"cause", cause_of(item)}, {"from", is_send ? entity_json(item.peer) : ItemJson()}});
+  }
+  if (is_task || subject == Visit::Subject::Parked)
+    json.update({{"since", date_of(item.unix_time)}, {"error", text_or_null(item.error)}});
+  return json;
+}
+
+std::string item_line(Visit::Subject subject, const Item& item) {
+  return base::on_one_line(unescaped_line(subject, item));
+}
+
+std::string dumped_items(const ItemJson& json) {
+  return json.dump(-1, ' ', false, ItemJson::error_handler_t::replace);
+}
+
+}  // namespace ovid::app

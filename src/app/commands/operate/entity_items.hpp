@@ -1,0 +1,24 @@
+#pragma once
+
+// Words the records of an application for operators, as lines and as JSON.
+
+#include <string>
+
+#include <nlohmann/json.hpp>
+
+#include "entities/requests.hpp"
+
+namespace ovid::app {
+
+using ItemJson = nlohmann::ordered_json;
+
+/// Returns an id such as 17-4, or an empty string if the item has none.
+std::string item_id(const entities::Item& item);
+ItemJson entity_json(const entities::EntityId& entity);
+/// `subject` names the list that the item is in. That of Subject::Parked may include tasks.
+ItemJson item_json(entities::Visit::Subject subject, const entities::Item& item);
+/// Returns one line, without its end.
+std::string item_line(entities::Visit::Subject subject, const entities::Item& item);
+std::string dumped_items(const ItemJson& json);
+
+}  // namespace ovid::app
