@@ -305,6 +305,22 @@ class Commands(unittest.TestCase):
         self.assertIn("\nchmod ug+x /etc/ovid/test-a/probe\n",
                       (service.directory / "out/a/install.sh").read_text())
 
+    def test_deploy_allows_for_the_longest_drain(self):
+        service = self.service.install()
+        settings = {**service.settings(), "security": "none"}
+        agent = settings["agents"]["it"]
+        agent["type"] = f"worker:{service.program}"
+        settings["agents"]["other"] = other = dict(agent)
+        for seconds, added in (0, 23), (600, 603):
+            other["attrs"] = {"drain_seconds": seconds}
+            service.configure(settings)
+            for target, file, text in (
+                    ("systemd", "a/install.sh", f"TimeoutStopSec={90 + added}\\n"),
+                    ("kubernetes", "service.yaml", f"GracePeriodSeconds: {30 + added}\n")):
+                service.check("deploy", service.file, "--to", target, "-o", target)
+                self.assertIn(text, (service.directory / target / file).read_text())
+        self.assertIn("\nKillMode=mixed\n", (ROOT / "share/packaging/ovid@.service").read_text())
+
     @unittest.skipUnless(shutil.which("node"), "node is not installed")
     def test_deploy_copies_the_modules_of_a_script(self):
         service = self.enterContext(Program(program="shop.mjs"))

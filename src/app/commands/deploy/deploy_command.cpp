@@ -19,6 +19,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
+#include "kinds/drain_time.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
@@ -127,6 +128,7 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
     }
   }
   add_code(deployment, options, warnings);
+  deployment.drain = longest_drain(service, options.kinds);
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
     warnings.insert(fmt::format(

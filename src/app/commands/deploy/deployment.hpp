@@ -1,6 +1,7 @@
 #pragma once
 // The input and output of the generators of `ovid deploy`, which do no I/O.
 
+#include <chrono>
 #include <map>
 #include <optional>
 #include <set>
@@ -33,6 +34,8 @@ struct Deployment {
   DeployedFiles code{};                         ///< of applications, relative to the service file
   std::set<std::string> executables{};          ///< among the code
   bool runs_node = false;
+  /// A box gets this time to stop, on top of the default of whatever runs it.
+  std::chrono::seconds drain{};
 };
 
 }  // namespace ovid::app

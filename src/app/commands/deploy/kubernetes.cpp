@@ -1,5 +1,6 @@
 #include "app/commands/deploy/kubernetes.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -66,6 +67,8 @@ constexpr const char* kStatefulSet = R"(spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # This includes the time for which the box waits for running tasks.
+      terminationGracePeriodSeconds: {grace}
       # For operator commands in this pod.
       hostAliases:
         - {{ip: 127.0.0.1, hostnames: ["{host}"]}}
@@ -103,7 +106,7 @@ constexpr const char* kStatefulSet = R"(spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 300
-          # Succeeds without a quorum.
+          # Succeeds without a quorum, and while the box drains.
           livenessProbe:
             exec:
               command: [ovid, probe, {socket}, --live]
@@ -140,6 +143,7 @@ constexpr const char* kCodeSource = R"(
                   name: "{}-{}"
                   items:)";
 
+constexpr std::chrono::seconds kKubernetesGraceDefault{30};
 constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
 
 // Its labels differ from those of the boxes, so that none of their selectors matches it.
@@ -409,7 +413,8 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
                     fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
                     fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
                     fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
-                    fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source));
+                    fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source),
+                    fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
   }
   if (const auto& exporter = deployment.exporter) {
     BoxSecrets own;

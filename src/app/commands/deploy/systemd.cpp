@@ -1,5 +1,7 @@
 #include "app/commands/deploy/systemd.hpp"
 
+#include <chrono>
+
 #include <fmt/format.h>
 
 #include "os/invocation.hpp"
@@ -20,11 +22,12 @@ chmod -R u=rwX,g=rX,o= /etc/ovid/{0}-{1}
 {2}systemctl enable --now ovid@{0}-{1}.service
 )sh";
 
-constexpr const char* kNodeInstallSteps = R"sh(# Node.js compiles code at run time.
-install -d -m 755 /etc/systemd/system/ovid@{0}-{1}.service.d
-printf '[Service]\nMemoryDenyWriteExecute=no\n' >/etc/systemd/system/ovid@{0}-{1}.service.d/node.conf
-systemctl daemon-reload
+constexpr const char* kDropInSteps = R"sh(# {2}
+install -d -m 755 /etc/systemd/system/{0}.d
+printf '[Service]\n{3}\n' >/etc/systemd/system/{0}.d/{1}.conf
 )sh";
+
+constexpr std::chrono::seconds kSystemdStopDefault{90};
 
 constexpr const char* kExporterInstallScript = R"sh(#!/bin/sh
 # Installs the Prometheus exporter of {0} and restarts it. Needs root and the package ovid.
@@ -79,6 +82,19 @@ void add_exporter(DeployedFiles& files, const config::Configuration& service,
       fmt::format(kExporterUnit, service.name, credentials, Exporter::kPort);
 }
 
+std::string drop_in_steps(const Deployment& deployment, const std::string& box) {
+  const std::string unit = fmt::format("ovid@{}-{}.service", deployment.service.name, box);
+  std::string steps;
+  if (deployment.runs_node)
+    steps += fmt::format(kDropInSteps, unit, "node", "Node.js compiles code at run time.",
+                         "MemoryDenyWriteExecute=no");
+  if (deployment.drain.count() > 0)
+    steps += fmt::format(
+        kDropInSteps, unit, "drain", "The box waits for running tasks before it stops.",
+        fmt::format("TimeoutStopSec={}", (kSystemdStopDefault + deployment.drain).count()));
+  return steps.empty() ? "" : steps + "systemctl daemon-reload\n";
+}
+
 }  // namespace
 
 DeployedFiles systemd_files(const Deployment& deployment) {
@@ -88,7 +104,7 @@ DeployedFiles systemd_files(const Deployment& deployment) {
     for (const std::string& path : deployment.executables)
       steps += fmt::format("chmod ug+x /etc/ovid/{}-{}/{}\n", deployment.service.name, box,
                            shell_word(path));
-    if (deployment.runs_node) steps += fmt::format(kNodeInstallSteps, deployment.service.name, box);
+    steps += drop_in_steps(deployment, box);
     files[box + "/install.sh"] = fmt::format(kInstallScript, deployment.service.name, box, steps);
     files[box + "/etc/environment"] = fmt::format("BOX={}\n", box);
     files[box + "/etc/service.toml"] = deployment.service.text;
