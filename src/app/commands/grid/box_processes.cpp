@@ -28,6 +28,8 @@ constexpr std::chrono::seconds kLingeringMax{5};
 constexpr std::chrono::seconds kRestartAfter{1};
 /// How long boxes may take to end.
 constexpr std::chrono::seconds kEndingMax{3};
+/// A box that does not drain ends sooner than this. It ignores a second signal that comes sooner.
+constexpr std::chrono::milliseconds kUsualEnding{1500};
 
 std::uint64_t tag_of(std::size_t box, Output output) {
   return box * 2 + static_cast<std::uint64_t>(output);
@@ -56,6 +58,7 @@ BoxProcesses::BoxProcesses(const std::vector<Plan>& plans, std::optional<std::si
   edits_ = console_ != nullptr;
   if (!console_) console_ = std::make_unique<PlainConsole>(epoll_.descriptor(), on_news);
   epoll_.watch(signals_.descriptor(), kSignals);
+  for (const Plan& plan : plans) drain_ = std::max(drain_, plan.drain);
 }
 
 void BoxProcesses::follow(std::function<std::optional<Plans>()> changed) {
@@ -67,11 +70,13 @@ void BoxProcesses::follow(std::function<std::optional<Plans>()> changed) {
 }
 
 void BoxProcesses::update_members() {
-  const auto plans = changed_();
+  const auto plans = changed_ ? changed_() : std::nullopt;
   if (!plans) return;
-  for (const Plan& plan : *plans)
+  for (const Plan& plan : *plans) {
+    drain_ = std::max(drain_, plan.drain);
     if (std::ranges::count(boxes_, plan.name, &Box::name) == 0)
       boxes_.emplace_back(plan).member = false;
+  }
   for (std::size_t i = 0; i < boxes_.size(); ++i) {
     Box& box = boxes_[i];
     const auto plan = std::ranges::find(*plans, box.name, &Plan::name);
@@ -172,8 +177,7 @@ void BoxProcesses::bury(std::size_t box) {
   const bool matters = status.value_or(0) != 0 && !edits_ && !again;
   failed_ = failed_ || matters;
   over_ = over_ || (matters && !lived && ended.essential);
-  over_ = over_ || std::none_of(boxes_.begin(), boxes_.end(),
-                                [](const Box& each) { return each.process.runs(); });
+  over_ = over_ || !has_running();
 }
 
 void BoxProcesses::obey(std::string_view line) {
@@ -240,11 +244,38 @@ std::string BoxProcesses::overview() const {
   return text;
 }
 
-void BoxProcesses::end_all() {
+bool BoxProcesses::has_running() const {
+  return std::ranges::any_of(boxes_, [](const Box& each) { return each.process.runs(); });
+}
+
+void BoxProcesses::signal_all(Clock::duration patience) {
   for (const Box& each : boxes_) each.process.send_signal(SIGTERM);
-  const Clock::time_point end = Clock::now() + kEndingMax;
+  const Clock::time_point end = Clock::now() + patience;
   for (Box& each : boxes_)
     if (each.process.ends_within(end - Clock::now())) each.process.reap();
+}
+
+/// Shows the output of the boxes until they have ended, or another signal arrives.
+void BoxProcesses::await_draining() {
+  report(fmt::format(
+      "ovid: waiting up to {} s for running tasks, so that they are not repeated; a second Ctrl-C "
+      "stops at once\n",
+      drain_.count()));
+  changed_ = nullptr;
+  terminal_.reset();
+  for (Box& each : boxes_) each.wanted = each.essential = false;
+  over_ = false;
+  const Clock::time_point end = Clock::now() + drain_;
+  while (console_->wait_for_news(end)) {
+  }
+}
+
+void BoxProcesses::end_all() {
+  if (drain_.count() > 0) {
+    signal_all(kUsualEnding);
+    if (has_running()) await_draining();
+  }
+  signal_all(kEndingMax);
 }
 
 }  // namespace ovid::app

@@ -30,6 +30,7 @@ class BoxProcesses {
     /// What is typed for it may also be `start BOX LOSS`, `kill BOX` and `exit`, without a slash.
     bool controls = false;
     int master_port = 0;
+    std::chrono::seconds drain{};  ///< for which it may wait for tasks before it stops
   };
   using Plans = std::vector<Plan>;
 
@@ -74,6 +75,9 @@ class BoxProcesses {
   void obey(std::string_view line);
   void command(std::string_view line);
   std::string overview() const;
+  bool has_running() const;
+  void signal_all(Clock::duration patience);
+  void await_draining();
   void end_all();
 
   std::deque<Box> boxes_;
@@ -85,7 +89,8 @@ class BoxProcesses {
   std::unique_ptr<Console> console_;
   std::function<std::optional<Plans>()> changed_;
   disk::Descriptor timer_;
-  bool edits_ = false;  // it is a terminal
+  std::chrono::seconds drain_{};  // the longest of any plan so far
+  bool edits_ = false;            // it is a terminal
   bool over_ = false;
   bool failed_ = false;
 };

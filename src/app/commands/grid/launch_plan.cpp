@@ -10,6 +10,7 @@
 #include "cli/results.hpp"
 #include "cluster/layout/planner.hpp"
 #include "config/registry.hpp"
+#include "kinds/drain_time.hpp"
 #include "kinds/service_spec.hpp"
 #include "os/files.hpp"
 #include "server/node/box_directory.hpp"
@@ -113,6 +114,7 @@ BoxProcesses::Plans LaunchPlan::plans_of(const config::Configuration& grid) {
     if (options_.master_port > 0)
       plan.master_port = options_.master_port +
                          static_cast<int>(std::ranges::find(ranks_, plan.name) - ranks_.begin());
+    plan.drain = longest_drain(grid, options_.kinds);
     plan.command = command_of(plan, is_quiet_ || !interactive.empty());
     plans.push_back(std::move(plan));
   }
