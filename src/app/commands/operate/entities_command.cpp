@@ -273,8 +273,8 @@ class EntitiesCommand {
     const bool is_refusal = request.action == Visit::Action::Refuse;
     visit(request, [&](const Item& item) {
       print_item(request.subject, item, is_refusal ? "refused " : "dropped ");
-      const bool is_awaited = item.cause == entities::Event::Cause::Result ||
-                              !item.then.empty() || !item.otherwise.empty();
+      const bool is_awaited = item.cause == entities::Event::Cause::Result || !item.then.empty() ||
+                              !item.otherwise.empty();
       if (is_awaited && (!is_refusal || item.otherwise.empty())) unanswered_.add(item);
     });
     return printed_ - before;

@@ -88,8 +88,9 @@ void print_status(const StatusJson& status, const OperatorOptions& options) {
   StatusTable boxes{{"BOX", "ADDRESS", "STATE", "VERSION", "MAX LEVEL"}};
   for (const StatusJson& box : status["boxes"]) {
     const char* failure = box["key_rejected"].get<bool>() ? "rejects the key" : "down";
+    const char* state = box["draining"].get<bool>() ? "draining" : "up";
     boxes.push_back({status_cell(box["name"]), status_cell(box["address"]),
-                     box["up"].get<bool>() ? "up" : failure, status_cell(box["version"]),
+                     box["up"].get<bool>() ? state : failure, status_cell(box["version"]),
                      status_cell(box["max_level"])});
   }
   print_status_table(boxes);

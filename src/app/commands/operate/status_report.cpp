@@ -71,10 +71,12 @@ StatusJson box_status(const Survey& survey, const net::Member& box, StatusProble
   const auto own = std::ranges::find_if(
       survey.reports, [&](const auto& each) { return each.second.box == box.name; });
   const bool is_known = own != survey.reports.end();
+  const bool is_draining = is_known && own->second.draining && found != survey.replies.end();
   const config::Endpoint address{box.address.host, static_cast<std::uint16_t>(box.address.port)};
   return {{"name", box.name},
           {"address", config::address_text(address)},
           {"up", found != survey.replies.end()},
+          {"draining", is_draining},
           {"key_rejected", survey.key_rejected_by.contains(box.name)},
           {"version", is_known ? StatusJson(own->second.release) : StatusJson()},
           {"max_level", is_known ? StatusJson(own->second.levels.max) : StatusJson()}};

@@ -70,7 +70,8 @@ function showBoxes({boxes, groups, founded}) {
       isNarrow ? box.version : `Ovid ${box.version}`);
     return html("li", {"data-key": box.name, class: !box.up && "down", title: `${box.name}, ${box.address}, ${load}`},
       html("div", {}, html("b", {}, box.name), " ",
-        box.up ? marked("good", !isNarrow && "up") : marked("bad", !isNarrow && failure)),
+        box.draining ? marked("warning", !isNarrow && "draining")
+          : box.up ? marked("good", !isNarrow && "up") : marked("bad", !isNarrow && failure)),
       html("div", {class: "muted"}, isNarrow ? (box.up ? version : failure) : [
         box.address, version && [" · ", version], box.up && founded && ` · ${load}`]));
   }));
