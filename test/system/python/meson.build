@@ -5,7 +5,7 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'checks', 'codec', 'containment', 'durable', 'entity_api',
+  foreach name : ['boxes', 'checks', 'codec', 'containment', 'draining', 'durable', 'entity_api',
       'entity_client', 'entity_sim', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
       'network', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate', 'status_page',

@@ -121,7 +121,7 @@ def test_a_task_that_ends_its_worker_only_after_its_timeout_is_parked(box):
 @pytest.mark.parametrize("command, how", [("run", signal.SIGKILL), ("run", signal.SIGINT),
                                           ("grid", signal.SIGINT)])
 def test_no_worker_outlives_its_box(command, how):
-    with Chores() as service:
+    with Chores(attrs={"drain_seconds": 1}) as service:
         with open(service.directory / "a.stderr", "wb") as log:
             process = service.enter_context(contextlib.closing(service.popen(
                 "a", command, service.file, *["a"][:command == "run"], stderr=log,
