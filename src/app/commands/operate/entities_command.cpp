@@ -202,7 +202,9 @@ class EntitiesCommand {
       return true;
     });
     if (!error) return;
-    if (error->is_rejection) throw base::CannotStart(error->text);
+    if (error->rejection == entities::Status::Invalid && request.action == Visit::Action::Refuse)
+      throw base::CannotStart("refusing a task needs Ovid 0.6.0 on the box that leads its shard");
+    if (error->rejection) throw base::CannotStart(error->text);
     throw base::CannotStart((request.action == Visit::Action::List
                                  ? "the list is incomplete: "
                                  : "the work may be incomplete: ") +
@@ -458,7 +460,7 @@ class EntitiesCommand {
                              .action = Visit::Action::Drop,
                              .sequence = std::uint64_t{1} << 47},
                             [](const entities::Page&) { return false; });
-    if (error && error->is_rejection) throw base::CannotStart(error->text);
+    if (error && error->rejection) throw base::CannotStart(error->text);
   }
 
   int end_drop(bool timers, bool sends) const {

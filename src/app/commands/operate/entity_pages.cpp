@@ -14,7 +14,7 @@ std::optional<PageError> walk_pages(entities::Request request, const CallShard& 
     const auto reply =
         outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
     if (reply && reply->status != entities::Status::Ok)
-      return PageError{base::on_one_line(reply->text), true};
+      return PageError{base::on_one_line(reply->text), reply->status};
     auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
     if (!page) return PageError{base::on_one_line(text)};
     if (!take(*page) || !page->partition) return std::nullopt;

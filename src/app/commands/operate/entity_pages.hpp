@@ -14,7 +14,8 @@ namespace ovid::app {
 
 struct PageError {
   std::string text;
-  bool is_rejection = false;  ///< A shard has replied, and has changed nothing.
+  /// This is set if a shard has replied, and so has changed nothing.
+  std::optional<entities::Status> rejection{};
 };
 
 /// Gets the text of a request and the partition to which it goes, and calls the application.
