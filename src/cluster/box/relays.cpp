@@ -13,13 +13,6 @@ const TaskClaims& claims_in(const std::map<std::string, TaskClaims>& all,
   return found == all.end() ? kNone : found->second;
 }
 
-bool has_open_tasks(const Report& report) {
-  return std::ranges::any_of(report.replicas, [](const auto& each) {
-    const std::optional<KeyedStatus>& keyed = each.second.keyed;
-    return keyed && keyed->tasks > keyed->parked_tasks;
-  });
-}
-
 }  // namespace
 
 const Machine* Relays::machine_of(GroupId group) const {
@@ -178,12 +171,12 @@ bool Relays::has_majority(const std::string& agent) const {
 
 bool Relays::needs_box(base::Duration waited) const {
   // When a whole service stops, the results of the last box need the votes of the others. Those
-  // may get their signals a moment earlier.
+  // may get their signals a moment earlier, and the latest report may not count a task yet.
   const auto peer_needs_vote = [&](const std::string& agent) {
     return std::ranges::any_of(box_.up, [&](const auto& peer) {
       const TaskClaims& claims = claims_in(peer.second.claims, agent);
       return peer.first != box_.self && (!claims.slots.empty() || !claims.running.empty()) &&
-             (peer.second.draining || (waited < kTick && has_open_tasks(peer.second)));
+             (peer.second.draining || waited < kTick);
     });
   };
   return std::ranges::any_of(box_.latest.spec.agents, [&](const auto& each) {
