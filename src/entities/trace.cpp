@@ -69,6 +69,8 @@ class HandlerTrace {
         text += fmt::format(" in {:g} s", std::chrono::duration<double>(*timer.delay).count());
       add(Traced::Note, timer.delay ? "schedules" : "cancels", std::move(text));
     }
+    for (const auto& [task, arguments] : handled_.outcome.cancellations)
+      add(Traced::Note, "cancels", "task " + invocation_text(schema_.shown_task(task), arguments));
     for (const Task& task : handled_.outcome.tasks)
       add(Traced::Note, "runs", invocation_text(schema_.shown_task(task.name), task.arguments));
   }
@@ -147,6 +149,15 @@ std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedSte
   std::map<EntityId, std::string> states;  // as of the step's latest handler
   for (const std::string_view text : step.observations) {
     const auto seen = cluster::decode<Observation>(text);
+    const std::uint64_t id = step.id + 2 * events.size();
+    if (seen && seen->kind == Observation::Kind::GaveUp)
+      events.push_back({Traced::Input,
+                        text_of(schema.shown(seen->message.from)),
+                        {},
+                        "has a task that gives up: " + seen->outcome.text,
+                        0,
+                        {},
+                        id});
     if (!seen || seen->kind != Observation::Kind::Handled) continue;
     const Event& event = seen->message.event;
     const auto [state, is_new] = states.try_emplace(event.entity);
@@ -154,7 +165,6 @@ std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedSte
       state->second = read_record<StoredState>(step.table, prefix_of(Space::Entity, event.entity))
                           .value_or(StoredState{})
                           .json;
-    const std::uint64_t id = step.id + 2 * events.size();
     for (AgentEvent& each : trace_handler(schema, *seen, state->second, step.caller))
       events.emplace_back(std::move(each)).step = id;
     if (seen->outcome.end == Outcome::End::Returned)

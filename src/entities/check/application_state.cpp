@@ -86,6 +86,11 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
 
 void ApplicationState::add_effects(const Observation& handled) {
   const EntityId& own = handled.message.event.entity;
+  for (const TaskCancellation& cancelled : handled.outcome.cancellations)
+    std::erase_if(items_, [&](const auto& each) {
+      return each->kind == Kind::Task && each->entity == own && each->name == cancelled.name &&
+             each->json == cancelled.arguments;
+    });
   std::uint64_t sequence = handled.first_sequence;
   for (const auto& [to, method, arguments] : handled.outcome.sends)
     add({.kind = Kind::Message,

@@ -51,6 +51,7 @@ std::string difference_of(const Outcome& first, const Outcome& second) {
     return both("the state", first.state, second.state);
   if (first.sends != second.sends) return "different sends";
   if (first.timers != second.timers) return "different timers";
+  if (first.cancellations != second.cancellations) return "different cancellations of tasks";
   return first.tasks != second.tasks ? "different tasks" : "";
 }
 

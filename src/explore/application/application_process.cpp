@@ -9,6 +9,7 @@
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/check/task_ends.hpp"
 #include "entities/trace.hpp"
 #include "sim/network/seeded_random.hpp"
 
@@ -18,6 +19,24 @@ namespace {
 /// The choices of one handler that would exceed this many combinations are sampled.
 constexpr std::uint64_t kHandlerCombinationsMax = 64;
 constexpr std::size_t kFailedHandlerBytesMax = 200;
+
+const char* verb_for(const entities::TaskResult& result) {
+  using End = entities::TaskResult::End;
+  if (result.end == End::Unstorable) return "returns what cannot be stored:";
+  if (!result.ends_task()) return "fails:";
+  return result.end == End::Returned ? "returns" : "is refused:";
+}
+
+/// Returns what is wrong if the task ends in this way; empty if nothing is.
+std::string objection_to(const entities::TaskResult& result, const ApplicationProcess::Item& task,
+                         bool gives_up) {
+  using End = entities::TaskResult::End;
+  if (!result.is_final()) return "never ends, because its fake fails: " + result.text;
+  if (result.end == End::Unstorable && task.then)
+    return "would be parked, because the result of its fake cannot be stored: " + result.text;
+  if (result.end != End::Refused || !task.then || task.otherwise) return {};
+  return entities::unhandled_refusal_text(gives_up);
+}
 
 }  // namespace
 
@@ -128,30 +147,30 @@ void ApplicationProcess::take(Turn& turn, const Item& item) {
 }
 
 void ApplicationProcess::end_task(Turn& turn, const Item& task) {
-  using End = entities::TaskResult::End;
-  const std::vector<entities::TaskResult> results = handlers_.results_of(task, turn);
+  std::vector<entities::TaskResult> results = handlers_.results_of(task, turn);
+  // Giving up comes last, so that a new limit does not change the choices of a saved schedule.
+  const std::size_t faked = results.size();
+  const entities::Schema::Task* const declared = handlers_.schema().stored_task(task.name);
+  if (declared && declared->may_give_up() && (faked == 0 || results.front().is_final()))
+    results.push_back(entities::simulated_giving_up(*declared));
+  if (results.empty())
+    results.push_back({entities::TaskResult::End::Failed, "it always asks for another attempt"});
   const auto count = static_cast<std::uint32_t>(results.size());
-  const entities::TaskResult& result = results[count > 1 ? turn.chooser.choose(count) : 0];
-  const char* const verb = result.end == End::Returned  ? "returns"
-                           : result.end == End::Refused ? "is refused:"
-                                                        : "fails:";
+  const std::size_t chosen = count > 1 ? turn.chooser.choose(count) : 0;
+  const entities::TaskResult& result = results[chosen];
+  const bool gives_up = chosen == faked && result.is_final();
   const std::size_t first_event = trace ? trace->size() : 0;
   if (trace)
-    trace->push_back(
-        {observe::AgentEvent::Kind::Input,
-         handlers_.entity_text(task.entity),
-         {},
-         fmt::format("task {} {} {}", handlers_.invocation_text(task), verb, result.text)});
-  if (result.end == End::Failed)
-    return turn.fail(fmt::format("the task {} never ends, because its fake fails: {}",
-                                 handlers_.name_of(task), result.text));
-  if (result.end == End::Refused && task.then && !task.otherwise)
-    return turn.fail(
-        fmt::format("the task {} is refused, and its entity would wait forever: it has `then` but "
-                    "no `otherwise`; add one, or remove the refusal from the fake",
-                    handlers_.name_of(task)));
+    trace->push_back({observe::AgentEvent::Kind::Input,
+                      handlers_.entity_text(task.entity),
+                      {},
+                      fmt::format("task {} {} {}", handlers_.invocation_text(task),
+                                  gives_up ? "gives up:" : verb_for(result), result.text)});
+  if (const std::string objection = objection_to(result, task, gives_up); !objection.empty())
+    return turn.fail(fmt::format("the task {} {}", handlers_.name_of(task), objection));
   entities::Message message{.from = task.entity, .sequence = task.sequence};
   state_.apply({entities::Observation::Kind::Ended, message}, handlers_.version);
+  if (!result.ends_task()) return;  // Nobody takes the result that cannot be stored.
   auto event =
       entities::event_after(task.entity, {task.name, task.json, task.then, task.otherwise}, result);
   if (!event) return;

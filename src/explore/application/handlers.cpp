@@ -25,6 +25,8 @@ constexpr std::uint64_t kRecheckFactor = 8;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kFakeChoicesMax = 1000;
+/// A fake that asks for a delay is tried with the numbers of so many attempts.
+constexpr std::uint32_t kFakeAttemptsMax = 10;
 
 /// Gives a fake the time of another environment, and one combination of choices. It borrows both.
 class FakeEnvironment final : public entities::Environment {
@@ -41,6 +43,10 @@ class FakeEnvironment final : public entities::Environment {
   entities::Environment& outer_;
   Choices& choices_;
 };
+
+bool is_failure(const std::vector<entities::TaskResult>& results) {
+  return !results.empty() && !results.front().is_final();
+}
 
 std::string results_text(const std::vector<entities::TaskResult>& results) {
   std::string text;
@@ -148,7 +154,7 @@ std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
     return known->second;
   entities::RecordingEnvironment recorded(environment);
   std::vector<entities::TaskResult> results = enumerate_results(task, recorded);
-  if (!is_cached || results.front().end == entities::TaskResult::End::Failed) return results;
+  if (!is_cached || is_failure(results)) return results;
   if (const auto again = enumerate_results(task, recorded); again != results)
     return {{entities::TaskResult::End::Failed,
              note_difference(difference_text("the fake of " + name, results_text(results),
@@ -164,19 +170,38 @@ std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
   // An id that depended on the schedule would keep equal states apart.
   entities::TaskAttempt attempt{fmt::format("{:016x}", base::text_hash(name_of(task))), task.entity,
                                 task.name, task.json};
-  if (const auto* declared = schema().stored_task(task.name)) attempt.timeout = declared->timeout;
+  const entities::Schema::Task* const declared = schema().stored_task(task.name);
+  if (declared) attempt.timeout = declared->timeout;
+  const std::uint32_t limit =
+      declared ? declared->attempts.value_or(kFakeAttemptsMax) : kFakeAttemptsMax;
   std::vector<entities::TaskResult> results;
+  while (add_results(attempt, environment, results) &&
+         attempt.number < std::min(limit, kFakeAttemptsMax))
+    ++attempt.number;
+  return results;
+}
+
+bool Handlers::add_results(const entities::TaskAttempt& attempt, entities::Environment& environment,
+                           std::vector<entities::TaskResult>& results) {
+  bool is_repeated = false;
   Choices choices;
   std::optional<Options> next{std::in_place};
   for (std::size_t i = 0; next && i < kFakeChoicesMax; ++i, next = choices.next()) {
     choices.begin(*next);
     FakeEnvironment enumerating(environment, choices);
     entities::TaskResult result = application_->fake(attempt, enumerating);
-    if (result.end == entities::TaskResult::End::Failed) return {result};
-    if (std::ranges::count(results, result) == 0) results.push_back(std::move(result));
+    if (result.ends_task()) result = checked_result(std::move(result));
+    if (result.retry_after) {
+      is_repeated = true;
+    } else if (!result.is_final()) {
+      results = {std::move(result)};
+      return false;
+    } else if (std::ranges::count(results, result) == 0) {
+      results.push_back(std::move(result));
+    }
   }
   has_sampled |= next.has_value();
-  return results;
+  return is_repeated;
 }
 
 std::string Handlers::note_difference(std::string report) {

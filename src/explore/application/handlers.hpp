@@ -38,7 +38,8 @@ class Handlers {
   entities::Outcome run(const entities::Event& event, const Item* state,
                         entities::Environment& environment);
   /// Returns the distinct ends that a task's fake can have, or else one failure. An entity cannot
-  /// observe failed, repeated or late attempts, but only the one result that counts.
+  /// observe failed, repeated or late attempts, but only the one result that counts. A fake that
+  /// always asks for another attempt has no end.
   std::vector<entities::TaskResult> results_of(const Item& task,
                                                entities::Environment& environment);
 
@@ -72,6 +73,9 @@ class Handlers {
 
   std::vector<entities::TaskResult> enumerate_results(const Item& task,
                                                       entities::Environment& environment);
+  /// Adds the new ends of one attempt. Returns whether one of its choices asks for another.
+  bool add_results(const entities::TaskAttempt& attempt, entities::Environment& environment,
+                   std::vector<entities::TaskResult>& results);
   /// Keeps the first report, and returns the error of the step.
   std::string note_difference(std::string report);
 

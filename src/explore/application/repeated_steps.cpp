@@ -34,7 +34,8 @@ std::string step_shape(const entities::Event& event, std::string_view state,
                        const entities::Outcome& outcome) {
   const std::size_t input = commas_in(event.arguments) + commas_in(state);
   const std::size_t output = commas_in(outcome.state) + commas_in(outcome.text) +
-                             outcome.sends.size() + outcome.timers.size() + outcome.tasks.size();
+                             outcome.sends.size() + outcome.timers.size() + outcome.tasks.size() +
+                             outcome.cancellations.size();
   return fmt::format("{} {} {} {} {}", event.entity.type, event.method,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }

@@ -311,6 +311,23 @@ def ask(task: ovid.Task) -> int: ...
     assert final_counts(service, start + "; self.after(1, self.forget)", task) == {None}
 
 
+def test_a_task_with_limits_may_give_up_and_a_cancelled_one_has_no_result(service):
+    task = """
+@ovid.task(timeout=1, attempts=5,
+           fake=lambda task: [ovid.RetryAfter(9) if task.attempt < 3 else 2])
+def ask(task: ovid.Task) -> int: ...
+"""
+    start = "self.run(ask).then(self.got).otherwise(self.failed)"
+    assert final_counts(service, start, task) == {2, -1}
+    stop = "; self.after(1, self.stop)\n\n    def stop(self) -> None:\n        self.cancel(ask)"
+    assert final_counts(service, start + stop, task) == {0, 2, -1}
+
+
+def test_a_result_that_cannot_be_stored_is_no_mistake_if_nobody_takes_it(service):
+    task = "@ovid.task(timeout=1, fake=['one'])\ndef ask(task: ovid.Task) -> int: ..."
+    assert final_counts(service, "self.run(ask)", task) == {0}
+
+
 def test_one_bad_result_of_a_fake_fails_the_search(service):
     task = """
 def results(task):
@@ -353,6 +370,15 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
     ("self.run(ask).then(self.got)",
      "@ovid.task(timeout=1, fake=[1, ovid.Refused('no')])\ndef ask(task: ovid.Task) -> int: ...",
      "the task Box/a ask() is refused, and its entity would wait forever"),
+    ("self.run(ask).then(self.got)",
+     "@ovid.task(timeout=1, give_up_after=3600, fake=[1])\ndef ask(task: ovid.Task) -> int: ...",
+     "the task Box/a ask() gives up, and its entity would wait forever"),
+    ("self.run(ask).then(self.got)",
+     "@ovid.task(timeout=1, fake=['one'])\ndef ask(task: ovid.Task) -> int: ...",
+     "the task Box/a ask() would be parked, because the result of its fake cannot be stored"),
+    ("self.run(ask)",
+     "@ovid.task(timeout=1, fake=[ovid.RetryAfter(1)])\ndef ask(task: ovid.Task) -> int: ...",
+     "the task Box/a ask() never ends, because its fake fails: it always asks for another"),
     ("self.count += 1", "three = ovid.sometimes(lambda world: world.entities(Box)['a'].count == 3)",
      "never held\n  It may need more calls than --calls 2 allows."),
     ("self.count = next(numbers)", "numbers = iter(range(99))",

@@ -54,6 +54,7 @@ TEST(EntityDeterminism, OnlyLogsAndTheTextsOfErrorsMayDiffer) {
   EXPECT_EQ(difference_of({}, {.sends = {{}}}), "different sends");
   EXPECT_EQ(difference_of({}, {.timers = {{}}}), "different timers");
   EXPECT_EQ(difference_of({}, {.tasks = {{}}}), "different tasks");
+  EXPECT_EQ(difference_of({}, {.cancellations = {{}}}), "different cancellations of tasks");
 }
 
 }  // namespace

@@ -1,0 +1,26 @@
+#pragma once
+
+// How the simulator and the explorer let a task give up, and what both report if nobody takes that.
+
+#include <string>
+
+#include "entities/application.hpp"
+
+namespace ovid::entities {
+
+inline constexpr const char* kSimulatedTaskError = "a simulated fault";
+
+/// Returns the refusal of a task that has reached a limit, which it must have.
+inline TaskResult simulated_giving_up(const Schema::Task& task) {
+  return giving_up(task.attempts.value_or(0), task.attempts ? kSimulatedTaskError : "");
+}
+
+/// Continues a sentence about a task that ends with a refusal, and has only a `then`.
+inline std::string unhandled_refusal_text(bool gives_up) {
+  return std::string(gives_up ? "gives up" : "is refused") +
+         ", and its entity would wait forever: it has `then` but no `otherwise`; add one, or "
+         "remove " +
+         (gives_up ? "the limits from the task" : "the refusal from the fake");
+}
+
+}  // namespace ovid::entities
