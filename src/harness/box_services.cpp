@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "harness/faults/planned_restarts.hpp"
 #include "harness/mesh_gate.hpp"
 #include "operator/discovery.hpp"
 
@@ -84,6 +85,7 @@ class BoxServices::Process final : public Client, private app::Discovery::Host {
     ++run_.coverage.states[supervisor_.layout().spec.boxes.contains(name_)
                                ? "removed box told by discovery"
                                : "removed box told by the layout"];
+    note_planned_exit(run_, number_);
     all_.wipe(number_, all_.exited_.insert(name_).second ? kExitDowntime : kRepeatedExitDowntime);
   }
 

@@ -9,6 +9,7 @@
 #include "core/base/text_hash.hpp"
 #include "harness/agent_trace.hpp"
 #include "harness/box_services.hpp"
+#include "harness/checkers/attempt_checker.hpp"
 #include "harness/checkers/entity_checker.hpp"
 #include "harness/checkers/expiry_checker.hpp"
 #include "harness/checkers/http_checker.hpp"
@@ -67,6 +68,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(std::make_unique<FakeTasks>(*this));
   plugins_.push_back(make_late_handlers(*this));
   plugins_.push_back(std::make_unique<EntityChecker>(*this));
+  plugins_.push_back(make_attempt_checker(*this));
   plugins_.push_back(std::make_unique<HttpChecker>(*this));
   plugins_.push_back(std::make_unique<Callers>(*this));
   plugins_.push_back(make_redis_clients(*this));

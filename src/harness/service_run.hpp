@@ -109,6 +109,7 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
 
   const cluster::BoxNumber number;
   const std::string name;
+  bool is_draining = false;                  ///< it has had the signal, and still serves
   std::optional<base::Time> stopping_since;  ///< a shutdown has begun
   std::size_t open_calls = 0;                ///< of its clients
   std::size_t calls_cut_short = 0;           ///< by the timeout of the shutdown

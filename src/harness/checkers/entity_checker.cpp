@@ -18,7 +18,6 @@
 #include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
-#include "operator/applications.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -51,6 +50,12 @@ class RunTwice final : public entities::Decorator {
   ServiceRun& run_;
 };
 
+std::optional<entities::Reply> reply_in(const cluster::Step& step) {
+  const auto sent =
+      std::ranges::find(step.operations, cluster::Operation::Kind::Send, &cluster::Operation::kind);
+  return sent == step.operations.end() ? std::nullopt : entities::parse_reply(sent->text);
+}
+
 EntityModel::Step committed_step(const cluster::Machine& machine, const cluster::Step& step) {
   using Kind = cluster::Operation::Kind;
   EntityModel::Step done{.table = machine.table(),
@@ -67,10 +72,34 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
   return done;
 }
 
+/// Returns the request of a relay or an operator, if the step has served one.
+std::optional<entities::Request> served_request(std::string_view text, const cluster::Step& step) {
+  const auto reply = text.starts_with(entities::kRequestMark) ? reply_in(step) : std::nullopt;
+  return reply && reply->status == entities::Status::Ok ? entities::parse_request(text)
+                                                        : std::nullopt;
+}
+
 const char* drop_state(const entities::Observation& dropped, bool is_paused) {
+  using Cause = entities::Event::Cause;
   if (is_paused) return "work dropped while paused";
-  return dropped.message.event.cause == entities::Event::Cause::Timer ? "timer dropped"
-                                                                      : "send dropped";
+  if (dropped.kind == entities::Observation::Kind::Refused) return "task refused by an operator";
+  const Cause cause = dropped.message.event.cause;
+  return cause == Cause::Timer ? "timer dropped"
+                               : (cause == Cause::Send ? "send dropped" : "task dropped");
+}
+
+/// Counts what a request has done to tasks.
+void count_task_states(ServiceRun& run, const EntityModel::Step& step) {
+  if (!step.request || step.written.size() + step.erased.size() == 0) return;
+  const auto* visit = std::get_if<entities::Visit>(&*step.request);
+  if (visit && visit->action == entities::Visit::Action::Retry)
+    ++run.coverage.states["parked task retried"];
+  const auto* finish = std::get_if<entities::Finish>(&*step.request);
+  if (finish && !step.observations.empty() &&
+      step.observations.front().kind == entities::Observation::Kind::GaveUp)
+    ++run.coverage.states[finish->result.end == entities::TaskResult::End::Expired
+                              ? "task reached its deadline"
+                              : "task used up its attempts"];
 }
 
 /// Warns of each method with a timer that outlasts the run, because its handler goes untested.
@@ -109,19 +138,12 @@ EntityChecker::EntityChecker(ServiceRun& run) : run_(run) {
   FakeTasks& tasks = *run.find<FakeTasks>();
   for (const auto& [id, plan] : run.grid.agents)
     if (const auto& application = run.kind_of(id).application)
-      applications_.emplace(plan.name,
-                            Checked{{base::Time(run.scenario.length),
-                                     std::bind_front(&FakeTasks::result_of, &tasks, plan.name)},
-                                    application->schema(),
-                                    run.invariants_of(id)});
-  // A box that has not heard of a restore may go on with the tasks of the replaced shards.
-  tasks.on_attempt = [this](SimulatedBox& box, const std::string& agent, const auto& attempt) {
-    guard(agent, [&](const Checked& application) {
-      if (app::awaits_resumption(box.supervisor().layout(), agent))
-        throw EntityModel::Violation("a task runs while the application is paused");
-      application.model.check_attempt(attempt);
-    });
-  };
+      applications_.emplace(
+          plan.name,
+          Checked{{base::Time(run.scenario.length),
+                   std::bind_front(&FakeTasks::find, &tasks, plan.name), application->schema()},
+                  application->schema(),
+                  run.invariants_of(id)});
 }
 
 template <typename Check>
@@ -161,15 +183,18 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   done.called = earliest_time(run_, wiring.plan.agent, input);
   done.tolerance = deadline_tolerance(run_, wiring.plan.agent);
   done.is_paused = application.is_paused || wiring.plan.restored;
+  const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input));
+  if (call) done.request = served_request(call->contents, step);
+  count_task_states(run_, done);
   for (const entities::Observation& seen : done.observations)
-    if (seen.kind == entities::Observation::Kind::Dropped)
+    if (seen.kind == entities::Observation::Kind::Dropped ||
+        seen.kind == entities::Observation::Kind::Refused)
       ++run_.coverage.states[drop_state(seen, done.is_paused)];
     else if (done.is_paused)
       throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
   application.model.follow(done);
   application.explorer.follow(done, application.model);
-  if (const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input)))
-    check_call(application, wiring, call->contents, step, &done);
+  if (call) check_call(application, wiring, call->contents, step, &done);
   auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
   for (const entities::Observation& seen : done.observations) {
     const Event& event = seen.message.event;
@@ -194,10 +219,7 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
                                const EntityModel::Step* logged) {
   using entities::Status;
   if (request.starts_with(entities::kRequestMark)) return;
-  const auto sent =
-      std::ranges::find(step.operations, cluster::Operation::Kind::Send, &cluster::Operation::kind);
-  const auto reply =
-      sent == step.operations.end() ? std::nullopt : entities::parse_reply(sent->text);
+  const auto reply = reply_in(step);
   if (!reply) throw EntityModel::Violation("a call got no reply: " + base::shown(request));
   if (reply->status == Status::Failed && !reply->text.ends_with(kExpectedException))
     throw EntityModel::Violation(

@@ -28,6 +28,13 @@ class EntityChecker final : public Plugin {
  public:
   explicit EntityChecker(ServiceRun& run);
 
+  /// Returns whether the agent is an application with tasks that only an operator may release.
+  bool has_parked_tasks(const std::string& agent) const {
+    return applications_.contains(agent) && model_of(agent).has_parked_tasks();
+  }
+  const EntityModel& model_of(const std::string& agent) const {
+    return applications_.at(agent).model;
+  }
   void backed_up(const std::string& agent, const EntityModel::Images& images, base::Time began);
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }

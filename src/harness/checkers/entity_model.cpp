@@ -8,6 +8,8 @@
 
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/check/task_ends.hpp"
+#include "entities/task_steps.hpp"
 #include "entities/transaction.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 
@@ -97,13 +99,20 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
+  std::optional<Observation::Kind> due_end = follow_request(step);
   for (const Observation& seen : step.observations) {
+    if ((seen.kind == Observation::Kind::Ended || seen.kind == Observation::Kind::GaveUp) &&
+        std::exchange(due_end, std::nullopt) != seen.kind)
+      violate("a task of {} has {}", text_of(seen.message.from),
+              seen.kind == Observation::Kind::GaveUp
+                  ? "given up twice, or although it has reached no limit"
+                  : "ended twice, after its cancellation, or although no attempt has returned");
     if (seen.kind != Observation::Kind::Handled) {
       touched.insert(entities::partition_of(seen.message.from.key));
       if (seen.kind == Observation::Kind::Dropped)
         drop(seen.message, step);
       else
-        end_task(seen.message, step);
+        end_task(seen, step);
       continue;
     }
     const entities::Event& event = seen.message.event;
@@ -113,10 +122,14 @@ void EntityModel::follow(const Step& step) {
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
     const base::Time caused = take_cause(seen, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
-    add_outgoing(seen, step);
+    cancel_tasks(seen, step);
+    add_outgoing(seen, step, caused);
     apply(seen, step, caused);
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
+  if (due_end)
+    violate("a task goes on, although it has {}",
+            due_end == Observation::Kind::GaveUp ? "reached its limit" : "returned");
   const auto is_outgoing = [](std::string_view key) {
     return static_cast<Space>(table::space_of(key)) == Space::Outbox;
   };
@@ -198,8 +211,12 @@ base::Time EntityModel::take_result(const Observation& seen) {
   return started;
 }
 
-/// The simulated operator drops only pending timers and sends.
+/// The simulated operator drops only pending timers, sends and tasks.
 void EntityModel::drop(const entities::Message& dropped, const Step& step) {
+  if (dropped.event.cause == Cause::Call) {
+    remove_task(dropped.from, dropped.sequence, step);
+    return;
+  }
   if (dropped.event.cause == Cause::Timer) {
     if (partition_of(dropped.from).timers.erase(dropped.event) == 0)
       violate("the timer {} was dropped, but was not pending", event_text(dropped.event));
@@ -215,23 +232,79 @@ void EntityModel::drop(const entities::Message& dropped, const Step& step) {
   if (queue->second.empty()) queues_.erase(queue);
 }
 
-void EntityModel::end_task(const entities::Message& ended, const Step& step) {
-  EntityPartition& partition = partition_of(ended.from);
-  const auto found = partition.tasks.extract(ended.sequence);
-  if (!found) violate("a task of {} has ended twice", text_of(ended.from));
-  const EntityPartition::Task& task = found.mapped();
-  const entities::TaskResult* result = result_of_(task.open.id);
-  if (!result)
-    violate("the task {} of {} has ended, although no attempt has returned", task.open.task.name,
-            text_of(ended.from));
-  if (result->end == entities::TaskResult::End::Refused && task.open.task.then &&
-      !task.open.task.otherwise && !task.is_orphan)
+std::optional<Observation::Kind> EntityModel::follow_request(const Step& step) {
+  if (!step.request) return std::nullopt;
+  if (const auto* visit = std::get_if<entities::Visit>(&*step.request);
+      visit && visit->action == entities::Visit::Action::Retry)
+    for (const std::string_view key : step.written) retry_task(key, step);
+  const auto* finish = std::get_if<entities::Finish>(&*step.request);
+  if (!finish) return std::nullopt;
+  auto& tasks = partitions_[finish->partition].tasks;
+  const auto found = tasks.find(finish->sequence);
+  if (found == tasks.end() || found->second.open.id != finish->task_id) return std::nullopt;
+  return found->second.follow({*finish, *schema_.stored_task(found->second.open.task.name),
+                               find_task_(finish->task_id), step.version,
+                               time_of(step.table, finish->partition, step.elapsed),
+                               step.now + step.tolerance});
+}
+
+void EntityModel::retry_task(std::string_view key, const Step& step) {
+  if (static_cast<Space>(table::space_of(key)) != Space::TaskIndex) return;
+  const Partition partition = entities::partition_in(key);
+  auto& tasks = partitions_[partition].tasks;
+  const auto found = tasks.find(entities::sequence_in(key));
+  if (found == tasks.end() || !found->second.is_parked(step.version))
+    violate("an operator's retry has changed a task that was not parked");
+  found->second.restart(time_of(step.table, partition, step.elapsed), step.called);
+  found->second.retried = step.now;
+}
+
+EntityPartition::Task EntityModel::remove_task(const entities::EntityId& entity,
+                                               std::uint64_t sequence, const Step& step) {
+  auto found = partition_of(entity).tasks.extract(sequence);
+  if (!found) violate("a task of {} has ended twice", text_of(entity));
+  started_.at(found.mapped().open.id).ended = step.now;
+  return std::move(found.mapped());
+}
+
+void EntityModel::end_task(const Observation& ended, const Step& step) {
+  using End = entities::TaskResult::End;
+  const entities::EntityId& entity = ended.message.from;
+  const EntityPartition::Task task = remove_task(entity, ended.message.sequence, step);
+  const entities::Task& started = task.open.task;
+  const bool is_reported = ended.kind == Observation::Kind::Ended;
+  const entities::TaskResult result = is_reported
+                                          ? std::get<entities::Finish>(step.request.value()).result
+                                          : entities::TaskResult{End::Refused, ended.outcome.text};
+  if (task.progress.is_orphan || !result.ends_task()) return;
+  if (result.end == End::Refused && started.then && !started.otherwise)
     violate(
-        "the task {} of {} is refused, and its entity would wait forever: it has `then` but no "
-        "`otherwise`; add one, or remove the refusal from the fake",
-        task.open.task.name, text_of(ended.from));
-  if (const auto event = event_after(ended.from, task.open.task, *result); event && !task.is_orphan)
-    partition.results[ended.sequence] = {{task.not_before, step.now < end_}, {*event}};
+        "{} {}", task.text(),
+        entities::unhandled_refusal_text(is_reported ? find_task_(task.open.id)->gives_up
+                                                     : ended.kind == Observation::Kind::GaveUp));
+  if (const auto event = event_after(entity, started, result))
+    partition_of(entity).results[ended.message.sequence] = {
+        {task.not_before, step.now < end_},
+        {*event},
+        false,
+        entities::digest_of_task(started.name, started.arguments)};
+}
+
+void EntityModel::cancel_tasks(const Observation& seen, const Step& step) {
+  const entities::EntityId& entity = seen.message.event.entity;
+  EntityPartition& partition = partition_of(entity);
+  for (const entities::TaskCancellation& cancelled : seen.outcome.cancellations) {
+    for (auto next = partition.tasks.begin(); next != partition.tasks.end();) {
+      const auto& [sequence, task] = *next++;
+      if (task.open.entity == entity && task.open.task.name == cancelled.name &&
+          task.open.task.arguments == cancelled.arguments)
+        remove_task(entity, sequence, step);
+    }
+    const std::string digest = entities::digest_of_task(cancelled.name, cancelled.arguments);
+    std::erase_if(partition.results, [&](const auto& each) {
+      return each.second.message.event.entity == entity && each.second.task == digest;
+    });
+  }
 }
 
 void EntityModel::forget_reply(std::string_view key, const Step& step) {
@@ -248,7 +321,7 @@ void EntityModel::forget_reply(std::string_view key, const Step& step) {
             base::in_ms(early));
 }
 
-void EntityModel::add_outgoing(const Observation& seen, const Step& step) {
+void EntityModel::add_outgoing(const Observation& seen, const Step& step, base::Time caused) {
   const entities::EntityId& entity = seen.message.event.entity;
   const Work work{step.now, step.now < end_};
   std::uint64_t sequence = seen.first_sequence;
@@ -268,8 +341,10 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step) {
   }
   for (const entities::Task& each : seen.outcome.tasks) {
     const entities::OpenTask open{entity, each, stored(entities::OpenTask()).id};
-    if (!started_.emplace(open.id, open).second) violate("the task id {} is used twice", open.id);
-    partition_of(entity).tasks[sequence++] = {work, open};
+    if (!started_.emplace(open.id, Started{open, sequence}).second)
+      violate("the task id {} is used twice", open.id);
+    EntityPartition::Task& task = partition_of(entity).tasks[sequence++] = {work, {open}};
+    task.restart(time_of(step.table, entities::partition_of(entity.key), step.elapsed), caused);
   }
 }
 
@@ -281,7 +356,8 @@ void EntityModel::apply(const Observation& seen, const Step& step, base::Time ca
     std::erase_if(partition.timers, [&](const auto& each) { return each.first.entity == entity; });
     std::erase_if(partition.results,
                   [&](const auto& each) { return each.second.message.event.entity == entity; });
-    for (auto& [sequence, task] : partition.tasks) task.is_orphan |= task.open.entity == entity;
+    for (auto& [sequence, task] : partition.tasks)
+      task.progress.is_orphan |= task.open.entity == entity;
     return;
   }
   partition.states[entity] = {step.version, seen.outcome.state};
@@ -342,12 +418,30 @@ void EntityModel::check_reply(const Step& step, const entities::Event& call, con
   }
 }
 
-void EntityModel::check_attempt(const entities::TaskAttempt& attempt) const {
+std::optional<std::uint64_t> EntityModel::sequence_of(const entities::TaskAttempt& attempt) const {
   const auto found = started_.find(attempt.id);
-  if (found == started_.end() || found->second.entity != attempt.entity ||
-      found->second.task.name != attempt.name || found->second.task.arguments != attempt.arguments)
-    violate("the task {} of {} runs, although no committed step has started it", attempt.name,
-            text_of(attempt.entity));
+  if (found == started_.end()) return std::nullopt;
+  const entities::OpenTask& open = found->second.open;
+  if (open.entity != attempt.entity || open.task.name != attempt.name ||
+      open.task.arguments != attempt.arguments)
+    return std::nullopt;
+  return found->second.sequence;
+}
+
+const TaskModel* EntityModel::open_task(const entities::TaskAttempt& attempt) const {
+  const auto partition = partitions_.find(entities::partition_of(attempt.entity.key));
+  if (partition == partitions_.end()) return nullptr;
+  const auto found = partition->second.tasks.find(started_.at(attempt.id).sequence);
+  return found != partition->second.tasks.end() && found->second.open.id == attempt.id
+             ? &found->second
+             : nullptr;
+}
+
+bool EntityModel::has_parked_tasks() const {
+  return std::ranges::any_of(partitions_, [](const auto& partition) {
+    return std::ranges::any_of(partition.second.tasks,
+                               [](const auto& each) { return each.second.may_be_parked(); });
+  });
 }
 
 void EntityModel::check_backup(const Images& images, base::Time began) const {
@@ -383,6 +477,7 @@ void EntityModel::restore(const Images& images, base::Time now,
       timer.is_awaited = timer.deadline <= reached + kAwaitedDelayMax;
       if (!timer.is_parked) timer.not_before = taken + (timer.deadline - reached);
     }
+    for (const auto& [sequence, task] : partition.tasks) started_.at(task.open.id).ended.reset();
     // A partition without a header has never seen the time, and takes that of any shard.
     if (table.find(prefix_of(Space::Header, at)))
       partition.time = reached + (aged_until.value_or(taken) - taken);
@@ -406,9 +501,7 @@ std::optional<std::string> EntityModel::pending() const {
     for (const auto& [event, timer] : partition.timers)
       if (timer.is_awaited) return "the timer " + event_text(event) + " has not taken effect";
     for (const auto& [sequence, task] : partition.tasks)
-      if (task.is_awaited)
-        return fmt::format("the task {} of {} has not ended", task.open.task.name,
-                           text_of(task.open.entity));
+      if (task.is_awaited) return task.text() + " has not ended";
     for (const auto& [sequence, result] : partition.results)
       if (result.is_awaited)
         return "the result " + event_text(result.message.event) + " has not taken effect";

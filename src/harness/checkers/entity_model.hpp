@@ -9,7 +9,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,9 +22,7 @@ namespace ovid::harness {
 /// Each function throws a Violation if a guarantee is broken.
 class EntityModel {
  public:
-  struct Violation : std::runtime_error {
-    using std::runtime_error::runtime_error;
-  };
+  using Violation = EntityViolation;
   using Images = std::vector<cluster::Image>;
   using Pair = std::pair<entities::EntityId, entities::EntityId>;  ///< The sender comes first.
   using Queues = std::map<Pair, std::deque<EntityPartition::Message>>;
@@ -42,12 +39,15 @@ class EntityModel {
     base::Time called{};         ///< no later than the call that it serves
     base::Duration tolerance{};  ///< how early wrong clocks may make a timer or an expiry
     bool is_paused = false;      ///< No relay has run since the last restore.
+    /// The request of a relay or an operator that it has served.
+    std::optional<entities::Request> request{};
   };
-  /// Returns the result that the outside world has given to the task with this id, or null.
-  using ResultOf = std::function<const entities::TaskResult*(const std::string& id)>;
+  /// Returns what has really become of the task with this id, or null.
+  using FindTask = std::function<const FakedTask*(const std::string& id)>;
 
   /// The run does not wait for work that arises after `end`.
-  EntityModel(base::Time end, ResultOf result_of) : end_(end), result_of_(std::move(result_of)) {}
+  EntityModel(base::Time end, FindTask find_task, entities::Schema schema = {})
+      : end_(end), find_task_(std::move(find_task)), schema_(std::move(schema)) {}
 
   void follow(const Step& step);
   /// Checks the reply of a step that follow() has seen, to a call of a public method.
@@ -55,7 +55,6 @@ class EntityModel {
                    const entities::Reply& reply, base::Duration lifetime);
   /// Checks that the table has what the model has in these slots.
   void check_table(const table::Table& table, const cluster::SlotSet& slots);
-  void check_attempt(const entities::TaskAttempt& attempt) const;
   void check_backup(const Images& images, base::Time began) const;
   /// No timer of the images may fire before its date. Their time must not go backwards, and must
   /// have advanced to the true time `aged_until`, if there is one.
@@ -65,11 +64,23 @@ class EntityModel {
   const std::map<entities::Partition, EntityPartition>& partitions() const { return partitions_; }
   /// Returns the sends that have yet to take effect, by their sender and their receiver.
   const Queues& queues() const { return queues_; }
+  /// Returns nullopt unless a committed step has started this task, perhaps before a restore.
+  std::optional<std::uint64_t> sequence_of(const entities::TaskAttempt& attempt) const;
+  /// Returns null unless the task is open. sequence_of() must know it.
+  const TaskModel* open_task(const entities::TaskAttempt& attempt) const;
+  /// Returns when the task with this id has left the outbox, if it has.
+  std::optional<base::Time> end_of(const std::string& id) const { return started_.at(id).ended; }
+  bool has_parked_tasks() const;
   /// Describes some work that the run waits for.
   std::optional<std::string> pending() const;
 
  private:
   using Work = EntityPartition::Work;
+  struct Started {
+    entities::OpenTask open;
+    std::uint64_t sequence;
+    std::optional<base::Time> ended{};
+  };
 
   /// These take what has caused a handler, and return the earliest time at which it has arisen.
   base::Time take_cause(const entities::Observation& seen, const Step& step);
@@ -77,11 +88,17 @@ class EntityModel {
   base::Time take_timer(const entities::Observation& seen, const Step& step);
   base::Time take_result(const entities::Observation& seen);
   void drop(const entities::Message& dropped, const Step& step);
-  void end_task(const entities::Message& ended, const Step& step);
+  /// Returns how the step's request must end a task, if it must.
+  std::optional<entities::Observation::Kind> follow_request(const Step& step);
+  void retry_task(std::string_view key, const Step& step);
+  EntityPartition::Task remove_task(const entities::EntityId& entity, std::uint64_t sequence,
+                                    const Step& step);
+  void end_task(const entities::Observation& ended, const Step& step);
+  void cancel_tasks(const entities::Observation& seen, const Step& step);
   /// Follows the erasure of a record, if it is that of an idempotency key.
   void forget_reply(std::string_view key, const Step& step);
   void apply(const entities::Observation& seen, const Step& step, base::Time caused);
-  void add_outgoing(const entities::Observation& seen, const Step& step);
+  void add_outgoing(const entities::Observation& seen, const Step& step, base::Time caused);
   /// Returns the digest of the partition.
   std::uint64_t compare(const table::Table& table, entities::Partition partition);
   EntityPartition& partition_of(const entities::EntityId& entity) {
@@ -89,11 +106,12 @@ class EntityModel {
   }
 
   const base::Time end_;
-  const ResultOf result_of_;
+  const FindTask find_task_;
+  const entities::Schema schema_;
   std::map<entities::Partition, EntityPartition> partitions_;
   Queues queues_;   // none is empty
   Queues dropped_;  // They may have been in flight, and so may still take effect, in their turn.
-  std::map<std::string, entities::OpenTask> started_;  // by id, also before restores
+  std::map<std::string, Started> started_;  // by id, also before restores
   /// The digests that each partition has had, and since when.
   std::map<entities::Partition, std::vector<std::pair<base::Time, std::uint64_t>>> history_;
 };

@@ -37,9 +37,11 @@ std::set<std::string> EntityPartition::facts() const {
     all.insert(fmt::format("the timer {} is {}", event_text(event),
                            timer.is_parked ? "parked" : "pending"));
   for (const auto& [sequence, task] : tasks)
-    all.insert(fmt::format("{} {} for task {}, {}", text_of(task.open.entity),
-                           task.is_orphan ? "no longer waits" : "waits", sequence,
-                           cluster::encode(task.open.task)));
+    all.insert(fmt::format(
+        "{} {} for task {} ({} failures, {} crashes{}), {}", text_of(task.open.entity),
+        task.progress.is_orphan ? "no longer waits" : "waits", sequence, task.progress.failures,
+        task.progress.crashes, task.progress.is_unstorable ? ", unstorable" : "",
+        cluster::encode(task.open.task)));
   for (const auto& [sequence, result] : results)
     all.insert(
         fmt::format("task {} has ended with {}", sequence, event_text(result.message.event)));
@@ -60,13 +62,14 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
     const std::uint64_t sequence = entities::sequence_in(key);
     const auto progress =
         entities::read_record<entities::TaskProgress>(table, task_key(open->entity, sequence));
-    read.tasks[sequence] = {{}, *open, progress && progress->is_orphan};
+    read.tasks[sequence] = {{}, {*open, progress.value_or(entities::TaskProgress{})}};
   });
   scan_records<entities::Parked>(table, partition, Space::Parked, [&](auto /*key*/, auto parked) {
     const entities::Message& message = parked.message;
     if (message.event.cause == Cause::Timer)
       read.timers[message.event] = {{}, base::Duration::min(), true};
-    if (message.event.cause == Cause::Result) read.results[message.sequence] = {{}, message};
+    if (message.event.cause == Cause::Result)
+      read.results[message.sequence] = {{}, message, false, parked.task};
   });
   return read;
 }

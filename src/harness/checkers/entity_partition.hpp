@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "entities/records.hpp"
+#include "harness/checkers/task_model.hpp"
 
 namespace ovid::harness {
 
@@ -23,14 +24,12 @@ struct EntityPartition {
     base::Duration deadline{};  ///< in the time of the partition
     bool is_parked = false;
   };
-  struct Task : Work {
-    entities::OpenTask open{};
-    bool is_orphan = false;
-  };
+  struct Task : Work, TaskModel {};
   /// A send, or the end of a task.
   struct Message : Work {
     entities::Message message{};
     bool was_parked = false;  ///< in the backup from which it was restored
+    std::string task{};       ///< as in entities::Parked
   };
   struct Reply {
     entities::RecordedReply reply{};

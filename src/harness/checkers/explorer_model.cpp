@@ -28,8 +28,8 @@ void add_items(const EntityPartition& partition, std::vector<StateItem>& items) 
                      .entity = task.open.entity,
                      .name = started.name,
                      .json = started.arguments,
-                     .then = task.is_orphan ? std::nullopt : started.then,
-                     .otherwise = task.is_orphan ? std::nullopt : started.otherwise,
+                     .then = task.progress.is_orphan ? std::nullopt : started.then,
+                     .otherwise = task.progress.is_orphan ? std::nullopt : started.otherwise,
                      .sequence = sequence});
   }
   for (const auto& [event, timer] : partition.timers)

@@ -1,4 +1,5 @@
 harness_checkers_files = files(
+  'attempt_checker.cpp',
   'backup_checker.cpp',
   'cost_checker.cpp',
   'disk_copy.cpp',
@@ -16,4 +17,5 @@ harness_checkers_files = files(
   'redis_model.cpp',
   'salvage_checker.cpp',
   'store_copy.cpp',
+  'task_model.cpp',
 )

@@ -40,6 +40,7 @@ constexpr std::uint64_t kSlowDonorOdds = 15;
 constexpr std::uint64_t kRetryOdds = 3;
 constexpr std::uint64_t kResumeOdds = 15;
 constexpr std::uint64_t kDropOdds = 8;
+constexpr std::uint64_t kTaskRetryOdds = 10;
 constexpr std::uint32_t kDropTimeoutMs = 3000;
 
 constexpr std::array kStoreRareStates{"backup completed", "data replaced by a restore",
@@ -192,6 +193,10 @@ class Operator final : public Plugin {
       if (app::awaits_resumption(layout, store) && !layout.change &&
           (is_idle || one_in(kResumeOdds)))
         resume(store);
+    for (const std::string& store : stores_)
+      if (entities_.has_parked_tasks(store) && (is_idle || one_in(kTaskRetryOdds)))
+        visit(store, {.subject = entities::Visit::Subject::Tasks,
+                      .action = entities::Visit::Action::Retry});
     if (changes_left_ > 0 && !layout.change && !checker_.has_lost() &&
         (is_idle || run_.world().now() >= change_due_) && one_in(kRetryOdds))
       apply(specs_[next_spec_]);
@@ -339,13 +344,23 @@ class Operator final : public Plugin {
   void drop(const std::string& agent) {
     using entities::Visit;
     const std::vector<std::string>& methods = droppable_.at(agent);
-    const Visit visit{.subject = one_in(3) ? Visit::Subject::Timers : Visit::Subject::Messages,
-                      .action = Visit::Action::Drop,
-                      .method = methods[run_.random(methods.size())]};
+    Visit request{.subject = one_in(3) ? Visit::Subject::Timers : Visit::Subject::Messages,
+                  .action = Visit::Action::Drop,
+                  .method = methods[run_.random(methods.size())],
+                  .reason = "refused by an operator"};
+    if (run_.kind_of(run_.id_of(agent)).application->schema().stored_task(request.method)) {
+      request.subject = Visit::Subject::Tasks;
+      if (one_in(2)) request.action = Visit::Action::Refuse;
+    }
+    visit(agent, request);
+  }
+
+  void visit(const std::string& agent, const entities::Visit& request) {
     const auto& boxes = run_.scenario.boxes;
     const std::string box =
         std::next(boxes.begin(), static_cast<std::ptrdiff_t>(run_.random(boxes.size())))->first;
-    start("entities", {}, [=](CommandProcess& process) { visit_from(process, box, agent, visit); });
+    start("entities", {},
+          [=](CommandProcess& process) { visit_from(process, box, agent, request); });
   }
 
   static void visit_from(CommandProcess& process, const std::string& box, const std::string& agent,

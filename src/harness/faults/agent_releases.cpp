@@ -45,7 +45,7 @@ class AgentReleases final : public Plugin {
   }
 
   void tick(SimulatedBox& box) override {
-    if (releases_.empty() || box.stopping_since) return;
+    if (releases_.empty() || box.is_draining || box.stopping_since) return;
     Installed& installed = boxes_.at(box.name);
     installed.pending = outstanding(box.supervisor(), box.number);
     if (run_.world().now() < installed.since + kReleaseUptime) return;

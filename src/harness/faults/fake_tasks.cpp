@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "entities/check/task_ends.hpp"
 #include "entities/relay.hpp"
 #include "entities/trace.hpp"
 #include "harness/faults/wrong_clocks.hpp"
@@ -17,14 +18,35 @@
 namespace ovid::harness {
 namespace {
 
-enum class TaskFault : std::uint8_t { Fails, LosesResult, AnswersLate, Hangs };
-constexpr std::array kTaskFaultStates{"task attempt failed", "task attempt lost its result",
-                                      "task attempt answered late", "task attempt hung"};
+using TaskEnd = entities::TaskResult::End;
+
+enum class TaskFault : std::uint8_t {
+  Fails,
+  LosesResult,
+  IsInterrupted,
+  IsInterruptedLate,
+  AnswersLate,
+  Hangs
+};
+constexpr std::array kTaskFaultStates{"task attempt failed",
+                                      "task attempt lost its result",
+                                      "task attempt interrupted before its work",
+                                      "task attempt interrupted after its work",
+                                      "task attempt answered late",
+                                      "task attempt hung"};
 
 /// Later attempts have no faults, since their back-off would outlast the run.
 constexpr std::uint32_t kFaultyAttemptsMax = 4;
 /// An attempt hangs only if its timeout passes within this time after the faults have ended.
 constexpr base::Duration kHangOverrunMax = std::chrono::seconds(10);
+constexpr base::Duration kLongAttemptMax = std::chrono::seconds(5);
+/// A delay that a fake asks for is cut to these, during the faults and after them.
+constexpr base::Duration kFakedDelayMax = std::chrono::seconds(1);
+constexpr base::Duration kQuietFakedDelayMax = std::chrono::milliseconds(50);
+/// A delay stays whole if the task has a deadline that is at most this long.
+constexpr base::Duration kReachedDeadlineMax = std::chrono::seconds(10);
+/// A task with limits gives up if its fake asks for a delay in an attempt with this number.
+constexpr std::uint32_t kDelayedAttemptsMax = 10;
 
 /// See agent_releases.hpp for the earlier versions.
 std::shared_ptr<entities::Application> application_at(const ServiceRun& run,
@@ -49,18 +71,36 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
         application_(std::move(application)) {}
 
   bool start(const entities::TaskAttempt& attempt, OnResult on_result) override {
+    if (has_faults() && all_.random_(4 * all_.fault_odds_) == 0) {
+      ++run_.coverage.states["task had to wait for its worker"];
+      return false;
+    }
     all_.on_attempt(*process_.box, agent_, attempt);
+    FakedTask& task = all_.tasks_[{agent_, attempt.id}];
     const std::optional<TaskFault> fault = draw_fault(attempt);
-    const entities::TaskResult failure{entities::TaskResult::End::Failed, "a simulated fault"};
-    entities::TaskResult result = fault == TaskFault::Fails ? failure : execute(attempt);
-    if (fault == TaskFault::Hangs) return true;
-    if (fault == TaskFault::LosesResult) result = failure;
-    base::Duration at = now() + std::chrono::milliseconds(1 + all_.random_(50));
-    if (fault == TaskFault::AnswersLate)
-      at = std::min(at + attempt.timeout + std::chrono::milliseconds(all_.random_(500)), quiet());
-    process_.answers.emplace(base::Time(at), std::bind_front(std::move(on_result), result));
+    entities::TaskResult result = result_with(fault, attempt, task);
+    process_.answers.emplace(
+        time_of_answer(fault, attempt),
+        Running{agent_, &task.attempts.emplace_back(FakedAttempt{attempt, base::Time(now())}),
+                std::move(result), std::move(on_result)});
     run_.world().wake_at({process_.box->number}, process_.answers.begin()->first);
     return true;
+  }
+
+  /// Half of the attempts heed the signal, and fail at once.
+  void cancel(const std::string& task_id) override {
+    Answers& answers = process_.answers;
+    for (auto next = answers.begin(); next != answers.end();) {
+      const auto each = next++;
+      FakedAttempt& attempt = *each->second.attempt;
+      if (attempt.started.id != task_id || std::exchange(attempt.is_signalled, true)) continue;
+      ++run_.coverage.states["running attempt signalled"];
+      if (all_.random_(2) == 0) continue;
+      Running running = std::move(answers.extract(each).mapped());
+      running.result = {TaskEnd::Failed, "cancelled"};
+      answers.emplace(base::Time(now()), std::move(running));
+      run_.world().wake_at({process_.box->number}, base::Time(now()));
+    }
   }
 
  private:
@@ -77,36 +117,101 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
            text_of(schema.shown(attempt.entity));
   }
 
+  bool has_faults() { return !run_.scenario.faults.empty() && now() < quiet(); }
+  const entities::Schema::Task& declaration_of(const entities::TaskAttempt& attempt) const {
+    return *application_->schema().stored_task(attempt.name);
+  }
+
+  void note(const char* state, const entities::TaskAttempt& attempt) {
+    ++run_.coverage.states[state];
+    if (!run_.world().traces_agents()) return;
+    observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,
+                              .text = state + (": " + describe(attempt))};
+    run_.world().trace_agents({&event, 1});
+  }
+
   std::optional<TaskFault> draw_fault(const entities::TaskAttempt& attempt) {
-    if (run_.scenario.faults.empty() || now() >= quiet() || attempt.number > kFaultyAttemptsMax ||
-        all_.random_(all_.fault_odds_) != 0)
+    if (!has_faults() || attempt.number > kFaultyAttemptsMax || all_.random_(all_.fault_odds_) != 0)
       return std::nullopt;
     const bool may_hang = now() + attempt.timeout < quiet() + kHangOverrunMax;
-    const std::size_t drawn = all_.random_(kTaskFaultStates.size() - (may_hang ? 0 : 1));
-    ++run_.coverage.states[kTaskFaultStates.at(drawn)];
-    if (run_.world().traces_agents()) {
-      observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,
-                                .text = kTaskFaultStates.at(drawn) + (": " + describe(attempt))};
-      run_.world().trace_agents({&event, 1});
-    }
+    std::size_t drawn = all_.random_(kTaskFaultStates.size() - (may_hang ? 0 : 1));
+    // Only an interruption repeats such a task, which its author may least expect.
+    if (declaration_of(attempt).attempts == 1U && all_.random_(2) == 0)
+      drawn = static_cast<std::size_t>(TaskFault::IsInterruptedLate);
+    note(kTaskFaultStates.at(drawn), attempt);
     return static_cast<TaskFault>(drawn);
   }
 
-  entities::TaskResult execute(const entities::TaskAttempt& attempt) {
-    if (const entities::TaskResult* known = all_.result_of(agent_, attempt.id)) {
+  base::Time time_of_answer(std::optional<TaskFault> fault, const entities::TaskAttempt& attempt) {
+    using std::chrono::milliseconds;
+    if (fault == TaskFault::Hangs) return base::kNever;
+    const base::Duration soon = now() + milliseconds(1 + all_.random_(50));
+    base::Duration longer{};
+    if (fault == TaskFault::AnswersLate)
+      longer = attempt.timeout + milliseconds(all_.random_(500));
+    else if (has_faults() && all_.random_(all_.long_odds_) == 0)
+      longer = std::min(attempt.timeout, kLongAttemptMax) * choose(90) / 100;
+    return base::Time(std::max(soon, std::min(soon + longer, quiet())));
+  }
+
+  entities::TaskResult result_with(std::optional<TaskFault> fault,
+                                   const entities::TaskAttempt& attempt, FakedTask& task) {
+    const bool is_interrupted =
+        fault == TaskFault::IsInterrupted || fault == TaskFault::IsInterruptedLate;
+    entities::TaskResult failure{is_interrupted ? TaskEnd::Interrupted : TaskEnd::Failed,
+                                 entities::kSimulatedTaskError};
+    if (fault == TaskFault::Fails || fault == TaskFault::IsInterrupted) return failure;
+    if (!task.result && !fault && has_faults() && declaration_of(attempt).may_give_up() &&
+        all_.random_(all_.fault_odds_) == 0) {
+      const bool has_worked = all_.random_(2) == 0 && execute(attempt, task).is_final();
+      note(has_worked ? "task gave up after its work" : "task gave up before its work", attempt);
+      return give_up(attempt, task);
+    }
+    entities::TaskResult result = execute(attempt, task);
+    return fault == TaskFault::LosesResult || is_interrupted ? failure : result;
+  }
+
+  entities::TaskResult give_up(const entities::TaskAttempt& attempt, FakedTask& task) const {
+    task.gives_up = true;
+    return task.result.emplace(entities::simulated_giving_up(declaration_of(attempt)));
+  }
+
+  entities::TaskResult run_fake(const entities::TaskAttempt& attempt) try {
+    return application_->fake(attempt, *this);
+  } catch (const std::exception& error) {
+    return {TaskEnd::Failed, error.what()};
+  }
+
+  entities::TaskResult execute(const entities::TaskAttempt& attempt, FakedTask& task) {
+    if (task.result) {
+      if (task.gives_up) return *task.result;
       ++run_.coverage.states["task run twice"];
-      return *known;
+      if (declaration_of(attempt).attempts == 1U) note("task run twice with attempts=1", attempt);
+      if (declaration_of(attempt).may_give_up()) run_fake(attempt);
+      return *task.result;
     }
-    entities::TaskResult result;
-    try {
-      result = application_->fake(attempt, *this);
-    } catch (const std::exception& error) {
-      result = {entities::TaskResult::End::Failed, error.what()};
-    }
-    if (result.end != entities::TaskResult::End::Failed)
-      return all_.results_[{agent_, attempt.id}] = result;
-    run_.fail(fmt::format("{}: the fake of {} failed: {}", agent_, describe(attempt), result.text));
+    entities::TaskResult result = run_fake(attempt);
+    if (result.ends_task()) result = checked_result(std::move(result));
+    if (result.ends_task()) return task.result.emplace(result);
+    if (result.retry_after) return delayed(attempt, task, std::move(result));
+    // The model knows whether anybody takes a result that cannot be stored.
+    if (!result.is_final() && !result.text.ends_with(kExpectedException))
+      run_.fail(
+          fmt::format("{}: the fake of {} failed: {}", agent_, describe(attempt), result.text));
     return result;
+  }
+
+  /// Makes the delay that a fake asks for fit into the run.
+  entities::TaskResult delayed(const entities::TaskAttempt& attempt, FakedTask& task,
+                               entities::TaskResult failure) {
+    const entities::Schema::Task& declared = declaration_of(attempt);
+    if (declared.may_give_up() && attempt.number >= kDelayedAttemptsMax)
+      return give_up(attempt, task);
+    note("task asked for a delay", attempt);
+    if (declared.give_up_after.value_or(entities::kDelayMax) > kReachedDeadlineMax)
+      failure.retry_after =
+          std::min(*failure.retry_after, now() < quiet() ? kFakedDelayMax : kQuietFakedDelayMax);
+    return failure;
   }
 
   FakeTasks& all_;
@@ -119,7 +224,8 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
 FakeTasks::FakeTasks(ServiceRun& run)
     : run_(run),
       random_(generator_of(run.seed ^ 0x7461736b)),
-      fault_odds_(std::uint64_t{3} << random_(4)) {}
+      fault_odds_(std::uint64_t{3} << random_(4)),
+      long_odds_(std::uint64_t{2} << random_(4)) {}
 
 void FakeTasks::configure(cluster::Settings& settings) {
   Process& process = processes_[settings.box] = {};
@@ -133,16 +239,32 @@ void FakeTasks::configure(cluster::Settings& settings) {
 }
 
 void FakeTasks::turn_ends(SimulatedBox& box) {
-  auto& answers = processes_.at(box.name).answers;
-  while (!answers.empty() && answers.begin()->first <= run_.world().now())
-    answers.extract(answers.begin()).mapped()();
+  Process& process = processes_.at(box.name);
+  Answers& answers = process.answers;
+  const base::Time now = run_.world().now();
+  while (!answers.empty() && answers.begin()->first <= now) {
+    const Running running = std::move(answers.extract(answers.begin()).mapped());
+    running.attempt->result = running.result;
+    process.answered = running.attempt->answered = now;
+    on_answer(box, running.agent, *running.attempt);
+    running.on_result(running.result);
+  }
   if (!answers.empty()) run_.world().wake_at({box.number}, answers.begin()->first);
 }
 
-const entities::TaskResult* FakeTasks::result_of(const std::string& agent,
-                                                 const std::string& id) const {
-  const auto found = results_.find({agent, id});
-  return found == results_.end() ? nullptr : &found->second;
+const FakedTask* FakeTasks::find(const std::string& agent, const std::string& id) const {
+  const auto found = tasks_.find({agent, id});
+  return found == tasks_.end() ? nullptr : &found->second;
+}
+
+std::optional<base::Time> FakeTasks::last_busy(const std::string& box) const {
+  const Process& process = processes_.at(box);
+  std::optional<base::Time> last = process.answered;
+  for (const auto& [at, running] : process.answers)
+    last = std::max(
+        last.value_or(base::Time()),
+        std::min(run_.world().now(), running.attempt->began + running.attempt->started.timeout));
+  return last;
 }
 
 }  // namespace ovid::harness

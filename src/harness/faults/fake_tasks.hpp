@@ -2,8 +2,12 @@
 
 // Runs the relays of applications, and stands in for their task workers. The first attempt that
 // reaches the outside world gets the result of Application::fake, and all later ones with that id
-// get the same. Until the faults end, an attempt may fail before or after that, hang, or answer
-// after its timeout, when the next one is already running.
+// get the same. Until the faults end, an attempt may take seconds, hang, or answer after its
+// timeout. It may also fail or be interrupted, and a task with limits may give up, each before or
+// after the fake has run.
+//
+// A fake may ask for a delay. If it fails in another way, or its result cannot be stored, so does
+// the run, unless the text ends with kExpectedException.
 
 #include <functional>
 #include <map>
@@ -11,12 +15,22 @@
 #include <string>
 
 #include "entities/task_runner.hpp"
+#include "harness/faults/faked_task.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
 
 class FakeTasks final : public Plugin {
  public:
+  /// An attempt that its box has yet to get an answer for.
+  struct Running {
+    std::string agent;
+    FakedAttempt* attempt;
+    entities::TaskResult result;
+    entities::TaskRunner::OnResult on_result;
+  };
+  using Answers = std::multimap<base::Time, Running>;
+
   explicit FakeTasks(ServiceRun& run);
 
   /// Must follow the plugins that choose the kinds of a box.
@@ -24,24 +38,32 @@ class FakeTasks final : public Plugin {
   void started(SimulatedBox& box) override { processes_[box.name].box = &box; }
   void turn_ends(SimulatedBox& box) override;
 
-  /// Returns null if no attempt of the task has reached the outside world.
-  const entities::TaskResult* result_of(const std::string& agent, const std::string& id) const;
+  /// Returns null if no attempt of the task has begun.
+  const FakedTask* find(const std::string& agent, const std::string& id) const;
+  /// Returns the attempts of a box's latest process, by the time of their answers.
+  const Answers& running_on(const std::string& box) const { return processes_.at(box).answers; }
+  /// Returns when that process has last had an attempt that was running and had not timed out.
+  std::optional<base::Time> last_busy(const std::string& box) const;
 
+  /// This is called before the attempt is recorded.
   std::function<void(SimulatedBox&, const std::string& agent, const entities::TaskAttempt&)>
       on_attempt{};
+  std::function<void(SimulatedBox&, const std::string& agent, const FakedAttempt&)> on_answer{};
 
  private:
   class Runner;
   struct Process {
     SimulatedBox* box = nullptr;
-    std::multimap<base::Time, std::function<void()>> answers{};
+    Answers answers{};
+    std::optional<base::Time> answered{};
   };
 
   ServiceRun& run_;
   const app::RandomBelow random_;
-  const std::uint64_t fault_odds_;            // for each attempt
-  std::map<std::string, Process> processes_;  // the latest of each box
-  std::map<std::pair<std::string, std::string>, entities::TaskResult> results_;  // by agent and id
+  const std::uint64_t fault_odds_;                                  // for each attempt
+  const std::uint64_t long_odds_;                                   // the same
+  std::map<std::string, Process> processes_;                        // the latest of each box
+  std::map<std::pair<std::string, std::string>, FakedTask> tasks_;  // by agent and id
 };
 
 }  // namespace ovid::harness

@@ -3,6 +3,7 @@
 // An application whose accounts pass money around, directly or through escrows with a timer and a
 // task. No money is made or lost, so all balances add up to 0. Version 1 fails at some amounts,
 // which parks the event until version 2 runs it; only version 2 knows the method `refund`.
+// Accounts also start and cancel audits, which are tasks with a long timeout and both limits.
 
 #include <array>
 #include <charconv>
@@ -29,7 +30,7 @@ using entities::Event;
 using entities::Outcome;
 using Numbers = std::vector<std::int64_t>;
 
-/// All of the bank's JSON consists of integers.
+/// All of the bank's JSON consists of integers, except for the reasons of Ovid's own refusals.
 inline Numbers numbers_in(std::string_view json) {
   Numbers numbers;
   for (const char* at = json.data(); at < json.data() + json.size(); ++at)
@@ -69,9 +70,16 @@ class Bank final : public entities::Application {
     return outcome;
   }
 
-  entities::TaskResult fake(const entities::TaskAttempt& /*attempt*/,
+  /// Later attempts end their task, since their back-off would outlast the run.
+  entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override {
     using End = entities::TaskResult::End;
+    const std::uint32_t mishap = attempt.number <= 4 ? environment.choose(32) : 32;
+    if (mishap < (attempt.has_crashed ? 24U : 1U))
+      return {End::Crashed, harness::kExpectedException};
+    if (mishap == 1) return {End::Unstorable, harness::kExpectedException};
+    if (mishap <= 4) return {End::Failed, "busy", some_time(environment)};
+    if (mishap <= 9 && attempt.name == "audit") return {End::Failed, "busy", std::chrono::hours(1)};
     return {environment.choose(4) == 0 ? End::Refused : End::Returned,
             std::to_string(environment.choose(1000))};
   }
@@ -90,6 +98,15 @@ class Bank final : public entities::Application {
   }
   void fail_early_version_at(std::int64_t cents) const {
     if (version_ == 1 && cents % 23 == 0) throw std::runtime_error(harness::kExpectedException);
+  }
+
+  /// Starts, restarts or cancels one of an account's two audits, or does nothing.
+  static void change_audit(const Numbers& arguments, Outcome& outcome) {
+    const std::string which = list(arguments.at(0) % 2);
+    const std::int64_t change = arguments.at(1) % 4;
+    const entities::Continuation audited{"audited", "[1]"};
+    if (change <= 1) outcome.tasks = {{"audit", which, audited, audited}};
+    if (change == 1 || change == 2) outcome.cancellations = {{"audit", which}};
   }
 
   void handle_account(const Event& event, Holdings& own, entities::Environment& environment,
@@ -111,9 +128,13 @@ class Bank final : public entities::Application {
                        {{"Account", to}, "advise", list(cents)},
                        {{"Account", to}, "credit", list(cents - cents / 2)}};
       outcome.timers = {{"remind", "[]", some_time(environment)}};
+      change_audit(arguments, outcome);
     } else if (method == "close") {
       outcome.sends = {{{"Account", to}, "credit", list(own.cents)}};
       outcome.deletes = true;
+      change_audit(arguments, outcome);
+    } else if (method == "audited") {
+      fail_early_version_at(arguments.at(0) % 4);
     } else if (method == "credit" || (method == "refund" && version_ > 1)) {
       fail_early_version_at(arguments.at(0));
       own.cents += arguments.at(0);
@@ -141,7 +162,7 @@ class Bank final : public entities::Application {
       outcome.tasks = {{"clear", list(own.cents), cleared, cleared}};
       own.clearing += std::exchange(own.cents, 0);
     } else {
-      const std::int64_t cents = arguments.at(1);
+      const std::int64_t cents = arguments.back();
       fail_early_version_at(cents + 2);
       own.clearing -= cents;
       outcome.sends = {
@@ -151,16 +172,18 @@ class Bank final : public entities::Application {
   }
 
   const std::uint32_t version_;
-  const entities::Schema schema_{{{"Account",
-                                   "Account",
-                                   {{"transfer", "transfer", Access::Public, kParameters},
-                                    {"deposit", "deposit", Access::Public, kParameters},
-                                    {"close", "close", Access::Public, kParameters},
-                                    {"balance", "balance", Access::Query, kParameters},
-                                    {"clock", "clock", Access::Query, kParameters}}},
-                                  {"Escrow", "Escrow"}},
-                                 {{"notify", "notify", std::chrono::milliseconds(700), 2},
-                                  {"clear", "clear", std::chrono::milliseconds(1500), 4}}};
+  const entities::Schema schema_{
+      {{"Account",
+        "Account",
+        {{"transfer", "transfer", Access::Public, kParameters},
+         {"deposit", "deposit", Access::Public, kParameters},
+         {"close", "close", Access::Public, kParameters},
+         {"balance", "balance", Access::Query, kParameters},
+         {"clock", "clock", Access::Query, kParameters}}},
+       {"Escrow", "Escrow"}},
+      {{"notify", "notify", std::chrono::milliseconds(700), 2, 1},
+       {"audit", "audit", std::chrono::seconds(5), 4, 3, std::chrono::seconds(4)},
+       {"clear", "clear", std::chrono::milliseconds(1500), 4}}};
 };
 
 class Conservation final : public agent::Promises,
@@ -180,8 +203,10 @@ class Conservation final : public agent::Promises,
     else
       states_[event.entity] = {version, seen.outcome.state};
   }
-  /// Neither moves money, but the sends share their lanes with those that do.
-  std::vector<std::string> droppable_methods() const override { return {"advise", "remind"}; }
+  /// None moves money, but the sends share their lanes with those that do.
+  std::vector<std::string> droppable_methods() const override {
+    return {"advise", "remind", "audit"};
+  }
   void restored(const std::map<entities::EntityId, entities::StoredState>& states) override {
     states_ = states;
   }

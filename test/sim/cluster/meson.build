@@ -12,9 +12,11 @@ foreach line : fs.read('campaigns.ini').split('\n')
   if line.startswith('[') and (name != 'next release' or get_option('long_tests'))
     simulator = simulators.get(name.split()[0], ovid)
     campaign = ['-B', files('campaign_test.py'), simulator, name]
+    is_slow = name in ['two levels', 'bank two levels', 'bank progress', 'bank draining versions',
+      'bank draining changes']
     if name != 'next release'
       test('campaign ' + name, python, args: campaign, timeout: 600,
-        suite: name in ['two levels', 'bank two levels', 'bank progress'] ? 'sim' : ['sim', 'quick'])
+        suite: is_slow ? 'sim' : ['sim', 'quick'])
     endif
     test('campaign ' + name + ' long', python, args: campaign,
       kwargs: long_test + {'suite': long_nightly})

@@ -11,7 +11,7 @@ APPLICATION = """import ovid
 
 steps = []
 
-@ovid.task(timeout=1, fake=FAKE)
+@ovid.task(timeout=1, fake=FAKE, LIMITS)
 def weigh(task: ovid.Task, count: int) -> int:
     return 1000
 
@@ -25,10 +25,13 @@ class Shelf(ovid.Entity):
 
     def check(self) -> None:
         ON_TIMER
-        self.run(weigh, self.items).then(self.weighed)
+        self.run(weigh, self.items).then(self.weighed)OTHERWISE
 
     def weighed(self, grams: int) -> None:
         ON_RESULT
+
+    def failed(self, reason: str) -> None:
+        pass
 
 class Cart(ovid.Entity):
     @ovid.public
@@ -47,9 +50,9 @@ ON_IMPORT
 
 
 def write_application(directory, **parts):
-    parts = {"FAKE": "[5, 7]", **parts}
-    (directory / "app.py").write_text(
-        re.sub(r"FAKE|ON_[A-Z]+", lambda found: parts.get(found[0], "pass"), APPLICATION))
+    parts = {"FAKE": "[5, 7]", "LIMITS": "", "OTHERWISE": "", **parts}
+    (directory / "app.py").write_text(re.sub(
+        r"FAKE|LIMITS|OTHERWISE|ON_[A-Z]+", lambda found: parts.get(found[0], "pass"), APPLICATION))
 
 
 def sim(directory, options, tables="", **parts):
@@ -79,7 +82,22 @@ def test_an_application_without_a_workload_passes_under_all_faults(tmp_path):
     reach({"task run twice", "recorded reply repeated"}, coverage_of(tmp_path), seeds=4)
 
 
+def test_a_task_with_one_attempt_may_run_twice_and_give_up_after_its_work(tmp_path):
+    states = {"task run twice with attempts=1", "task gave up after its work",
+              "task gave up before its work", "task asked for a delay"}
+    reach(states, coverage_of(tmp_path, LIMITS="attempts=1", OTHERWISE=".otherwise(self.failed)",
+                              FAKE="[5, 7, ovid.RetryAfter(3600)]"), seeds=2)
+
+
+@pytest.mark.parametrize("limit", ["attempts=10", "give_up_after=3600"])
+def test_a_task_gives_up_although_the_run_is_too_short_for_its_limit(tmp_path, limit):
+    done = sim(tmp_path, "--seeds 1..5 --no-shrink", LIMITS=limit)
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert re.search(r"task weigh of Shelf/[ab] gives up, and its entity would wait", done.stdout)
+
+
 @pytest.mark.parametrize("parts, finding, cause", [
+    ({"FAKE": "['heavy']"}, r"task weigh of Shelf/[ab] would be parked", "cannot be stored"),
     ({"ON_SEND": "1 // 0"}, r"Shelf/[ab] put\(\d\) would be parked", "ZeroDivisionError"),
     ({"ON_TIMER": "raise ovid.Refused('no')"}, r"check\(\) would be parked", "refused: no"),
     ({"ON_RESULT": "{}[grams]"}, r"weighed\([57]\) would be parked", "KeyError"),
