@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "entities/json_parts.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -89,7 +91,7 @@ void ApplicationState::add_effects(const Observation& handled) {
   for (const TaskCancellation& cancelled : handled.outcome.cancellations)
     std::erase_if(items_, [&](const auto& each) {
       return each->kind == Kind::Task && each->entity == own && each->name == cancelled.name &&
-             each->json == cancelled.arguments;
+             sorted_json(each->json) == sorted_json(cancelled.arguments);
     });
   std::uint64_t sequence = handled.first_sequence;
   for (const auto& [to, method, arguments] : handled.outcome.sends)

@@ -9,6 +9,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/check/task_ends.hpp"
+#include "entities/json_parts.hpp"
 #include "entities/task_steps.hpp"
 #include "entities/transaction.hpp"
 #include "harness/faults/wrong_clocks.hpp"
@@ -297,7 +298,8 @@ void EntityModel::cancel_tasks(const Observation& seen, const Step& step) {
     for (auto next = partition.tasks.begin(); next != partition.tasks.end();) {
       const auto& [sequence, task] = *next++;
       if (task.open.entity == entity && task.open.task.name == cancelled.name &&
-          task.open.task.arguments == cancelled.arguments)
+          entities::sorted_json(task.open.task.arguments) ==
+              entities::sorted_json(cancelled.arguments))
         remove_task(entity, sequence, step);
     }
     const std::string digest = entities::digest_of_task(cancelled.name, cancelled.arguments);
