@@ -27,9 +27,10 @@ type Task[A, R any] struct {
 	// outcomes. It may be nil if R is None.
 	Fake func(*Rand, Attempt, A) (R, error)
 
-	// The task gives up once Attempts of its attempts have failed, timed out or crashed, or
-	// GiveUpAfter the step that has started it; 0 means no limit. [Otherwise] then gets the last
-	// error. The work may still have happened, and even with Attempts: 1 it may happen twice.
+	// Attempts limits how many attempts may fail, time out or crash. GiveUpAfter limits the time
+	// since the step that started the task. 0 means no limit. At either limit the task gives up,
+	// and [Otherwise] gets the last error. The work may still have happened, and even with
+	// Attempts: 1 it may happen twice.
 	Attempts    int
 	GiveUpAfter time.Duration
 }

@@ -36,7 +36,7 @@ const (
 	retryAfter        = "retry_after"
 	unstorableResults = "unstorable_results"
 
-	needsNewerBox = "needs Ovid 0.6.0 or newer"
+	needsNewerBox = "needs Ovid 0.6.0 or later"
 )
 
 // An item is an entity, a call, a send, a timer or a task. Arguments, State and Result are JSON.

@@ -77,8 +77,8 @@ class Task:
             number may occur again.
         key: The key of the entity that has started the task.
         timeout: The seconds after which another attempt begins.
-        cancelled: Becomes true once nobody waits for this attempt: the task was cancelled or
-            dropped, has given up, or has ended in another attempt. A timeout does not set it.
+        cancelled: Becomes true once nobody waits for this attempt: the task was cancelled, has
+            given up, or was ended by an operator or another attempt. A timeout does not set it.
     """
 
     id: str = "test"
@@ -231,7 +231,7 @@ def task(*_: NoReturn, timeout: float | timedelta,
 
     Args:
         timeout: The seconds after which another attempt begins. The late one may still take
-            effect, so a timeout alone is never reported to the entity.
+            effect. The entity learns of a timeout only if the task then gives up.
         fake: What `ovid sim` and `ovid explore` use instead of the function. It is a list of the
             possible results, which may include ``ovid.Refused("reason")`` and a `RetryAfter`; or a
             function with the task's parameters, which returns one such result or yields several.
