@@ -1,7 +1,7 @@
 // Ovid's entities for Node.js 18 and later. ovid.d.mts documents the API, and the manual's page
 // "The worker protocol" what this file exchanges with Ovid.
 
-import { AsyncLocalStorage, createHook } from "node:async_hooks";
+import { createHook } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { existsSync, fstatSync, readFileSync, readSync, realpathSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -646,21 +646,10 @@ function reasonOf(error) {
 const refusalOrFailure = (error) =>
   isInstance(error, Refused) ? { refusal: reasonOf(error) } : failure(error);
 
-// Before these versions, AsyncLocalStorage makes a stack overflow in async code end the process.
-const [major, minor] = process.versions.node.split(".").map(Number);
-const canTraceAttempts = major >= 24 || minor >= { 20: 20, 22: 22 }[major];
-
-/** The attempt that has created the running callback or promise, if that is known. */
-const currentAttempt = new AsyncLocalStorage();
-const within = (attempt, act) => (canTraceAttempts ? currentAttempt.run(attempt, act) : act());
-
 /** One execution of a task. */
 class Attempt {
   #controller = new AbortController();
   #timer;
-  #isLate = false;
-  #stray; // This is the first failure that the attempt's own function could not catch.
-  #resolve;
 
   constructor(task, request) {
     const { task_id: id, attempt, entity_key: key, timeout = task.timeout } = request;
@@ -669,40 +658,21 @@ class Attempt {
     Object.defineProperty(first, "signal", { value: this.#controller.signal });
     attemptArguments.add(first);
     const args = [first, ...JSON.parse(request.arguments)];
-    const label = `attempt ${attempt} of task ${task.name} (${id})`;
-    Object.assign(this, { task, id, timeout, label, args });
+    Object.assign(this, { task, id, timeout, args });
   }
 
   /** Returns a promise of the reply. `execute` returns one too, which must not reject. */
   run(execute) {
-    return new Promise((resolve) => {
-      this.#resolve = resolve;
-      this.#expireIn(this.timeout * 1000);
-      within(this, execute).then(resolve);
-    }).finally(() => clearTimeout(this.#timer));
+    this.#expireIn(this.timeout * 1000);
+    return execute().finally(() => clearTimeout(this.#timer));
   }
 
   cancel() {
     this.#abort("the task was cancelled", "AbortError");
   }
 
-  /**
-   * Takes a failure of one of the attempt's callbacks or promises. The function may still return,
-   * and must then not be repeated. But it may also wait for that callback for ever, so the failure
-   * becomes the reply once the attempt has timed out.
-   */
-  blame(stray) {
-    this.#stray ??= stray;
-    this.#endIfLost();
-  }
-
-  /** Leaves the function one turn of the event loop, in which it can react to its signal. */
-  #endIfLost() {
-    if (this.#isLate && this.#stray) setImmediate(this.#stray).then(this.#resolve);
-  }
-
   #abort(message, name) {
-    within(this, () => this.#controller.abort(new DOMException(message, name)));
+    this.#controller.abort(new DOMException(message, name));
   }
 
   #expireIn(ms) {
@@ -711,18 +681,13 @@ class Attempt {
   }
 
   #expire() {
-    this.#isLate = true;
     this.#abort(`the attempt has timed out after ${this.timeout} s`, "TimeoutError");
-    this.#endIfLost();
   }
 }
 
 /** Logs an exception or a rejection that nothing has caught, which would end the process. */
 function reportStray(kind, error) {
-  const attempt = currentAttempt.getStore();
-  const stray = failure(error);
-  process.stderr.write(`${kind}${attempt ? ` in ${attempt.label}` : ""}: ${stray.traceback}\n`);
-  attempt?.blame(stray);
+  process.stderr.write(`${kind}: ${failure(error).traceback}\n`);
 }
 
 const needsNewerBox = (what) => `${what} needs Ovid 0.6.0 or later`;

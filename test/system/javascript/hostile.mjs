@@ -51,7 +51,6 @@ export const THROWN = {
   huge: () => new Error("🍵".repeat(2e6)),
 };
 
-const never = () => new Promise(() => {});
 const recurse = async () => recurse();
 
 const ACTIONS = {
@@ -65,11 +64,11 @@ const ACTIONS = {
     setTimeout(() => raise(THROWN[name]()));
     return sleep(1, "done");
   },
-  async forget(_, kind) {
-    await sleep(1);
+  async late({ signal }, kind) {
     if (kind === "timer") setTimeout(() => raise(new Error("lost timer")));
     else Promise.reject(new Error("lost promise"));
-    await never();
+    await once(signal, "abort");
+    return sleep(20, "late");
   },
   async watch({ signal }) {
     signal.addEventListener("abort", () => raise(new Error("bad listener")));

@@ -226,11 +226,9 @@ test("nothing that a task returns, throws or leaves behind ends the worker", asy
     }
   });
 
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  const skip = !(major >= 24 || minor >= { 20: 20, 22: 22 }[major]) && "Node.js is too old";
-  await t.test("a stray failure ends an attempt that has timed out", { skip }, async () => {
+  await t.test("a late result counts after a stray failure", async () => {
     for (const kind of ["timer", "promise"]) {
-      assert.equal((await run(["forget", kind], { timeout: 0.05 })).error, `Error: lost ${kind}`);
+      assert.equal((await run(["late", kind], { timeout: 0.05 })).result, '"late"');
     }
   });
 
@@ -247,7 +245,7 @@ test("nothing that a task returns, throws or leaves behind ends the worker", asy
   worker.socket.end();
   assert.deepEqual(await once(worker.child, "close"), [0, null]);
   assert.match(worker.output, /uncaught exception.*: Error: bad listener/);
-  if (!skip) assert.match(worker.output, /in attempt 2 of task act \(9\): Error: lost timer/);
+  assert.match(worker.output, /exception: Error: lost timer[^]*rejection: Error: lost promise/);
 });
 
 test("nothing that a handler throws ends the worker", async (t) => {
