@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from ._entity import Entity, NotYet
 from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
-from ._errors import explain, shortened, text_of
+from ._errors import explain, reason_of, shortened, text_of
 from ._import_record import ImportRecord
 from ._json_form import to_json
 from ._kind import Kind, LoadError, import_module, names_agent
@@ -172,7 +172,7 @@ class Application:
     def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str]:
         cls = type(error)  # isinstance() would run the error's own code.
         if issubclass(cls, Refused):
-            return End.REFUSED, text_of(error)
+            return End.REFUSED, reason_of(error)
         if issubclass(cls, NotYet) and step.read_only:
             return End.NOT_YET, text_of(error)
         if issubclass(cls, NotYet):

@@ -3,8 +3,8 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Iterable
-from typing import NoReturn
+from collections.abc import Callable, Iterable
+from typing import Any, NoReturn
 
 from . import _coverage, _native
 
@@ -18,12 +18,17 @@ def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
                                   if not each.filename.startswith(_INTERNAL))
 
 
-def text_of(error: BaseException) -> str:
+def text_of(error: BaseException, read: Callable[[Any], object] = str) -> str:
     """Returns str(error) with its surrogates escaped, even if the class has a broken __str__."""
     try:
-        return str.encode(str(error), errors="backslashreplace").decode()
+        return str.encode(str(read(error)), errors="backslashreplace").decode()
     except BaseException:
         return "<exception str() failed>"
+
+
+def reason_of(refusal: BaseException) -> str:
+    """Returns the `reason` of a Refused, which a subclass may override. It never raises."""
+    return text_of(refusal, lambda each: each.reason)
 
 
 def explain(error: BaseException) -> tuple[str, str]:

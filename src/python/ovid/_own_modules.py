@@ -1,7 +1,7 @@
 """Makes a worker's late imports find the application's directory as it was when its box started.
 
 The box takes a snapshot of the modules there, within limits. The worker imports from the snapshot,
-and from the disk only what has not changed since.
+and from the disk only what has not changed since, or what is in a directory that had no modules.
 """
 import base64
 import contextlib
@@ -12,6 +12,7 @@ import io
 import itertools
 import linecache
 import os
+import pkgutil
 import sys
 import time
 import types
@@ -38,6 +39,7 @@ class Snapshot(NamedTuple):
     time_ns: int
     inodes: dict[str, int]  # of the directories that were listed
     files: dict[str, str | None]  # the packed source of each module, if it was kept
+    unlisted: list[str]  # the directories that may have other modules than those in `files`
 
 
 class OtherCode(BaseException):
@@ -69,9 +71,20 @@ def _module_name(file: str) -> str:
     return name if dot + suffix in _SUFFIXES else ""
 
 
+def _is_foreign(directory: str) -> bool:
+    """Whether a directory of this name is for libraries or tools, and not for the application."""
+    return directory.startswith(".") or directory in _FOREIGN
+
+
+def _lineage(path: str) -> list[str]:
+    """Returns a relative path and all its parents, down to the empty path."""
+    return [path, *("/".join(each.parts) for each in Path(path).parents)]
+
+
 def take_snapshot(root: str) -> Snapshot:
     """Visits packages before other directories, and otherwise those near the root first."""
-    snapshot = Snapshot(root, time.time_ns(), {}, {})
+    snapshot = Snapshot(root, time.time_ns(), {}, {}, [])
+    real_root, unlisted = os.path.realpath(root), {""}
     entries_left, bytes_left = _ENTRIES_MAX, _BYTES_MAX
     visited: set[tuple[int, int]] = set()
     waiting = [(0, 0, "")]  # the directories on the way that are no packages, the depth, the path
@@ -90,20 +103,27 @@ def take_snapshot(root: str) -> Snapshot:
         entries_left -= len(entries)
         if directory and any(each.name in ("pyvenv.cfg", "conda-meta") for each in entries):
             continue
+        if len(entries) < _DIRECTORY_ENTRIES_MAX:
+            unlisted.remove(directory)
         for entry in entries:
             relative = os.path.join(directory, entry.name)
             with contextlib.suppress(OSError):
+                is_inside = (not entry.is_symlink()
+                             or Path(os.path.realpath(entry)).is_relative_to(real_root))
                 if _module_name(entry.name) and entry.is_file():
                     snapshot.files[relative] = None
                     size = entry.stat().st_size
-                    if entry.name.endswith(".py") and size <= min(bytes_left, _FILE_BYTES_MAX):
+                    if (is_inside and entry.name.endswith(".py")
+                            and size <= min(bytes_left, _FILE_BYTES_MAX)):
                         bytes_left -= size
                         code = zlib.compress(Path(entry).read_bytes(), 1)
                         snapshot.files[relative] = base64.b64encode(code).decode()
-                elif "." not in entry.name and entry.name not in _FOREIGN and entry.is_dir():
-                    is_package = os.path.exists(os.path.join(entry, "__init__.py"))
-                    heapq.heappush(waiting, (distance + (not is_package), depth + 1, relative))
-    return snapshot
+                elif not _is_foreign(entry.name) and entry.is_dir():
+                    unlisted.add(relative)
+                    if is_inside and "." not in entry.name:
+                        is_package = os.path.exists(os.path.join(entry, "__init__.py"))
+                        heapq.heappush(waiting, (distance + (not is_package), depth + 1, relative))
+    return snapshot._replace(unlisted=sorted(unlisted))
 
 
 class KeptLoader(importlib.machinery.SourceFileLoader):
@@ -128,13 +148,16 @@ class OwnModules:
         self.is_late = False  # The import that the box has done too is over.
         self._hooks = list(sys.path_hooks)
         # The snapshot knows that these directories have had modules, even if they are gone.
-        self.parents = {str(each) for file in snapshot.files for each in Path(file).parents}
+        self.parents = {each for file in snapshot.files for each in _lineage(file)[1:]}
+        self._unlisted = set(snapshot.unlisted)
 
     @contextlib.contextmanager
     def installed(self) -> Iterator[None]:
         """Takes over the directory for good. Imports after the end of this context are late."""
         sys.path_hooks.insert(0, self._finder_for)
         sys.path_importer_cache.clear()
+        # For a FileFinder, pkgutil would list the disk.
+        getattr(pkgutil, "iter_importer_modules").register(_Finder, _Finder.iter_modules)
         yield
         self.is_late = True
 
@@ -144,8 +167,9 @@ class OwnModules:
                       or isinstance(self.finder_on_disk(entry), zipimport.zipimporter))
         roots = self.snapshot.root, os.path.realpath(self.snapshot.root)
         for root in () if is_library else roots:
-            if path.is_relative_to(root) and _FOREIGN.isdisjoint(path.relative_to(root).parts):
-                return _Finder(self, str(path), "/".join(path.relative_to(root).parts))
+            if path.is_relative_to(root):
+                if not any(map(_is_foreign, parts := path.relative_to(root).parts)):
+                    return _Finder(self, str(path), "/".join(parts))
         raise ImportError("not a directory of the application")
 
     def finder_on_disk(self, entry: str) -> Any:
@@ -156,20 +180,33 @@ class OwnModules:
 
     def is_unchanged(self, file: str) -> bool:
         """Compares times, and the identities of directories, because a rename may swap a tree."""
-        for each in file, *("/".join(parent.parts) for parent in Path(file).parents):
-            path = os.path.join(self.snapshot.root, each)
-            if (change_ns := _change_ns(path)) is None:
-                return False
-            if (os.stat(path).st_ino != self.snapshot.inodes[each] if each in self.snapshot.inodes
-                    else change_ns >= self.snapshot.time_ns):
-                return False
-        return True
+        root, inodes = self.snapshot.root, self.snapshot.inodes
+        with contextlib.suppress(OSError):
+            if all(os.stat(os.path.join(root, each)).st_ino == inodes[each]
+                   for each in _lineage(file) if each in inodes):
+                change_ns = _change_ns(os.path.join(root, file))
+                return change_ns is not None and change_ns < self.snapshot.time_ns
+        return False
+
+    def is_generated(self, file: str) -> bool:
+        """Whether a module is where the application had none, so that a task may have written it.
+
+        A package in a new directory counts as a module of the directory above.
+        """
+        directory, name = os.path.split(file)
+        if _module_name(name) == "__init__" and directory not in self.snapshot.inodes:
+            directory = directory if directory in self._unlisted else os.path.dirname(directory)
+        return directory not in self.parents and self._unlisted.isdisjoint(_lineage(directory))
 
 
-class _Finder:
-    """The path entry finder for the application's directory, or for one below it."""
+class _Finder(importlib.machinery.FileFinder):
+    """The path entry finder for the application's directory, or for one below it.
+
+    Libraries such as pkg_resources recognize a directory by the base class of its finder.
+    """
 
     def __init__(self, modules: OwnModules, path: str, relative: str) -> None:
+        super().__init__(path)
         self._modules, self._path, self._relative = modules, path, relative
         self._on_disk: Any = None
 
@@ -186,8 +223,10 @@ class _Finder:
         spec: ModuleSpec | None = on_disk and on_disk.find_spec(name)
         found = os.path.relpath(spec.origin, self._path) if spec and spec.origin else None
         if file := known or found:
+            relative = os.path.join(self._relative, file)
             # A worker must be able to start, and no box keeps a compiled module.
-            if file == found and (self._modules.is_unchanged(os.path.join(self._relative, file))
+            if file == found and (self._modules.is_unchanged(relative)
+                                  or self._modules.is_generated(relative)
                                   or not (self._modules.is_late or file.endswith(".py"))):
                 return spec
             if known or self._modules.is_late:

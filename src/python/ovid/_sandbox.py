@@ -8,12 +8,12 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 from ._entity import E
 from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
 from ._entity_type import entity_type
-from ._errors import text_of
+from ._errors import reason_of
 from ._json_form import to_json
 from ._native import Access, Question, TaskEnd
 from ._step import StepError
 from ._task import Refused, TaskFunction
-from ._task_result import returned
+from ._task_result import is_far_too_large, returned
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -143,8 +143,8 @@ class Sandbox(Generic[E]):
 
     def _end(self, opened: _OpenTask, result: object) -> None:
         start = opened.start
-        text = (to_json(text_of(result)) if isinstance(result, Refused)
-                else start.task.signature.encode_result(result))
+        text = (to_json(reason_of(result)) if isinstance(result, Refused)
+                else "" if is_far_too_large(result) else start.task.signature.encode_result(result))
         if start.then and not isinstance(result, Refused):
             if (ended := returned(start.task, result)).end == TaskEnd.UNSTORABLE:
                 raise ValueError(f"{start.task!r} would be parked: {ended.text}")

@@ -1,9 +1,14 @@
-"""Turns whatever a task returns or raises into the end of its attempt. Nothing here raises."""
+"""Turns whatever a task returns or raises into the end of its attempt, without raising."""
 import contextlib
+import dataclasses
+import enum
+import itertools
 import json
+from collections.abc import Iterable
+from decimal import Decimal
 from typing import Any, NamedTuple
 
-from ._errors import explain, shortened, text_of
+from ._errors import explain, reason_of, shortened, text_of
 from ._json_form import to_json
 from ._native import JSON_BYTES_MAX, TaskEnd
 from ._own_modules import OtherCode
@@ -22,8 +27,44 @@ class TaskResult(NamedTuple):
     traceback: str = ""
 
 
+def _bytes_left(value: Any, budget: int) -> int:
+    """Subtracts at most the size of the value's JSON and a comma, and stops below zero."""
+    budget -= 2
+    parts: Iterable[object] = ()
+    if isinstance(value, enum.Enum):
+        value = value.value
+    if isinstance(value, (str, bytes)):
+        return budget - len(value)
+    if isinstance(value, int):
+        return budget - value.bit_length() // 8
+    if isinstance(value, Decimal):
+        return budget - len(str(value))
+    if dataclasses.is_dataclass(type(value)):
+        parts = (part for field in dataclasses.fields(value)
+                 for part in (field.name, getattr(value, field.name)))
+    elif isinstance(value, (list, tuple, set, frozenset)):
+        parts = value
+    elif isinstance(value, dict):
+        parts = itertools.chain.from_iterable(value.items())
+    for each in parts:
+        if (budget := _bytes_left(each, budget)) < 0:
+            break
+    return budget
+
+
+def is_far_too_large(value: object) -> bool:
+    """Bounds the work of encoding, because a small value with shared parts may have huge JSON."""
+    try:
+        return _bytes_left(value, JSON_BYTES_MAX + 1) < 0
+    except RecursionError:  # The encoder fails on the same path, and names the task.
+        return False
+
+
 def returned(task: TaskFunction[..., Any], value: object) -> TaskResult:
     try:
+        if is_far_too_large(value):
+            return TaskResult(TaskEnd.UNSTORABLE,
+                              f"the result has too many bytes; the limit is {JSON_BYTES_MAX}")
         data = task.signature.encode_result(value).encode()
         if JSON_BYTES_MAX < len(data) <= 3 * JSON_BYTES_MAX:  # Escapes take up to thrice as much.
             text = json.dumps(json.loads(data), ensure_ascii=False, separators=(",", ":"))
@@ -40,7 +81,7 @@ def raised(error: BaseException) -> TaskResult:
     if cause := other_code_behind(error):
         return TaskResult(TaskEnd.INTERRUPTED, _summary(text_of(cause)))
     if issubclass(type(error), Refused):  # The box shortens a reason that is too long.
-        return TaskResult(TaskEnd.REFUSED, to_json(text_of(error)[:JSON_BYTES_MAX]))
+        return TaskResult(TaskEnd.REFUSED, to_json(reason_of(error)[:JSON_BYTES_MAX]))
     summary, trace = explain(error)
     with contextlib.suppress(BaseException):  # A subclass may lack the delay.
         if isinstance(error, RetryAfter):

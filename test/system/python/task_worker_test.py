@@ -2,12 +2,15 @@
 
 The tests take the place of the box, and speak the worker protocol."""
 import contextlib
+import importlib.util
 import json
+import resource
 import shutil
 import socket
 import subprocess
 import sys
 
+import ovid
 import pytest
 from ovid import _own_modules
 from ovid._import_record import ImportRecord
@@ -15,7 +18,7 @@ from support import TIMEOUT
 
 FEATURES = ["cancel_tasks", "task_limits", "retry_after", "unstorable_results"]
 APP = '''
-import asyncio, bdb, functools, importlib, os, pkgutil, sys, threading, time, typing
+import asyncio, bdb, dataclasses, functools, importlib, os, pkgutil, sys, threading, time, typing
 import ovid
 
 LOOP = asyncio.get_event_loop()
@@ -25,10 +28,19 @@ def throw(error): raise error
 def recurse(): recurse()
 def broken(*_): raise SystemExit
 def cyclic(): return (items := [], items.append(items))[0]
+def doubled(wrap): return functools.reduce(lambda x, _: wrap(x), range(40), None)
 def late(name): return importlib.import_module(name).EDITION
 
 def hostile(base, *members):
     return type("Hostile", (base,), {each: property(broken) for each in members})(5)
+
+class SoldOut(ovid.Refused):
+    reason = "sold out"
+
+@dataclasses.dataclass
+class Pair:
+    left: typing.Any
+    right: typing.Any
 
 def careless(name):
     notes.append(name)
@@ -70,6 +82,25 @@ class A(ovid.Entity):
     def act(self, code: str) -> typing.Any:
         return eval(code)
 '''
+
+
+@ovid.task(timeout=1)
+def reserve(task: ovid.Task) -> list[str]:
+    return []
+
+
+class Order(ovid.Entity):
+    reason: str = ""
+
+    @ovid.public
+    def place(self) -> None:
+        self.run(reserve).then(self.reserved).otherwise(self.refused)
+
+    def reserved(self, items: list[str]) -> None:
+        pass
+
+    def refused(self, reason: str) -> None:
+        self.reason = reason
 
 
 class Worker(contextlib.ExitStack):
@@ -143,6 +174,8 @@ EXCEPTIONS = [
     ("throw(hostile(Exception, '__class__', '__cause__', '__notes__'))", "error", "Hostile: 5"),
     ("throw(hostile(ovid.RetryAfter, 'seconds'))", "error", "Hostile: 5 s"),
     ("throw(hostile(ovid.Refused, '__str__'))", "refusal", "<exception str() failed>"),
+    ("throw(hostile(ovid.Refused, 'reason'))", "refusal", "<exception str() failed>"),
+    ("throw(SoldOut)", "refusal", "sold out"),
     ("throw(ovid.Refused('cut \\ud83d'))", "refusal", "cut \\ud83d"),
     ("throw(ovid.Refused('x' * 10**7))", "refusal", "xxx"),
 ]
@@ -155,6 +188,7 @@ EXCEPTIONS = [
     ("'x' * (2**20 - 1)", "unstorable", "has 1048577 bytes"),
     ("'é' * 500000 + '\\ud83d'", "result", 'éé\\ud83d"'),
     ("'é' * 2**19", "unstorable", "the limit is 1048576"),
+    ("[0] * (2**19 - 1)", "result", "0,0]"),
     ("object()", "unstorable", "cannot encode a object"),
     ("float('nan')", "unstorable", "the result of task"),
     ("10**5000", "unstorable", "the result of task"),
@@ -169,6 +203,29 @@ def test_every_end_of_a_task_gets_a_reply(worker, name, code, field, text):
 @pytest.mark.parametrize("code, field, text", EXCEPTIONS)
 def test_every_exception_of_a_handler_gets_a_reply(worker, code, field, text):
     assert text in worker.handle(code)[field]
+
+
+@pytest.mark.parametrize("code", [
+    "['x' * 10**6] * 10**5", "[b'x' * 10**6] * 10**5", "[{'x' * 10**6: 0}] * 10**5",
+    "doubled(lambda x: [x, x])", "doubled(lambda x: {'a': x, 'b': x})",
+    "doubled(lambda x: Pair(x, x))"])
+def test_a_huge_result_is_not_encoded(tmp_path, code):
+    write(tmp_path, {"app.py": APP})
+    with Worker(tmp_path) as worker:
+        resource.prlimit(worker.value("os.getpid()"), resource.RLIMIT_DATA, (2**28, 2**28))
+        assert "the limit is 1048576" in worker.run(code)["unstorable"]
+
+
+def test_a_sandbox_ends_a_task_as_the_worker_does():
+    class SoldOut(ovid.Refused):
+        reason = "sold out"
+
+    order = ovid.Sandbox(Order, "k")
+    order.call(Order.place)
+    with pytest.raises(ValueError, match="parked: the result has too many bytes"):
+        order.finish(reserve, ["x" * 10**6] * 10)
+    order.finish(reserve, SoldOut())
+    assert order.state.reason == "sold out"
 
 
 def test_a_child_that_a_task_has_forked_does_not_reply(worker):
@@ -213,8 +270,9 @@ def test_the_timeout_cancels_a_coroutine(worker):
 
 
 def test_a_ping_waits_for_a_task_that_blocks_the_event_loop(worker):
-    worker.value("None", "coroutine")
-    worker.start("time.sleep(0.2) or notes.append('unblocked')", "coroutine")
+    worker.value("notes.append(threading.Event())")
+    worker.start("notes[-1].set() or time.sleep(0.2) or notes.append('unblocked')", "coroutine")
+    worker.value("(last := notes[-1]) == 'unblocked' or last.wait()")  # The task has begun.
     assert worker.ask("ping") == {} and worker.value("notes[-1]") == "unblocked"
 
 
@@ -269,6 +327,55 @@ def test_a_task_waits_for_a_module_that_the_box_has_not_kept(tmp_path, monkeypat
         assert worker.value("notes") == ["added"]
         (tmp_path / "added.py").unlink()
         assert worker.value("careless('added')", "plain", "id") == "fallback"
+
+
+def test_only_its_own_change_stops_a_module_in_an_unlisted_directory(tmp_path):
+    write(tmp_path, dict.fromkeys(["outside/d.py", "outside/e.py", "file.py"], OLD))
+    write(root := tmp_path / "v", dict.fromkeys(["lib-1.2/a.py", "lib-1.2/b.py", "one/c.py"], OLD))
+    for name, target in ("two", "one"), ("out", "../outside"), ("linked.py", "../file.py"):
+        (root / name).symlink_to(target)
+    files = _own_modules.take_snapshot(str(root)).files
+    assert {name for name, source in files.items() if source} == {"one/c.py"}
+    with Worker(root, sources=sources_of_box(root, {})) as worker:
+        write(root, dict.fromkeys(["lib-1.2/log", "two/log", "out/log", "lib-1.2/b.py",
+                                   "out/e.py"], NEW))
+        worker.value(f"sys.path.append('{root}/lib-1.2')")
+        assert worker.value("list(map(late, ['a', 'two.c', 'out.d', 'linked']))") == ["old"] * 4
+        assert all("postponed" in worker.run(f"late('{name}')") for name in ("b", "out.e"))
+
+
+def test_a_task_may_generate_modules_where_the_application_has_none(tmp_path):
+    sources = sources_of_box(tmp_path, {"protos/a.proto": "", "lib/pkg/__init__.py": OLD,
+                                        ".generated/again.py": OLD})
+    generated = {"protos": "protos/__init__.py", "protos.a": "protos/a.py", "new.b": "new/b.py",
+                 "built": "build/lib.3/built/__init__.py", "again": ".generated/again.py"}
+    released = {"top": "top.py", "added": "added/__init__.py", "lib.c": "lib/c.py",
+                "lib.pkg.d": "lib/pkg/d.py"}
+    with Worker(tmp_path, sources=sources) as worker:
+        write(tmp_path, dict.fromkeys([*generated.values(), *released.values()], NEW))
+        worker.value(f"sys.path.extend(['{tmp_path}/build/lib.3', '{tmp_path}/.generated'])")
+        assert [worker.value(f"late('{name}')") for name in generated] == ["new"] * len(generated)
+        assert all("postponed" in worker.run(f"late('{name}')") for name in released)
+
+
+@pytest.mark.parametrize("target", ["", "vendor/"])
+@pytest.mark.parametrize("library, code, expected", [
+    ("pkg_resources", "get_distribution('thing').version", "1.2"),
+    ("pkg_resources", "resource_string('thing', 'data').decode()", "text"),
+    ("importlib.metadata", "version('thing')", "1.2"),
+    ("importlib.resources", "files('thing').joinpath('data').read_text()", "text"),
+    ("pkgutil", "iter_modules(__import__('thing').__path__).__next__()[0].path[-5:]", "thing"),
+])
+def test_libraries_find_a_vendored_distribution(tmp_path, target, library, code, expected):
+    if not importlib.util.find_spec(library):
+        pytest.skip(f"{library} is not installed")
+    sources = sources_of_box(tmp_path, {
+        f"{target}thing/__init__.py": "", f"{target}thing/part.py": "",
+        f"{target}thing/data": "text",
+        f"{target}thing-1.2.dist-info/METADATA": "Name: thing\nVersion: 1.2\n"})
+    with Worker(tmp_path, sources=sources) as worker:
+        worker.value(f"sys.path.append('{tmp_path}/vendor')")
+        assert worker.value(f"importlib.import_module('{library}').{code}") == expected
 
 
 def test_a_box_keeps_no_libraries_and_survives_odd_directories(tmp_path):
