@@ -249,7 +249,8 @@ class Entity:
         if not isinstance(task, TaskFunction):
             raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
         self._ovid.check_member(task, task.name)
-        self._ovid.tasks.append(start := TaskStart(task, task.signature.encode(args, kwargs)))
+        start = TaskStart(task, task.signature.canonical_forms(args, kwargs, sorts=False)[0])
+        self._ovid.tasks.append(start)
         return Started(self, start)
 
     def delete(self) -> None:

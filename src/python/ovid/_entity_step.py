@@ -147,10 +147,11 @@ class Step:
                     named: Mapping[str, Any]) -> None:
         self.check("cancel")
         self.check_member(task, task.name)
-        # Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as
-        # a list of pairs.
-        forms = task.signature.canonical_forms(values, named)
-        forms.append(task.signature.encode(values, named))
+        # Earlier code may have had fewer parameters, a box cannot sort a dict that is stored as a
+        # list of pairs, and Ovid 0.5.0 has stored 1 for the float 1.0.
+        forms = [*task.signature.canonical_forms(values, named),
+                 *task.signature.canonical_forms(values, named, sorts=False),
+                 task.signature.encode(values, named)]
         added = [(task, each) for each in dict.fromkeys(forms)]
         self.tasks = [each for each in self.tasks if not each.is_cancelled_by(added)]
         self.cancellations += added

@@ -73,10 +73,11 @@ class Form:
             self._read(plain)
         return _reshaped(self.hint, plain, False) if self._has_records else plain
 
-    def canonical(self, plain: Any) -> Any:
-        """Returns the JSON of the same value, with its dicts sorted."""
+    def canonical(self, plain: Any, sorts: bool = True) -> Any:
+        """Returns the JSON of the same value, with its dicts sorted if `sorts`."""
         value = self.read(from_json(to_json(plain)))
-        _sort_dicts(value)
+        if sorts:
+            _sort_dicts(value)
         return self.write(value)
 
 

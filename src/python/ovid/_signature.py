@@ -119,15 +119,16 @@ class Signature:
         return to_json([given[name] if name in given else from_json(default or "")
                         for name, _, default in self.parameters[skip:]])
 
-    def canonical_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
-        """Like `encode`, but equal arguments give equal text.
+    def canonical_forms(self, values: Sequence[Any], named: Mapping[str, Any],
+                        sorts: bool = True) -> list[str]:
+        """Like `encode`, but equal arguments give equal text. Only `sorts` reorders dicts.
 
         The first form has all arguments. Each further one leaves out another default at the end,
         as code without that parameter would. So the last stays the same when a parameter is added.
         """
         given = self.by_name(values, named)
         texts = [default or "" if name not in given else
-                 to_json(given[name] if form.exact else form.canonical(given[name]))
+                 to_json(given[name] if form.exact else form.canonical(given[name], sorts))
                  for name, form, default in self.parameters]
         forms = [f"[{','.join(texts)}]"]
         while texts and texts.pop() == self.parameters[len(texts)].default:
