@@ -1,6 +1,6 @@
 #pragma once
 
-// Tells whatever stops a box by how much draining may prolong that.
+// How much longer a box may take to stop because it drains, for `ovid deploy` and `ovid grid`.
 
 #include <algorithm>
 #include <chrono>

@@ -34,7 +34,7 @@ class TaskWorker final : public entities::TaskRunner {
   void stop() { is_stopped_ = true; }
   void work(base::Time now);
   base::Time deadline() const;
-  /// Returns those of the shared worker.
+  /// Returns the restarts of the shared worker.
   const Restarts& restarts() const { return restarts_; }
   /// Returns why some tasks have to wait, each as the rest of a sentence about the worker.
   std::vector<std::string> warnings(base::Time now) const;

@@ -152,7 +152,7 @@ void describe_limits(entities::Schema::Task& task, const nlohmann::json& describ
     constexpr std::uint32_t kAttemptsMax = std::numeric_limits<std::uint32_t>::max();
     if (!attempts.is_number_integer() || attempts < 1 || attempts > kAttemptsMax)
       throw std::runtime_error(
-          fmt::format("task {} has the attempts {}; expected an integer from 1 to {}", task.name,
+          fmt::format("task {}: attempts is {}; expected an integer from 1 to {}", task.name,
                       base::shown(attempts.dump()), kAttemptsMax));
     task.attempts = attempts.get<std::uint32_t>();
   }
@@ -161,8 +161,8 @@ void describe_limits(entities::Schema::Task& task, const nlohmann::json& describ
   task.give_up_after = protocol_duration(seconds.is_number() ? seconds.get<double>() : 0);
   if (*task.give_up_after <= base::Duration() || *task.give_up_after > entities::kDelayMax)
     throw std::runtime_error(fmt::format(
-        "task {} has the give_up_after {}; expected positive seconds, and at most 100 years",
-        task.name, base::shown(seconds.dump())));
+        "task {}: give_up_after is {}; expected positive seconds, and at most 100 years", task.name,
+        base::shown(seconds.dump())));
 }
 
 std::optional<entities::Continuation> continuation_in(const nlohmann::json& next, bool is_checked) {

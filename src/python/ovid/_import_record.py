@@ -52,7 +52,7 @@ class _PinnedFinder:
 
 @contextlib.contextmanager
 def reproduced(packed: str | None) -> Iterator[None]:
-    """Repeat the import that an ImportRecord has seen within this context.
+    """Within this context, an import repeats the one that an ImportRecord has seen.
 
     Later imports get the box's modules too, or raise OtherCode.
     """

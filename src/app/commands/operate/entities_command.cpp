@@ -478,12 +478,15 @@ class EntitiesCommand {
     const std::string subject = base::shown(options_.subject);
     const bool has_id = filter_.sequence != 0;
     if (options_.action == EntitiesAction::Retry)
-      return fmt::format("no parked event matches {}, and no parked task", subject);
+      return fmt::format("no parked event or task matches {}", subject);
     if (options_.action == EntitiesAction::Refuse)
       return has_id ? "no open task matches " + subject
                     : fmt::format("no parked task matches {}; refuse another by its id", subject);
     if (has_id) return "no parked event, task, send or timer matches " + subject;
-    return fmt::format("no parked event matches {}; --sends and --timers drop those", subject);
+    return fmt::format(
+        "no parked event or task matches {}; to drop pending sends or timers, pass --sends or "
+        "--timers",
+        subject);
   }
 
   const OperatorOptions& options_;
