@@ -441,8 +441,9 @@ const TaskModel* EntityModel::open_task(const entities::TaskAttempt& attempt) co
 
 bool EntityModel::has_parked_tasks() const {
   return std::ranges::any_of(partitions_, [](const auto& partition) {
-    return std::ranges::any_of(partition.second.tasks,
-                               [](const auto& each) { return each.second.may_be_parked(); });
+    return std::ranges::any_of(partition.second.tasks, [](const auto& each) {
+      return each.second.is_awaited && each.second.may_be_parked();
+    });
   });
 }
 

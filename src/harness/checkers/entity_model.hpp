@@ -70,6 +70,7 @@ class EntityModel {
   const TaskModel* open_task(const entities::TaskAttempt& attempt) const;
   /// Returns when the task with this id has left the outbox, if it has.
   std::optional<base::Time> end_of(const std::string& id) const { return started_.at(id).ended; }
+  /// Only the tasks that the run waits for count.
   bool has_parked_tasks() const;
   /// Describes some work that the run waits for.
   std::optional<std::string> pending() const;

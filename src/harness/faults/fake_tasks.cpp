@@ -37,6 +37,8 @@ constexpr std::array kTaskFaultStates{"task attempt failed",
 
 /// Later attempts have no faults, since their back-off would outlast the run.
 constexpr std::uint32_t kFaultyAttemptsMax = 4;
+/// These odds are the same in all seeds, because an application may run few tasks with limits.
+constexpr std::uint64_t kLimitFaultOdds = 5;
 /// An attempt hangs only if its timeout passes within this time after the faults have ended.
 constexpr base::Duration kHangOverrunMax = std::chrono::seconds(10);
 constexpr base::Duration kLongAttemptMax = std::chrono::seconds(5);
@@ -131,13 +133,14 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
   }
 
   std::optional<TaskFault> draw_fault(const entities::TaskAttempt& attempt) {
-    if (!has_faults() || attempt.number > kFaultyAttemptsMax || all_.random_(all_.fault_odds_) != 0)
-      return std::nullopt;
-    const bool may_hang = now() + attempt.timeout < quiet() + kHangOverrunMax;
-    std::size_t drawn = all_.random_(kTaskFaultStates.size() - (may_hang ? 0 : 1));
-    // Only an interruption repeats such a task, which its author may least expect.
-    if (declaration_of(attempt).attempts == 1U && all_.random_(2) == 0)
-      drawn = static_cast<std::size_t>(TaskFault::IsInterruptedLate);
+    if (!has_faults() || attempt.number > kFaultyAttemptsMax) return std::nullopt;
+    auto drawn = static_cast<std::size_t>(TaskFault::IsInterruptedLate);
+    // Only an interruption repeats a task with one attempt, which its author may least expect.
+    if (declaration_of(attempt).attempts != 1U || all_.random_(kLimitFaultOdds) != 0) {
+      if (all_.random_(all_.fault_odds_) != 0) return std::nullopt;
+      const bool may_hang = now() + attempt.timeout < quiet() + kHangOverrunMax;
+      drawn = all_.random_(kTaskFaultStates.size() - (may_hang ? 0 : 1));
+    }
     note(kTaskFaultStates.at(drawn), attempt);
     return static_cast<TaskFault>(drawn);
   }
@@ -162,7 +165,7 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
                                  entities::kSimulatedTaskError};
     if (fault == TaskFault::Fails || fault == TaskFault::IsInterrupted) return failure;
     if (!task.result && !fault && has_faults() && declaration_of(attempt).may_give_up() &&
-        all_.random_(all_.fault_odds_) == 0) {
+        all_.random_(kLimitFaultOdds) == 0) {
       const bool has_worked = all_.random_(2) == 0 && execute(attempt, task).is_final();
       note(has_worked ? "task gave up after its work" : "task gave up before its work", attempt);
       return give_up(attempt, task);

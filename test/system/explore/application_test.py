@@ -314,7 +314,7 @@ def ask(task: ovid.Task) -> int: ...
 def test_a_task_with_limits_may_give_up_and_a_cancelled_one_has_no_result(service):
     task = """
 @ovid.task(timeout=1, attempts=5,
-           fake=lambda task: [ovid.RetryAfter(9) if task.attempt < 3 else 2])
+           fake=lambda task: ovid.RetryAfter(9) if task.attempt < 3 else 2)
 def ask(task: ovid.Task) -> int: ...
 """
     start = "self.run(ask).then(self.got).otherwise(self.failed)"
@@ -324,7 +324,7 @@ def ask(task: ovid.Task) -> int: ...
 
 
 def test_a_result_that_cannot_be_stored_is_no_mistake_if_nobody_takes_it(service):
-    task = "@ovid.task(timeout=1, fake=['one'])\ndef ask(task: ovid.Task) -> int: ..."
+    task = "@ovid.task(timeout=1, fake=lambda task: 'one')\ndef ask(task: ovid.Task) -> int: ..."
     assert final_counts(service, "self.run(ask)", task) == {0}
 
 
@@ -374,7 +374,7 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
      "@ovid.task(timeout=1, give_up_after=3600, fake=[1])\ndef ask(task: ovid.Task) -> int: ...",
      "the task Box/a ask() gives up, and its entity would wait forever"),
     ("self.run(ask).then(self.got)",
-     "@ovid.task(timeout=1, fake=['one'])\ndef ask(task: ovid.Task) -> int: ...",
+     "@ovid.task(timeout=1, fake=lambda task: 'one')\ndef ask(task: ovid.Task) -> int: ...",
      "the task Box/a ask() would be parked, because the result of its fake cannot be stored"),
     ("self.run(ask)",
      "@ovid.task(timeout=1, fake=[ovid.RetryAfter(1)])\ndef ask(task: ovid.Task) -> int: ...",

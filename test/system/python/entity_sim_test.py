@@ -97,7 +97,8 @@ def test_a_task_gives_up_although_the_run_is_too_short_for_its_limit(tmp_path, l
 
 
 @pytest.mark.parametrize("parts, finding, cause", [
-    ({"FAKE": "['heavy']"}, r"task weigh of Shelf/[ab] would be parked", "cannot be stored"),
+    ({"FAKE": "lambda task, count: 'heavy'"}, r"task weigh of Shelf/[ab] would be parked",
+     "cannot be stored"),
     ({"ON_SEND": "1 // 0"}, r"Shelf/[ab] put\(\d\) would be parked", "ZeroDivisionError"),
     ({"ON_TIMER": "raise ovid.Refused('no')"}, r"check\(\) would be parked", "refused: no"),
     ({"ON_RESULT": "{}[grams]"}, r"weighed\([57]\) would be parked", "KeyError"),
