@@ -45,8 +45,7 @@ class Observer {
   virtual void observed(const Observation& observation, std::uint32_t version) = 0;
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
-  /// Returns the methods whose sends and timers a simulated operator may drop, and the tasks that
-  /// it may drop or refuse.
+  /// Returns the methods and tasks whose pending work a simulated operator may drop or refuse.
   virtual std::vector<std::string> droppable_methods() const { return {}; }
   /// A restore has replaced the states of all entities by these.
   virtual void restored(const std::map<EntityId, StoredState>& states) = 0;

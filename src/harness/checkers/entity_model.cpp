@@ -100,10 +100,11 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
-  std::optional<Observation::Kind> due_end = follow_request(step);
+  constexpr auto kNoEnd = Observation::Kind::Handled;
+  Observation::Kind due_end = follow_request(step).value_or(kNoEnd);
   for (const Observation& seen : step.observations) {
     if ((seen.kind == Observation::Kind::Ended || seen.kind == Observation::Kind::GaveUp) &&
-        std::exchange(due_end, std::nullopt) != seen.kind)
+        std::exchange(due_end, kNoEnd) != seen.kind)
       violate("a task of {} has {}", text_of(seen.message.from),
               seen.kind == Observation::Kind::GaveUp
                   ? "given up twice, or although it has reached no limit"
@@ -128,7 +129,7 @@ void EntityModel::follow(const Step& step) {
     apply(seen, step, caused);
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
-  if (due_end)
+  if (due_end != kNoEnd)
     violate("a task goes on, although it has {}",
             due_end == Observation::Kind::GaveUp ? "reached its limit" : "returned");
   const auto is_outgoing = [](std::string_view key) {
