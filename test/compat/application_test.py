@@ -232,6 +232,41 @@ class KeysOfLevel5(unittest.TestCase):
         wait_until(lambda: post("snapshot/add", "added", count=1) == (200, -2), "a key to expire")
 
 
+class TasksOfLevel5(unittest.TestCase):
+    """A paused application with a dropped send, and with tasks that are parked, wait for ten days,
+    or give up after thirty. Its tasks succeed once the file "repaired" exists."""
+
+    def test_they_keep_their_progress_in_a_directory_and_a_backup(self):
+        if not has_feature("http"):
+            self.skipTest("this build has no HTTP gateway")
+        for is_restored in False, True:
+            with self.subTest(is_restored), unpacked("tasks", LEVEL_5) as (service, expected):
+                (service.directory / "repaired").touch()
+                set_date(service, expected["unix_time"] + 11 * DAY)
+                service.start("a")
+                wait_until(lambda: service.status()["level"] == 5, "the box")
+                if is_restored:
+                    service.check("restore", service.file, "it", "it.backup", "--delete-data")
+                service.check("resume", service.file, "it")
+                self.check_tasks(service)
+                service.stop("a")
+                set_date(service, expected["unix_time"] + 31 * DAY)
+                service.start_all()
+                self.assertEqual(read("expiring", 1),
+                                 "gave up after 1 failed attempt: RetryAfter: busy (tasks.py:16)")
+
+    def check_tasks(self, service):
+        self.assertEqual(read("delayed", 1), "sent in attempt 2")
+        self.assertEqual(post("loop/note"), (200, None))
+        self.assertEqual(read("loop", 1), "noted")
+        self.assertEqual(len(entities(service, "parked")), 3)
+        self.assertEqual(post("unread/withdraw"), (200, None))
+        self.assertEqual([read(key) for key in ("unstorable", "crashing", "expiring")], [""] * 3)
+        service.check("entities", service.file, "it", "retry", "--all")
+        self.assertEqual([read(key, 1) for key in ("unstorable", "crashing")],
+                         ["sent in attempt 2", "sent in attempt 5"])
+
+
 class Worker(Application):
     def test_with_todays_library_it_passes_its_unit_tests_and_opens_its_directories(self):
         self.renew_library()
