@@ -39,6 +39,8 @@ constexpr std::array kTaskFaultStates{"task attempt failed",
 constexpr std::uint32_t kFaultyAttemptsMax = 4;
 /// These odds are the same in all seeds, because an application may run few tasks with limits.
 constexpr std::uint64_t kLimitFaultOdds = 5;
+/// In one of so many consecutive seeds, the first task of each name that has limits gives up.
+constexpr std::uint64_t kGivingUpSeeds = 3;
 /// An attempt hangs only if its timeout passes within this time after the faults have ended.
 constexpr base::Duration kHangOverrunMax = std::chrono::seconds(10);
 constexpr base::Duration kLongAttemptMax = std::chrono::seconds(5);
@@ -165,7 +167,9 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
                                  entities::kSimulatedTaskError};
     if (fault == TaskFault::Fails || fault == TaskFault::IsInterrupted) return failure;
     if (!task.result && !fault && has_faults() && declaration_of(attempt).may_give_up() &&
-        all_.random_(kLimitFaultOdds) == 0) {
+        (all_.random_(kLimitFaultOdds) == 0 ||
+         (run_.seed % kGivingUpSeeds == 0 && !all_.have_given_up_.contains(attempt.name)))) {
+      all_.have_given_up_.insert(attempt.name);
       const bool has_worked = all_.random_(2) == 0 && execute(attempt, task).is_final();
       note(has_worked ? "task gave up after its work" : "task gave up before its work", attempt);
       return give_up(attempt, task);

@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "entities/task_runner.hpp"
@@ -64,6 +65,7 @@ class FakeTasks final : public Plugin {
   const std::uint64_t long_odds_;                                   // the same
   std::map<std::string, Process> processes_;                        // the latest of each box
   std::map<std::pair<std::string, std::string>, FakedTask> tasks_;  // by agent and id
+  std::set<std::string> have_given_up_;                             // names of tasks
 };
 
 }  // namespace ovid::harness

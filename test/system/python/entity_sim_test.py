@@ -91,7 +91,7 @@ def test_a_task_with_one_attempt_may_run_twice_and_give_up_after_its_work(tmp_pa
 
 @pytest.mark.parametrize("limit", ["attempts=10", "give_up_after=3600"])
 def test_a_task_gives_up_although_the_run_is_too_short_for_its_limit(tmp_path, limit):
-    done = sim(tmp_path, "--seeds 1..5 --no-shrink", LIMITS=limit)
+    done = sim(tmp_path, "--seeds 3..3 --no-shrink", LIMITS=limit)
     assert done.returncode == 1, done.stdout + done.stderr
     assert re.search(r"task weigh of Shelf/[ab] gives up, and its entity would wait", done.stdout)
 
