@@ -166,7 +166,10 @@ def test_no_entity_loses_its_task_without_a_warning(operator):
     operator.fails(0, f"it refuse {task}` instead", "entities", "drop", task)
     operator.fails(1, "no open task", "entities", "refuse", task)
     operator.fails(0, "no `otherwise`", "entities", "refuse", start("a/measure"))
-    assert "may wait for ever" in operator.answers("n", "drop", start("a/ship"))
+    task = start("a/ship")
+    with pytest.raises(subprocess.CalledProcessError):
+        operator.answers("n\nn", "drop", task)
+    assert "may wait for ever" in operator.answers("n\ny", "drop", task)
     assert operator.read("a") == []
     shown = operator.answers("y", "drop", start("a/ship"))
     assert "Refuse it instead" in shown and "for ever" not in shown

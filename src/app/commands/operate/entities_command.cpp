@@ -99,10 +99,11 @@ class Unanswered {
     if (count_ == 0) return;
     std::string advice = "the task has no `otherwise` that a refusal could call";
     if (first_.cause == entities::Event::Cause::Result)
-      advice = "`retry` instead of `drop` would have run " + first_.method + " again";
+      advice = "`retry` instead of `drop` would have called `" + first_.method + "` again";
     else if (!first_.otherwise.empty())
-      advice = fmt::format("`ovid entities FILE {} refuse {}` instead of `drop` would have run {}",
-                           options.agent, item_id(first_), first_.otherwise);
+      advice =
+          fmt::format("`ovid entities FILE {} refuse {}` instead of `drop` would have called `{}`",
+                      options.agent, item_id(first_), first_.otherwise);
     const std::string warning = fmt::format(
         "warning: {} will never learn how its task has ended, and may wait for ever; {}",
         entities::path_of(first_.entity), advice);
@@ -397,12 +398,14 @@ class EntitiesCommand {
     if (is_timer || count_of(Visit::Subject::Messages) > 0)
       return drop_pending(is_timer, !is_timer);
     if (!options_.yes && is_interactive())
-      for (const Item& task : items(Visit::Subject::Tasks))
-        if (!task.otherwise.empty() &&
-            confirms(base::on_one_line(
-                fmt::format("{} waits for this task. Refuse it instead, so that {} runs?",
-                            entities::path_of(task.entity), task.otherwise))))
+      for (const Item& task : items(Visit::Subject::Tasks)) {
+        if (task.otherwise.empty()) continue;
+        const std::string entity = base::on_one_line(entities::path_of(task.entity));
+        if (confirms(fmt::format("{} waits for this task. Refuse it instead, which calls `{}`?",
+                                 entity, base::on_one_line(task.otherwise))))
           return refuse_tasks();
+        require_confirmation(fmt::format("Drop it without telling {}?", entity));
+      }
     for (const Visit::Subject subject : {Visit::Subject::Parked, Visit::Subject::Tasks})
       discard(request_for(subject, Visit::Action::Drop));
     return end_discarding();
@@ -482,7 +485,7 @@ class EntitiesCommand {
     if (options_.action == EntitiesAction::Refuse)
       return has_id ? "no open task matches " + subject
                     : fmt::format("no parked task matches {}; refuse another by its id", subject);
-    if (has_id) return "no parked event, task, send or timer matches " + subject;
+    if (has_id) return "no task, send, timer or parked event matches " + subject;
     return fmt::format(
         "no parked event or task matches {}; to drop pending sends or timers, pass --sends or "
         "--timers",
