@@ -37,15 +37,17 @@ std::optional<entities::Observation::Kind> TaskModel::follow(const Report& repor
   return std::nullopt;
 }
 
-/// A result may be reported with the number of a later attempt, which it has overtaken.
+/// A result may be reported with the number of a later attempt, which it has overtaken. A former
+/// leader reports a crash as a plain failure.
 const FakedAttempt& TaskModel::attempt_behind(const Report& report) const {
+  using End = entities::TaskResult::End;
   const entities::TaskResult& result = report.finish.result;
-  const bool may_be_timeout =
-      result.end == entities::TaskResult::End::Failed && !result.retry_after;
+  const bool may_be_timeout = result.end == End::Failed && !result.retry_after;
   if (report.real)
     for (const FakedAttempt& each : report.real->attempts) {
       if (!result.is_final() && each.started.number != report.finish.attempt) continue;
       if (each.result && checked_result(*each.result) == result) return each;
+      if (may_be_timeout && each.result && each.result->end == End::Crashed) return each;
       if (may_be_timeout && each.may_have_timed_out(report.latest)) return each;
     }
   throw EntityViolation(fmt::format("no attempt of {} has had the end that is reported: {}", text(),
@@ -63,11 +65,19 @@ bool TaskModel::has_expired(const Report& report) const {
   return true;
 }
 
-/// Each attempt counts at most once, and not at all while the task is parked.
+/// Each attempt counts at most once as a failure and once as a crash, which may follow its timeout.
+/// Nothing counts while the task is parked.
 bool TaskModel::fails_for_good(const Report& report, const FakedAttempt& attempt) {
   using End = entities::TaskResult::End;
   const entities::TaskResult& result = report.finish.result;
-  if (report.finish.attempt <= progress.attempts || is_parked(report.version)) return false;
+  if (is_parked(report.version)) return false;
+  if (result.end == End::Crashed && report.finish.attempt > progress.crashed_attempt) {
+    if (progress.crashed_code >> kCodeHashBits != report.version) progress.crashes = 0;
+    progress.crashed_code = std::uint64_t{report.version} << kCodeHashBits;
+    progress.crashed_attempt = report.finish.attempt;
+    ++progress.crashes;
+  }
+  if (report.finish.attempt <= progress.attempts) return false;
   progress.attempts = report.finish.attempt;
   if (const auto& asked = result.retry_after) {
     const base::Time until = attempt.answered + *asked - *asked / FakedAttempt::kDriftDivisor;
@@ -75,11 +85,6 @@ bool TaskModel::fails_for_good(const Report& report, const FakedAttempt& attempt
   }
   if (result.end == End::Interrupted) return false;
   ++progress.failures;
-  if (result.end == End::Crashed) {
-    if (progress.crashed_code >> kCodeHashBits != report.version) progress.crashes = 0;
-    progress.crashed_code = std::uint64_t{report.version} << kCodeHashBits;
-    ++progress.crashes;
-  }
   return report.declared.attempts && progress.failures >= *report.declared.attempts;
 }
 
