@@ -94,8 +94,10 @@ void TaskQueue::work(const View& shard) {
 
 void TaskQueue::follow(const View& shard) {
   const std::uint64_t changes = usage_of(shard.committed, Space::TaskIndex).changes;
-  if (std::exchange(changes_, changes) != changes) unswept_ = tasks_.size();
-  if (!clock_ || clock_->elapsed != shard.elapsed) {
+  const bool has_changed = std::exchange(changes_, changes) != changes;
+  if (has_changed) unswept_ = tasks_.size();
+  // A step may have counted a delay from this same elapsed time, however old that is.
+  if (!clock_ || has_changed || clock_->elapsed != shard.elapsed) {
     // A new leader lags until it has read its voters' clocks, and so derives late deadlines.
     if (clock_ &&
         shard.elapsed - clock_->elapsed > box_.now() - clock_->seen_at + kTaskPollInterval)

@@ -65,7 +65,7 @@ class TaskQueue {
     TaskTurns ready{};
     std::size_t held = 0;
   };
-  /// The shard's elapsed time, with the time at which this box first saw it.
+  /// The shard's elapsed time, as it was at `seen_at` by the clock of this box.
   struct Clock {
     base::Duration elapsed{};
     base::Time seen_at{};

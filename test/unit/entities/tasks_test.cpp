@@ -184,6 +184,22 @@ TEST_F(EntityTasks, ARequestedDelayHoldsForANewLeaderThatBeginsWithAnOldTimestam
   EXPECT_EQ(starts(), 2U);
 }
 
+TEST_F(EntityTasks, ARequestedDelayCountsFromItsReportAlthoughTheShardsTimeHasStoodStill) {
+  base::Duration lost{};
+  parts.now = [&] { return base::Time(shard.elapsed + lost); };
+  fail_over();
+  begin("a");
+  work(shard.served);
+  lost = 150ms;
+  runner->attempts[0].second({End::Failed, "429", 100ms});
+  work(shard.served);
+  serve_requests();
+  work(shard.served);
+  EXPECT_EQ(starts(), 1U);
+  run_for(200ms);
+  EXPECT_EQ(starts(), 2U);
+}
+
 TEST_F(EntityTasks, CancellingRemovesOnlyMatchingTasksAndSignalsTheirAttempts) {
   declared().concurrency = 3;
   begin("a", "[1]");

@@ -70,14 +70,17 @@ class EntityRelay : public testing::Test, public cluster::Calls {
   void repeat_reply(const std::string& text) {
     clients_.at(last_client_)({cluster::Outcome::Replied, text});
   }
+  void serve_requests() {
+    for (const auto& [client, request] : std::exchange(open_, {})) {
+      cluster::Result result{cluster::Outcome::Replied, shard.request(std::string_view(request))};
+      if (loses_replies) result = {cluster::Outcome::Unknown};
+      if (clients_.contains(client)) clients_.at(client)(result);
+    }
+  }
   void run_for(base::Duration duration) {
     for (const base::Duration end = shard.elapsed + duration; shard.elapsed < end;) {
       work(shard.served);
-      for (const auto& [client, request] : std::exchange(open_, {})) {
-        cluster::Result result{cluster::Outcome::Replied, shard.request(std::string_view(request))};
-        if (loses_replies) result = {cluster::Outcome::Unknown};
-        if (clients_.contains(client)) clients_.at(client)(result);
-      }
+      serve_requests();
       shard.advance(std::chrono::milliseconds(50));
     }
   }
