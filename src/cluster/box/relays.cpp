@@ -88,9 +88,8 @@ bool Relays::may_start_tasks(GroupId group, Running& running) {
     const ReplicaStatus* status = status_of(box_.up, peer.first, group);
     const SlotSet& claimed = claims_in(peer.second.claims, running.agent).slots;
     return (status && status->leads) || std::ranges::any_of(claimed, [&](agent::SlotRange theirs) {
-             return std::ranges::any_of(running.claimed, [theirs](agent::SlotRange own) {
-               return own.first < theirs.end && theirs.first < own.end;
-             });
+             return std::ranges::any_of(
+                 running.claimed, [theirs](agent::SlotRange own) { return overlap(own, theirs); });
            });
   });
   running.contested_until =

@@ -70,7 +70,7 @@ class Relay {
     const table::Table& committed;
     const SlotSet& served;
     const TaskClaims& claims;  ///< of all boxes, and without slots
-    base::Duration elapsed{};  ///< the shard's latest timestamp
+    base::Duration elapsed{};  ///< a lower bound on the shard's elapsed time
     base::Duration drain_time{};
     bool starts_tasks = true;  ///< This is false while `claims` may be incomplete.
     bool is_draining = false;  ///< The relay hands over all tasks, for good.
