@@ -223,8 +223,8 @@ func (c *codec) encode(name string, v reflect.Value) (string, error) {
 	return e.String(), nil
 }
 
-// encodeResult is like encode, for a task's result. It stops at the limit of the size, because a
-// small value with shared pointers can have more JSON than the machine has memory.
+// encodeResult is like encode, for a task's result. It stops at the size limit, because a small
+// value with shared pointers can expand to more JSON than fits in memory.
 func (c *codec) encodeResult(name string, v reflect.Value) (string, error) {
 	e := encoder{limited: true}
 	switch err := e.value(c, v, 0); {
@@ -252,8 +252,8 @@ type encoder struct {
 func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
 
 // reserve returns an error if that many further bytes would exceed the limit.
-func (e *encoder) reserve(bytes int) error {
-	if e.pending += bytes; e.isFull() {
+func (e *encoder) reserve(size int) error {
+	if e.pending += size; e.isFull() {
 		return errors.New(": the value is too large")
 	}
 	return nil

@@ -274,7 +274,7 @@ func (done *effects) check() error {
 	}
 	for _, sent := range done.Sends {
 		key := sent.EntityKey
-		if key == "" || len(key) > 1024 || strings.IndexFunc(key, isUnprintable) >= 0 {
+		if key == "" || len(key) > keyBytesMax || strings.IndexFunc(key, isUnprintable) >= 0 {
 			return fmt.Errorf("cannot send to %s.%s: invalid key %.40q; expected 1 to 1,024 bytes "+
 				"without control characters", sent.EntityType, sent.Method, key)
 		}

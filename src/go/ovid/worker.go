@@ -22,11 +22,13 @@ import (
 
 // This file has the worker's side of Ovid's worker protocol.
 const (
-	protocol     = 1
-	socketFD     = 3
-	lineBytesMax = 64 << 20
-	logBytesMax  = 64 << 10
-	textBytesMax = 16 << 10 // of an error or a traceback
+	protocol        = 1
+	socketFD        = 3
+	lineBytesMax    = 64 << 20
+	logBytesMax     = 64 << 10
+	textBytesMax    = 16 << 10 // of an error or a traceback
+	keyBytesMax     = 1024
+	cutRefusalBytes = 4096 // A box cuts a huge refusal to the same size.
 )
 
 // A box lists these features in hello. An older box lacks them, and would ignore their fields.
@@ -386,7 +388,7 @@ func (p *program) adapt(rep *reply) {
 		*text = truncated(*text, textBytesMax)
 	}
 	if rep.Refusal != nil && len(*rep.Refusal) > jsonBytesMax {
-		*rep.Refusal = Refused(truncated(string(*rep.Refusal), 4096)) // Ovid would do the same.
+		*rep.Refusal = Refused(truncated(string(*rep.Refusal), cutRefusalBytes))
 	}
 }
 
