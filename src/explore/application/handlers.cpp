@@ -25,7 +25,7 @@ constexpr std::uint64_t kRecheckFactor = 8;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kFakeChoicesMax = 1000;
-/// A fake that asks for a delay is tried with the numbers of so many attempts.
+/// A fake that keeps asking for a delay gets at most this many attempts.
 constexpr std::uint32_t kFakeAttemptsMax = 10;
 
 /// Gives a fake the time of another environment, and one combination of choices. It borrows both.

@@ -89,7 +89,7 @@ class AttemptChecker final : public Plugin {
     least = std::min(least, time);
   }
 
-  /// Returns whether Ovid has to know of this attempt still, wherever its shard is led now.
+  /// Returns whether draining still protects this attempt, wherever its shard is led now.
   bool is_protected(const std::string& agent, const FakedAttempt& attempt) {
     note_settings(run_.groups.layout(), agent);
     return undrained_at_[agent] < attempt.began &&

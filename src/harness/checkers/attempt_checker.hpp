@@ -2,7 +2,7 @@
 
 // Checks when the attempts of tasks begin, and that they get their signals.
 //
-// Under all faults, an attempt needs the consent of what its own box has committed: the task is
+// Under all faults, an attempt begins only if its box's committed state allows it: the task is
 // open and not parked, and the delay that it has asked for is over.
 //
 // Two more rules hold within `drain_seconds` of an attempt's start, if the grid has had nothing but
