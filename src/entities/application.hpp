@@ -56,11 +56,13 @@ struct Schema {
     /// its result.
     std::string parameters{};
     std::string result{};
+    std::string description{};  ///< from the code's documentation, if it has any
   };
   struct Type {
     std::string name;
     std::string stored_name;
     std::vector<Method> methods{};
+    std::string description{};
 
     const Method* method_named(std::string_view wanted) const;
   };

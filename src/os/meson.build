@@ -1,6 +1,7 @@
 os_files = files(
   'child_process.cpp',
   'clocks.cpp',
+  'environment.cpp',
   'files.cpp',
   'growing_memory.cpp',
   'host_address.cpp',
@@ -8,6 +9,7 @@ os_files = files(
   'local_addresses.cpp',
   'processes.cpp',
   'program_hash.cpp',
+  'releases.cpp',
   'resources.cpp',
   'signals.cpp',
   'tcp_table.cpp',

@@ -1,5 +1,6 @@
 #include "python/loader.hpp"
 
+#include <cstdlib>
 #include <limits>
 #include <map>
 #include <string>
@@ -10,11 +11,13 @@
 #include "python/exploration.hpp"
 #include "python/hosted_agent.hpp"
 #include "python/simulation.hpp"
+#include <unistd.h>
 
 #include "app/commands/sim/interpreter.hpp"
 #include "app/commands/sim/report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/words.hpp"
 #include "entities/kind.hpp"
 #include "explore/application/worker_checks.hpp"
 #include "maelstrom/exec_kind.hpp"
@@ -61,6 +64,19 @@ agent::Scope scope_of(const py::object& kind, std::string_view message) {
   return {.slots = agent::SlotRange::of_key(key), .read_only = read_only};
 }
 
+/// `os.environ` is a copy from the interpreter's start, which lacks the service file's variables.
+void copy_environment_to_python() {
+  const py::object copy = py::module_::import("os").attr("environb");
+  for (const py::handle name : py::list(copy))
+    if (!std::getenv(name.cast<std::string>().c_str())) copy.attr("pop")(name);
+  py::dict changed;
+  for (char** entry = environ; *entry; ++entry)
+    if (const auto [name, value] = base::halves_of(*entry, '=');
+        !copy.attr("get")(py::bytes(name)).equal(py::bytes(value)) && !name.empty())
+      changed[py::bytes(name)] = py::bytes(value);
+  copy.attr("update")(changed);
+}
+
 class Loader final : public app::Interpreter, public PythonLanguage {
  public:
   explicit Loader(const py::object& runtime)
@@ -72,6 +88,7 @@ class Loader final : public app::Interpreter, public PythonLanguage {
 
   void search_beside(const std::string& file) override {
     const Gil gil;
+    copy_environment_to_python();
     runtime_->attr("search_beside")(py::bytes(file));
   }
 

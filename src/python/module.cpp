@@ -17,6 +17,7 @@
 
 #include "analysis/history/drawing.hpp"
 #include "app/commands/sim/report.hpp"
+#include "os/environment.hpp"
 #include "os/version.hpp"
 #include "ovid/agent/peers.hpp"
 #include "ovid/app/program.hpp"
@@ -105,6 +106,9 @@ PYBIND11_MODULE(_native, native) {
   native.def("find_conflict", find_conflict);
   native.def("connect", connect);
   native.def("hash_slot", [](const std::string& key) { return agent::hash_slot(key); });
+  native.def("redacted", [](const py::bytes& text) {
+    return py::bytes(app::Redactor().redacted(std::string(text)));
+  });
   native.def("flush", [] { std::fflush(stdout); });
   native.def("give_up", app::RunReport::give_up);
   native.def("step_time", step_time);

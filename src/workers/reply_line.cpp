@@ -97,6 +97,16 @@ nlohmann::json reply_in(std::string_view line) {
   return salvaged_reply(line, std::move(excess));
 }
 
+void redact_diagnostics(nlohmann::json& reply, const app::Redactor& redactor) {
+  const auto redact = [&redactor](nlohmann::json& object, const char* name) {
+    if (const auto text = object.find(name); text != object.end() && text->is_string())
+      *text = redactor.redacted(text->get_ref<const std::string&>());
+  };
+  for (const char* name : {"error", "traceback", "unstorable", "postponed"}) redact(reply, name);
+  if (const auto log = reply.find("log"); log != reply.end())
+    for (nlohmann::json& line : *log) redact(line, "text");
+}
+
 std::string error_for_excess(std::string_view line) {
   // The names of an effect's fields, and its entity's type, do not count towards the limit.
   constexpr std::size_t kUncountedBytesMax = 320;

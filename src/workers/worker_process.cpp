@@ -194,14 +194,15 @@ void WorkerProcess::check_exit(base::Time now) {
   // Its last lines explain a crash, and take at most the capacity of the pipe.
   for (int left = 4; left > 0 && read_output();) --left;
   const auto log_unfinished = [this](std::string_view line) {
-    if (!line.empty()) setup_.log(base::Severity::Info, line);
+    if (!line.empty()) log_output(line);
     return true;
   };
   printed_.feed("\n", log_unfinished, [] {});
   std::string printed;
   if (!lifecycle().has_greeted() && setup_.role == Role::Handlers) {
     first_output_.erase(first_output_.find_last_not_of(" \r\n") + 1);
-    if (!first_output_.empty()) printed = "; it printed: " + base::on_one_line(first_output_);
+    if (!first_output_.empty())
+      printed = "; it printed: " + base::on_one_line(redactor_.redacted(first_output_));
   }
   state().exit(ending_of(*exit), printed);
 }
@@ -264,10 +265,16 @@ bool WorkerProcess::read_replies() {
 void WorkerProcess::receive(std::string_view line) try {
   nlohmann::json reply = reply_in(line);
   const auto answered = open_.extract(reply.at("id").get<std::uint64_t>());
-  if (answered.empty()) return reject("has replied to no open request: " + base::shown(line));
+  if (answered.empty())
+    return reject("has replied to no open request: " + base::shown(redactor_.redacted(line)));
+  if (redactor_.has_secrets()) redact_diagnostics(reply, redactor_);
   answered.mapped()(reply);
 } catch (const nlohmann::json::exception&) {
-  reject("has sent a malformed reply: " + base::shown(line));
+  reject("has sent a malformed reply: " + base::shown(redactor_.redacted(line)));
+}
+
+void WorkerProcess::log_output(std::string_view line) const {
+  setup_.log(base::Severity::Info, redactor_.redacted(line));
 }
 
 bool WorkerProcess::read_output() {
@@ -283,7 +290,7 @@ bool WorkerProcess::read_output() {
   printed_.feed(
       {bytes.data(), static_cast<std::size_t>(count)},
       [this](std::string_view line) {
-        setup_.log(base::Severity::Info, line);
+        log_output(line);
         return true;
       },
       [this] {

@@ -16,6 +16,7 @@
 #include "core/wire/line_splitter.hpp"
 #include "drivers/net/epoll.hpp"
 #include "os/child_process.hpp"
+#include "os/environment.hpp"
 #include "workers/supervision/process.hpp"
 
 namespace ovid::workers {
@@ -64,6 +65,7 @@ class WorkerProcess final : public Process {
   void end_request(OnReply on_reply);
   void greeted(nlohmann::json& hello);
   void reject(std::string why) { kill({Lifecycle::Cause::Rejection, std::move(why)}); }
+  void log_output(std::string_view line) const;
   void send_kill() const;
   void check_exit(base::Time now);
   Lifecycle::Ending ending_of(const app::ChildProcess::Exit& exit) const;
@@ -74,6 +76,7 @@ class WorkerProcess final : public Process {
   void write_requests();
 
   const Setup& setup_;
+  const app::Redactor redactor_;              // for the secrets that the worker inherits
   std::array<std::uint64_t, 2> oom_kills_{};  // of the whole machine, at the last two checks
   disk::Descriptor socket_;
   disk::Descriptor output_;  // the worker's standard output and standard error

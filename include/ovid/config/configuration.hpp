@@ -89,6 +89,9 @@ struct Gateway {
   std::string tls_client_ca_file{};
   std::map<std::string, Endpoint>
       announce{};  ///< by box: what Sentinel replies name instead of `listen`
+  /// If the file lists several password files, `password_file` is the first, and these follow it.
+  std::vector<std::string> other_password_files{};
+  int not_yet_status = 202;  ///< http: the status of a query that has no result yet
 
   /// Only the owners of `keys` are admitted: nobody, if there are none.
   bool requires_keys() const { return has_key_list || !keys.empty(); }
@@ -101,6 +104,13 @@ inline constexpr std::pair<const char*, std::string Gateway::*> kGatewayFiles[]{
     {"tls_cert_file", &Gateway::tls_cert_file},
     {"tls_key_file", &Gateway::tls_key_file},
     {"tls_client_ca_file", &Gateway::tls_client_ca_file}};
+
+/// The table `[deploy]` of a service file, which says what a release needs besides its code.
+struct DeploySettings {
+  std::vector<std::string> include{};  ///< files and directories, relative to the service file
+  std::string setup{};                 ///< a shell command that each host runs in a new release
+  bool operator==(const DeploySettings&) const = default;
+};
 
 struct Configuration {
   /// By name, in byte order. A box's place is its node's id, so all boxes count alike.
@@ -115,6 +125,11 @@ struct Configuration {
   /// Their owners may read the status and the event feeds, and nothing else.
   std::vector<std::string> observer_keys{};
   bool has_operator_list = false;  ///< the file has `operators`, if only an empty list
+  /// These variables are set for the agents' code, unless the process has inherited them.
+  std::map<std::string, std::string> environment{};
+  /// These name the variables that each box must inherit, and whose values it keeps out of logs.
+  std::vector<std::string> secrets{};
+  DeploySettings deploy{};
 
   bool is_service() const { return !name.empty(); }
   bool operator==(const Configuration&) const = default;

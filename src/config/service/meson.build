@@ -1,5 +1,6 @@
 config_service_files = files(
   'agent_section.cpp',
+  'environment_section.cpp',
   'instances.cpp',
   'matrix.cpp',
   'misplaced_keys.cpp',

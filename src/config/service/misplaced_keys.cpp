@@ -25,6 +25,7 @@ bool looks_top_level(const Json& member, const Json& table, const Json& root) {
   // Agents choose the names of their routes and attributes, so there the value must fit too.
   const bool must_fit = table.key == "routes" || table.key == "attrs";
   if (key == "security") return !must_fit || member.text == "curve" || member.text == "none";
+  if (key == "secrets") return !must_fit;
   return (key == "operators" || key == "observers") &&
          (!must_fit || is_public_key((member.items.empty() ? member : member.items[0]).text));
 }
@@ -64,7 +65,8 @@ struct KeyHoister {
 std::vector<Mistake> hoist_misplaced_keys(Json& root, const std::vector<Mistake>& mistakes) {
   KeyHoister hoister{root, mistakes};
   for (Json& table : root.items)
-    if (table.key == "boxes" || table.key == "agents" || table.key == "gateways")
+    if (table.key == "boxes" || table.key == "agents" || table.key == "gateways" ||
+        table.key == "environment" || table.key == "deploy")
       hoister.visit(table, table.key);
   for (const Json& member : hoister.hoisted)
     if (!has_member(root, member.key)) root.items.push_back(member);

@@ -1,6 +1,7 @@
 #include "config/service/service_reader.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -13,6 +14,7 @@
 #include "config/address_advice.hpp"
 #include "config/box_reader.hpp"
 #include "config/service/agent_section.hpp"
+#include "config/service/environment_section.hpp"
 #include "config/service/misplaced_keys.hpp"
 #include "config/service/section.hpp"
 #include "config/service/toml.hpp"
@@ -23,6 +25,16 @@ namespace ovid::config {
 namespace {
 
 constexpr const char* kKeySyntax = "a public key of 40 Z85 characters, as `ovid keys` writes it";
+constexpr std::size_t kPasswordFilesMax = 8;
+constexpr const char* kNotYetSyntax = "202, or an unused status from 400 to 499, such as 425";
+/// An HTTP gateway sends these for other problems, so a client could not tell them from `NotYet`.
+constexpr std::array kOtherClientErrors{400, 401, 403, 404, 405, 408, 409,
+                                        413, 414, 415, 417, 422, 431};
+
+bool is_path(const Json& value) {
+  return value.kind == Json::Kind::Text && !value.text.empty() &&
+         value.text.find('\0') == std::string::npos;
+}
 
 /// With `bind`, equal hosts may be forwarded ports of different machines.
 bool share_a_machine(const Box& x, const Box& y) {
@@ -55,9 +67,10 @@ class ServiceReader {
       : types_(types), resolve_(resolve), masters_(masters) {}
 
   std::variant<Configuration, std::vector<Mistake>> read(const Json& root, std::string_view text) {
-    const Section file(
-        root, "", {"name", "security", "operators", "observers", "boxes", "agents", "gateways"},
-        complaints_);
+    const Section file(root, "",
+                       {"name", "security", "operators", "observers", "secrets", "boxes", "agents",
+                        "gateways", "environment", "deploy"},
+                       complaints_);
     service_.text = text.substr(text.starts_with("\xef\xbb\xbf") ? 3 : 0);  // byte order mark
     if (const Json* name = file.require("name", R"(name = "<service>" before the first table)")) {
       service_.name = name->text;
@@ -70,6 +83,8 @@ class ServiceReader {
     service_.operator_keys = read_keys(file.find("operators"), "operators", key_owners_);
     service_.has_operator_list = file.find("operators") != nullptr;
     service_.observer_keys = read_keys(file.find("observers"), "observers", key_owners_);
+    read_environment(file, service_, complaints_);
+    read_deploy_settings(file, service_.deploy, complaints_);
     if (const Json* boxes = file.table("boxes")) {
       if (boxes->items.empty() || boxes->items.size() > cluster::kBoxesMax)
         file.reject("boxes", fmt::format("there are {} boxes", boxes->items.size()),
@@ -194,7 +209,7 @@ class ServiceReader {
     const Section section(
         table, key + ".",
         {"protocol", "to", "listen", "keys", "server_key", "password_file", "cross_slot",
-         "announce", "tls_cert_file", "tls_key_file", "tls_client_ca_file"},
+         "announce", "tls_cert_file", "tls_key_file", "tls_client_ca_file", "not_yet_status"},
         complaints_);
     Gateway& gateway = service_.gateways.emplace_back();
     gateway.name = table.key;
@@ -226,6 +241,7 @@ class ServiceReader {
     }
     read_files(section, key, gateway);
     read_announced(section, key, gateway);
+    read_not_yet_status(section, key, gateway);
     if (section.find("cross_slot") && lacks_redis_settings(gateway))
       reject_redis_setting(section, gateway, "cross_slot", "does not split requests");
     else if (section.find("cross_slot"))
@@ -241,13 +257,43 @@ class ServiceReader {
       if (gateway.protocol == "zmq")
         section.reject(name, is_tls ? "a zmq gateway has no TLS" : "a zmq gateway has no password",
                        "keys");
-      else if (file->kind != Json::Kind::Text || file->text.empty() ||
-               file->text.find('\0') != std::string::npos)
+      else if (!is_tls && file->kind == Json::Kind::List)
+        read_password_files(*file, key + "." + name, gateway);
+      else if (!is_path(*file))
         complaints_.add_unfit(*file, key + "." + name, "a path");
       else if (is_tls && !(section.find("tls_cert_file") && section.find("tls_key_file")))
         section.reject(name, "TLS needs a certificate and its key",
                        "both tls_cert_file and tls_key_file");
     }
+  }
+
+  void read_password_files(const Json& list, const std::string& key, Gateway& gateway) {
+    if (list.items.empty() || list.items.size() > kPasswordFilesMax)
+      return complaints_.add(list.line, key, fmt::format("there are {} files", list.items.size()),
+                             fmt::format("1 to {}", kPasswordFilesMax));
+    for (const Json& file : list.items)
+      if (!is_path(file))
+        complaints_.add_unfit(file, key, "a path");
+      else if (gateway.password_file.empty())
+        gateway.password_file = file.text;
+      else
+        gateway.other_password_files.push_back(file.text);
+  }
+
+  void read_not_yet_status(const Section& section, const std::string& key, Gateway& gateway) {
+    const Json* const value = section.find("not_yet_status");
+    if (!value) return;
+    const std::int64_t status = value->whole.value_or(0);
+    if (gateway.protocol == "resp" || gateway.protocol == "zmq")
+      section.reject("not_yet_status", a_gateway(gateway) + " has no HTTP statuses",
+                     "no not_yet_status");
+    else if (status != gateway.not_yet_status && (status < 400 || status > 499))
+      complaints_.add_unfit(*value, key + ".not_yet_status", kNotYetSyntax);
+    else if (std::ranges::count(kOtherClientErrors, status) > 0)
+      section.reject("not_yet_status", fmt::format("status {} has another meaning", status),
+                     kNotYetSyntax);
+    else
+      gateway.not_yet_status = static_cast<int>(status);
   }
 
   void read_announced(const Section& section, const std::string& key, Gateway& gateway) {
@@ -324,6 +370,33 @@ class ServiceReader {
 };
 
 }  // namespace
+
+Configuration read_environment_alone(std::string_view toml) {
+  Configuration service;
+  std::vector<Mistake> ignored;
+  Complaints complaints(ignored, {});
+  if (const auto root = read_toml(toml); const Json* tree = std::get_if<Json>(&root))
+    read_environment(Section(*tree, "", {"environment", "secrets"}, complaints), service,
+                     complaints);
+  return service;
+}
+
+std::string setting_of_level_5(std::string_view toml) {
+  const auto root = read_toml(toml);
+  if (!std::holds_alternative<Json>(root)) return {};
+  for (const Json& member : std::get<Json>(root).items) {
+    if (member.key == "secrets" || member.key == "environment" || member.key == "deploy")
+      return fmt::format("`{}`", member.key);
+    if (member.key != "gateways") continue;
+    for (const Json& gateway : member.items)
+      for (const Json& setting : gateway.items) {
+        if (setting.key == "not_yet_status") return "`not_yet_status`";
+        if (setting.key == "password_file" && setting.kind == Json::Kind::List)
+          return "a list as `password_file`";
+      }
+  }
+  return {};
+}
 
 std::variant<Configuration, std::vector<Mistake>> read_service(std::string_view toml,
                                                                const ServiceTypes* types,

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -26,5 +27,12 @@ struct ServiceTypes {
 std::variant<Configuration, std::vector<Mistake>> read_service(
     std::string_view toml, const ServiceTypes* types, const Resolve& resolve,
     std::span<const Listener> masters = {});
+
+/// Returns only `environment` and `secrets`, as far as they are valid. It loads no type.
+Configuration read_environment_alone(std::string_view toml);
+
+/// Returns a setting of this valid file that a program of level 4 rejects, whatever its value, or
+/// an empty string.
+std::string setting_of_level_5(std::string_view toml);
 
 }  // namespace ovid::config

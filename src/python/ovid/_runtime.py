@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from . import _native
 from ._application import Application, load
 from ._checks import Checks
 from ._codec import remember_decoded
@@ -32,6 +33,10 @@ def _called(name: str, agents: list[str]) -> list[str]:
         return [name]
     numbered = (f"{name}{number}" for number in itertools.count(1))
     return list(itertools.takewhile(agents.__contains__, numbered))
+
+
+def _redacted(text: str) -> str:
+    return _native.redacted(text.encode(errors="surrogatepass")).decode(errors="surrogatepass")
 
 
 class Runtime:
@@ -90,8 +95,8 @@ class Runtime:
             details = f"ovid: {name}: {summary}\n" if self._is_box else ""
         except BaseException as error:
             summary, details = explain(error)
-        self._log_once(details)
-        return f"cannot load {name}: {summary}"
+        self._log_once(_redacted(details))
+        return f"cannot load {name}: {_redacted(summary)}"
 
     def application_files(self, name: str) -> dict[str, bytes]:
         return files_below(self._directory, self._applications[name].sources)

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -10,12 +12,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/results.hpp"
 #include "cluster/layout/layout.hpp"
 #include "compat/json/interface.hpp"
 #include "config/registry.hpp"
 #include "core/base/numbers.hpp"
 #include "drivers/net/now.hpp"
 #include "drivers/net/resolver.hpp"
+#include "os/environment.hpp"
 #include "os/files.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/options/configuration_file.hpp"
@@ -90,8 +94,22 @@ void replace_outdated_file(config::Configuration& service, const RawBox& raw,
   if (!read_file(newest_applied_file(directory), text).empty()) return;
   ParsedFile file = parse_service(text, kinds);
   auto* applied = std::get_if<config::Configuration>(&file);
-  if (applied && applied->name == service.name && find_box(*applied, raw.box))
-    service = std::move(*applied);
+  if (!applied || applied->name != service.name || !find_box(*applied, raw.box)) return;
+  // The process already has the variables of the given file.
+  applied->environment = std::move(service.environment);
+  applied->secrets = std::move(service.secrets);
+  service = std::move(*applied);
+}
+
+std::string missing_secrets_error(const config::Configuration& service) {
+  std::vector<std::string> missing;
+  std::ranges::copy_if(service.secrets, std::back_inserter(missing), is_set_by_service);
+  if (missing.empty()) return {};
+  return fmt::format(
+      "the environment lacks {}, which the service file lists in `secrets`; export each secret, "
+      "or add it to secrets.env beside the installed service file (systemd) or to the Secret "
+      "{}-secrets (Kubernetes)",
+      fmt::join(missing, ", "), service.name);
 }
 
 using BoxOrError = std::variant<NodeOptions, Answer, std::string>;
@@ -159,6 +177,10 @@ BoxOrError service_box(const CLI::App& run, RawBox& raw, const Surroundings& sur
                        config::Configuration service) {
   if (!is_open(run, "--loss") || !raw.delay_ms.empty())
     return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
+  if (const std::string error = missing_secrets_error(service); !error.empty()) {
+    print_error(fmt::format("ovid: {}\n", error));
+    return Answer{"", 1};
+  }
   replace_outdated_file(service, raw, surroundings.kinds);
   BoxOrError made = common_options(run, raw, surroundings, service);
   auto* const options = std::get_if<NodeOptions>(&made);
@@ -176,6 +198,10 @@ BoxOrError service_box(const CLI::App& run, RawBox& raw, const Surroundings& sur
   if (!options->feed.chosen && !raw.node.feed.none) options->feed.endpoint = "inproc://feed";
   box.trust_local_keys = raw.trust_local_keys;
   box.probe_socket = raw.probe_socket;
+  for (const auto& [name, value] : service.environment)
+    if (const char* own = std::getenv(name.c_str()); own && own != value)
+      options->remarks.push_back(
+          fmt::format("the inherited variable {} overrides the value in [environment]", name));
   if (interactive_agents(box).empty()) return made;
   if (has_default_log(run, raw)) options->log = log_beside_chat(options->log);
   // The supervisor forwards lines, wherever the agent is placed.

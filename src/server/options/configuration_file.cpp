@@ -15,6 +15,7 @@
 #include "config/service/service_reader.hpp"
 #include "core/base/shown.hpp"
 #include "kinds/service_spec.hpp"
+#include "os/environment.hpp"
 #include "os/files.hpp"
 #include "os/host_address.hpp"
 
@@ -66,6 +67,12 @@ ParsedFile parse_typed_service(std::string_view text, const AgentKinds& kinds,
   return config::read_service(text, &types, canonical_host, masters);
 }
 
+/// Code may read its variables when it is loaded, which happens while the types are checked.
+void set_environment_of(std::string_view text) {
+  const config::Configuration service = config::read_environment_alone(text);
+  set_service_environment(service.environment, service.secrets);
+}
+
 std::variant<config::Configuration, Unusable> read_either_format(
     const std::string& path, const AgentKinds& kinds, std::span<const config::Listener> masters,
     bool check_types, bool finds_aliases = true) {
@@ -74,9 +81,10 @@ std::variant<config::Configuration, Unusable> read_either_format(
     print_error(fmt::format("ovid: cannot read {}: {}\n", path, error));
     return Unusable{2};
   }
+  const std::string text = as_utf8(bytes);
+  if (check_types && is_service_file(path, text)) set_environment_of(text);
   for (const AgentKind& kind : kinds)
     if (kind.loader) kind.loader->search_beside(path);
-  const std::string text = as_utf8(bytes);
   ParsedFile result;
   if (is_service_file(path, text))
     result = check_types ? parse_typed_service(text, kinds, masters) : parse_service(text);

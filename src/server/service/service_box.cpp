@@ -363,6 +363,11 @@ OperatorServer::Condition ServiceBox::condition() const {
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   rpc::Errors warnings = gateways_.certificate_warnings();
   warnings.insert(warnings.end(), gateway_warnings_.begin(), gateway_warnings_.end());
+  if (const config::Configuration& own = parts_.options.box.grid;
+      !applied_.empty() && applied_.back().environment != own.environment)
+    warnings.emplace_back(
+        "its [environment] differs from that of the applied file; restart the box with that "
+        "file, or apply its own");
   rpc::Errors problems = gateway_errors_;
   const cluster::Layout& layout = parts_.supervisor.layout();
   std::set<std::string> led_types;

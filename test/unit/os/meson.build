@@ -1,4 +1,5 @@
 unit_app += files(
+  'environment_test.cpp',
   'files_test.cpp',
   'growing_memory_test.cpp',
   'resources_test.cpp',

@@ -27,5 +27,12 @@ TEST(GatewaySettings, HttpNeedsLevel4) {
   EXPECT_EQ(file_objection({file}, 4), "");
 }
 
+TEST(GatewaySettings, AnEnvironmentNeedsLevel5) {
+  config::Configuration file;
+  file.text = "[environment]";
+  EXPECT_NE(file_objection({file}, 4).find("`environment` needs level 5"), std::string::npos);
+  EXPECT_EQ(file_objection({file}, 5), "");
+}
+
 }  // namespace
 }  // namespace ovid::app
