@@ -15,12 +15,14 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
+#include "entities/json_errors.hpp"
 
 namespace ovid::entities {
 namespace {
 
 constexpr std::size_t kNestingMax = 100;
 constexpr std::string_view kIdempotencyOption = "idempotency_key=";
+constexpr std::string_view kArgumentsExample = R"({"count": 3})";
 constexpr std::string_view kQueryOption = "query";
 constexpr std::array<std::string_view, 8> kStatusNames{
     "ok", "refused", "not-yet", "invalid", "not-found", "conflict", "unavailable", "failed"};
@@ -64,13 +66,13 @@ class ArgumentWriter {
     return close('{', '}');
   }
   bool end_array() { return close('[', ']'); }
-  bool parse_error(std::size_t position, const std::string& /*token*/,
-                   const Json::exception& /*error*/) {
-    return fail(fmt::format("are not a JSON object: syntax error at byte {}", position));
+  static bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
+                          const Json::exception& /*error*/) {
+    return false;
   }
 
   std::string text;
-  std::string error;
+  std::string error;  // empty after a syntax error
 
  private:
   struct Container {
@@ -92,7 +94,9 @@ class ArgumentWriter {
     return open_.empty() || add(text);
   }
   bool add(std::string_view value) {
-    if (open_.empty()) return fail(R"(are not a JSON object, such as {"count": 3})");
+    if (open_.empty())
+      return fail(fmt::format("are not a JSON object, such as {}, but {}{}", kArgumentsExample,
+                              value.starts_with('"') ? "the string " : "", base::shown(value)));
     if (std::string* member = open_.back().current)
       member->append(value);
     else
@@ -106,6 +110,11 @@ class ArgumentWriter {
 
   std::deque<Container> open_;
 };
+
+bool resembles_form(std::string_view text) {
+  const std::size_t end = text.find_first_of("={[\" ");
+  return end != std::string_view::npos && end > 0 && text[end] == '=';
+}
 
 }  // namespace
 
@@ -124,11 +133,17 @@ bool percent_decode(std::string_view text, std::string& decoded) {
 }
 
 std::string normalize_arguments(std::string& arguments) {
-  // The parser would take a null byte for the end of its input.
-  if (arguments.find('\0') != std::string::npos) return "the arguments contain a null byte";
   ArgumentWriter writer;
-  if (nlohmann::json::sax_parse(arguments, &writer)) arguments = std::move(writer.text);
-  return writer.error;
+  // The parser would take a null byte for the end of its input.
+  if (arguments.find('\0') == std::string::npos && nlohmann::json::sax_parse(arguments, &writer)) {
+    arguments = std::move(writer.text);
+    return {};
+  }
+  if (resembles_form(arguments))
+    return fmt::format("the arguments are not a JSON object, such as {}, but form-encoded: {}",
+                       kArgumentsExample, base::shown(arguments));
+  if (!writer.error.empty()) return writer.error;
+  return "the arguments are not a JSON object: " + json_error_in(arguments);
 }
 
 std::string notice_of(const EntityId& entity) {

@@ -154,6 +154,16 @@ function unsafeIntegerIn(text) {
   return tokens.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
 }
 
+/** Returns the path of the first such value in parsed JSON, such as ".lines[0]", or undefined. */
+function pathTo(wanted, value) {
+  if (!isObject(value)) return value === wanted ? "" : undefined;
+  for (const [key, item] of Object.entries(value)) {
+    const rest = pathTo(wanted, item);
+    if (rest !== undefined) return (Array.isArray(value) ? `[${key}]` : `.${key}`) + rest;
+  }
+  return undefined;
+}
+
 export const string = { type: "string" };
 export const integer = { type: "integer" };
 export const number = { type: "number" };
@@ -852,8 +862,13 @@ class Application {
       return { invalid: `a ${request.cause} cannot reach ${method.label}` };
     }
     const unsafe = isFromClient && unsafeIntegerIn(request.arguments);
-    if (unsafe)
-      return { invalid: `${method.label}: ${unsafe} is beyond JavaScript's safe integers` };
+    if (unsafe) {
+      const values = decode(request.arguments);
+      const named = Object.fromEntries(method.parameters.map(([name], at) => [name, values[at]]));
+      const place = `${method.label}: ${pathTo(Number(unsafe), named)?.slice(1)}`;
+      const range = `expected ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`;
+      return { invalid: `${place} is ${unsafe}, beyond JavaScript's safe integers; ${range}` };
+    }
     const args = method.decodeArguments(request.arguments);
 
     const choices = [];

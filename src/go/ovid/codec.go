@@ -427,6 +427,10 @@ func decodeArguments(text string, parameters []field) ([]reflect.Value, error) {
 		values[i] = pointer.Elem()
 		if decoder.More() {
 			if err := decoder.Decode(pointer.Interface()); err != nil {
+				var all []json.RawMessage
+				if json.Unmarshal([]byte(text), &all) == nil {
+					err = parameter.codec.explain(all[i], err, 0)
+				}
 				return nil, fmt.Errorf("argument %s: %w", parameter.name, err)
 			}
 		} else if !parameter.optional {
@@ -437,4 +441,74 @@ func decodeArguments(text string, parameters []field) ([]reflect.Value, error) {
 		return nil, errors.New("too many arguments")
 	}
 	return values, nil
+}
+
+// explain rewords the error of decoding raw, with the path to the wrong part and with what is
+// expected there. It covers what a JSON Schema leaves open, and returns any other error as it is.
+func (c *codec) explain(raw json.RawMessage, err error, depth int) error {
+	expected := ""
+	switch zero := reflect.Zero(c.Type); {
+	case c.Type == typeOf[time.Time]():
+		expected = `a time in RFC 3339, such as "2030-01-02T03:04:05+01:00"`
+	case c.custom:
+		return fmt.Errorf("%.100s is not a valid %v: %.200s", raw, c.Type, err)
+	case c.isBytes():
+		expected = `bytes in standard base64 with padding, such as "AP8="`
+	case zero.CanInt():
+		least := int64(-1) << (c.Bits() - 1)
+		expected = fmt.Sprintf("an integer from %d to %d", least, ^least)
+	case zero.CanUint():
+		expected = fmt.Sprintf("an integer from 0 to %d", ^uint64(0)>>(64-c.Bits()))
+	case c.Kind() == reflect.Float32:
+		expected = "a number from -3.4e38 to 3.4e38"
+	case c.Kind() == reflect.Pointer:
+		return c.elem.explain(raw, err, depth)
+	case depth < pathDepthMax:
+		if inner := c.explainParts(raw, depth+1); inner != nil {
+			return inner
+		}
+	}
+	if expected == "" {
+		return err
+	}
+	return fmt.Errorf("expected %s, not %.100s", expected, raw)
+}
+
+// explainParts returns the error of the first item, field or key that cannot be decoded, or nil.
+func (c *codec) explainParts(raw json.RawMessage, depth int) (first error) {
+	check := func(place string, part *codec, value json.RawMessage) {
+		if first != nil || value == nil {
+			return
+		}
+		if err := strictDecoder(string(value)).Decode(reflect.New(part.Type).Interface()); err != nil {
+			first = fmt.Errorf("%s: %w", place, part.explain(value, err, depth))
+		}
+	}
+	var items []json.RawMessage
+	var members map[string]json.RawMessage
+	switch kind := c.Kind(); {
+	case (kind == reflect.Slice || kind == reflect.Array) && json.Unmarshal(raw, &items) == nil:
+		for i, item := range items {
+			check("item "+strconv.Itoa(i), c.elem, item)
+		}
+	case kind == reflect.Struct && json.Unmarshal(raw, &members) == nil:
+		for _, f := range c.sorted {
+			check("field "+f.name, f.codec, members[f.name])
+		}
+	case kind == reflect.Map && json.Unmarshal(raw, &members) == nil:
+		names := make([]string, 0, len(members))
+		for name := range members {
+			names = append(names, name)
+		}
+		sort.Strings(names)
+		for _, name := range names {
+			key, _ := json.Marshal(name)
+			if !c.key.custom && c.key.Kind() != reflect.String && json.Valid([]byte(name)) {
+				key = []byte(name) // An integer is a string only as a key.
+			}
+			check("a key", c.key, key)
+			check(fmt.Sprintf("key %.40q", name), c.elem, members[name])
+		}
+	}
+	return first
 }

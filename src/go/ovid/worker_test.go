@@ -169,6 +169,28 @@ func TestReplies(t *testing.T) {
 	}
 }
 
+func TestArgumentErrorsNameThePathAndTheFormat(t *testing.T) {
+	type line struct {
+		Due   *time.Time      `json:"due"`
+		Data  []byte          `json:"data,omitempty"`
+		Sizes map[int8]uint16 `json:"sizes,omitempty"`
+		Host  *netip.Addr     `json:"host"`
+	}
+	parameters := []field{{name: "lines", codec: must(codecs{}.of(typeOf[[]line]()))}}
+	for given, want := range map[string]string{
+		`{"due":"2030-01-02"}`:  `field due: expected a time in RFC 3339, such as "2030-`,
+		`{"data":"AP8"}`:        `field data: expected bytes in standard base64`,
+		`{"sizes":{"1":65536}}`: `field sizes: key "1": expected an integer from 0 to 65535, not 65536`,
+		`{"sizes":{"x":1}}`:     `field sizes: a key: expected an integer from -128 to 127, not "x"`,
+		`{"host":"h"}`:          `field host: "h" is not a valid netip.Addr: `,
+	} {
+		_, err := decodeArguments("[[{},"+given+"]]", parameters)
+		if !strings.HasPrefix(fmt.Sprint(err), "argument lines: item 1: "+want) {
+			t.Errorf("%s: %v", given, err)
+		}
+	}
+}
+
 func TestStoredArguments(t *testing.T) {
 	for _, c := range []struct{ target, field, stored, want string }{
 		{`"method":"add_item"`, "arguments", `[{"item":"panic"}]`, `{"id":0}`},

@@ -9,7 +9,7 @@ import numbers
 import types
 import typing
 from collections import Counter, OrderedDict
-from collections.abc import Callable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from contextvars import ContextVar
 from datetime import date, datetime
 from decimal import Decimal
@@ -26,6 +26,8 @@ _UNIONS = (typing.Union, types.UnionType)
 _CONCRETE: dict[Any, Any] = {Sequence: list, Mapping: dict, Set: set}
 # These classes are strings in JSON, with this `format` in a JSON Schema.
 _FORMATS: dict[Any, str] = {datetime: "date-time", date: "date", Decimal: "decimal", UUID: "uuid"}
+_EXAMPLES: dict[Any, str] = {datetime: "2030-01-02T03:04:05+01:00", date: "2030-01-02",
+                             Decimal: "1.50", UUID: "12345678-1234-5678-1234-567812345678"}
 RECORDS: dict[str, Any] = {}  # by name: the classes that were encoded or decoded, for traces
 _raw_decode = json.JSONDecoder().raw_decode
 _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
@@ -384,9 +386,13 @@ def _plain(value: Any, whole_peers: bool = False) -> Any:
                     "or lists, tuples, sets and dicts of them")
 
 
+class _OtherType(ValueError):
+    """A value as a whole has another JSON type, so another member of a union may be meant."""
+
+
 def _expect(cls: type, value: Any) -> Any:
     if type(value) is not cls:
-        raise ValueError(f"expected {cls.__name__}, not {value!r:.40}")
+        raise _OtherType(f"expected {cls.__name__}, not {value!r:.40}")
     return value
 
 
@@ -426,7 +432,7 @@ def _reader(hint: Any) -> Reader:
     if origin is Peer:
         return _read_peer
     if origin is bytes:
-        return lambda value: base64.b64decode(_expect(str, value), validate=True)
+        return _read_bytes
     if origin in _FORMATS:
         return functools.partial(_read_formatted, origin)
     if origin is typing.Literal:
@@ -441,26 +447,56 @@ def _reader(hint: Any) -> Reader:
         return lambda value: _constructor(origin)(dict(zip(
             origin._fields[:len(_expect(list, value))], value, strict=True)))
     if origin in (dict, Counter, OrderedDict):
-        key = _reader(arguments[0]) if arguments else _hashable
-        item = _reader(arguments[1] if arguments[1:] else Any)
-        pairs = _reader(list[tuple[Any, Any]])
-        return lambda value: origin({key(k): item(v) for k, v in (
-            value.items() if type(value) is dict else pairs(value))})
+        return _dict_reader(origin, _reader(arguments[0]) if arguments else _hashable,
+                            _reader(arguments[1] if arguments[1:] else Any))
     if origin is tuple and arguments and ... not in arguments:
         return _tuple_reader(list(map(_reader, arguments)), _scalar_tuple(hint))
     if origin in (set, frozenset) and not arguments:
         return lambda value: origin(_hashable(_expect(list, value)))
     if origin in (list, tuple, set, frozenset):
         element = _reader(arguments[0] if arguments else Any)
-        return lambda value: origin(map(element, _expect(list, value)))
+        return lambda value: _collect(origin, map(element, _expect(list, value)))
     raise TypeError(f"cannot decode values of type {hint!r}")
+
+
+def _collect(cls: Any, items: Iterator[Any]) -> Any:
+    """Returns ``cls(items)``, and names the position of an item that cannot be read."""
+    read: list[Any] = []
+    try:
+        read.extend(items)  # It keeps the items before an error.
+    except ValueError as error:
+        raise ValueError(f"item {len(read)}: {error}") from None
+    return read if cls is list else cls(read)
+
+
+def _dict_reader(cls: Any, read_key: Reader, read_item: Reader) -> Reader:
+    pairs = _reader(list[tuple[Any, Any]])
+
+    def read(value: Any) -> Any:
+        result = {}
+        for name, item in value.items() if type(value) is dict else pairs(value):
+            try:
+                key = read_key(name)
+            except ValueError as error:
+                advice = type(value) is dict and isinstance(error, _OtherType)
+                raise ValueError(f"a key: {error}" + "; write a list of [key, value] pairs"
+                                 * advice) from None
+            try:
+                result[key] = read_item(item)
+            except ValueError as error:
+                raise ValueError(f"key {name!r:.40}: {error}") from None
+        return result if cls is dict else cls(result)
+
+    return read
 
 
 def _tuple_reader(readers: list[Reader], scalars: list[type] | None) -> Reader:
     def read(value: Any) -> Any:
         if type(value) is list and [*map(type, value)] == scalars:
             return tuple(value)
-        return tuple(each(item) for each, item in zip(readers, _expect(list, value), strict=True))
+        if len(_expect(list, value)) != len(readers):
+            raise ValueError(f"expected {len(readers)} items, not {len(value)}")
+        return _collect(tuple, (each(item) for each, item in zip(readers, value)))
 
     return read
 
@@ -478,7 +514,17 @@ def _read_formatted(cls: Any, text: Any) -> Any:
             return value
     except (ValueError, ArithmeticError):
         pass
-    raise ValueError(f"expected a {cls.__name__}, which is a string in JSON, not {text!r:.40}")
+    raise ValueError(f"expected a {cls.__name__}, which is a string such as {_EXAMPLES[cls]!r}, "
+                     f"not {text!r:.40}")
+
+
+def _read_bytes(text: Any) -> bytes:
+    _expect(str, text)
+    try:
+        return base64.b64decode(text, validate=True)
+    except ValueError:
+        raise ValueError("expected bytes in standard base64 with padding, such as 'AP8=', "
+                         f"not {text!r:.40}") from None
 
 
 def _read_peer(value: Any) -> Peer:
@@ -502,12 +548,17 @@ def _union_reader(choices: tuple[Any, ...]) -> Reader:
                 return _constructor(classes[name])(_expect(dict, fields))
         elif type(value) in choices:
             return value
+        reason = ""  # that of the first member which has the value's JSON type
         for other in others:
             try:
                 return other(value)
-            except ValueError:
+            except _OtherType:
                 continue
-        raise ValueError("expected " + " or ".join(each.__name__ for each in choices))
+            except ValueError as error:
+                reason = reason or str(error)
+        if reason:
+            raise ValueError(reason)
+        raise _OtherType("expected " + " or ".join(each.__name__ for each in choices))
 
     return read
 
@@ -525,7 +576,10 @@ def _constructor(cls: Any) -> Callable[[dict[str, Any]], Any]:
             values = fields.copy()
             for name, value in fields.items():
                 if type(value) is not scalars[name]:
-                    values[name] = readers[name](value)
+                    try:
+                        values[name] = readers[name](value)
+                    except ValueError as error:
+                        raise ValueError(f"field {name}: {error}") from None
             if not set_after_init:
                 return cls(**values)
             late = [(name, values.pop(name)) for name in set_after_init if name in values]

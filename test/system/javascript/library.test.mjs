@@ -69,7 +69,8 @@ test("the process for handlers", async (t) => {
     }
     assert.match((await call("addItem", "[]")).invalid, /name is missing/);
     assert.match((await call("remind", "[]", { cause: "timer" })).invalid, /expects 1/);
-    assert.match((await call("attach", '[{"a":[9007199254740993]}]')).invalid, /9007199254740993/);
+    const { invalid } = await call("attach", '[{"a":[9007199254740993]}]');
+    assert.match(invalid, /: \w+\.a\[0\] is 9007199254740993, .* to 9007199254740991$/);
     assert.match((await call("addItem", '["a",1e16]')).invalid, /safe integer/);
     const exact = '["\\"9007199254740993",9007199254740991,0.12345678901234568]';
     assert.ok((await call("attach", `[${exact}]`)).state.includes(exact));

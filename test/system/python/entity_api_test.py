@@ -527,6 +527,37 @@ def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, en
     assert any(b"app.py" in line for _, line in outcome[-1]) == (end == End.FAILED)  # the traceback
 
 
+FORMATS = """
+    from datetime import date, datetime
+    from decimal import Decimal
+    from uuid import UUID
+
+    @dataclasses.dataclass
+    class Line:
+        due: datetime | None = None
+        data: bytes = b""
+        prices: dict[int, Decimal] | None = None
+        pair: tuple[date, UUID] | None = None
+
+    class A(ovid.Entity):
+        @ovid.public
+        def put(self, lines: list[Line]) -> None: ...
+"""
+
+
+def test_an_error_names_the_path_to_a_value_and_its_format(load):
+    application = load(FORMATS)
+    for line, text in [
+        ('{"due": "soon"}', "field due: expected a datetime, which is a string such as '2030-"),
+        ('{"data": "AP8"}', "field data: expected bytes in standard base64"),
+        ('{"prices": [[7, "1,5"]]}', "field prices: key 7: expected a Decimal"),
+        ('{"prices": {"7": "1"}}', "field prices: a key: expected int, not '7'; write a list of"),
+        ('{"pair": ["2030-01-02", "7"]}', "field pair: item 1: expected a UUID"),
+    ]:
+        assert f"argument lines of A.put: item 1: {text}" in handle(
+            application, "put", f"[[{{}}, {line}]]")[1]
+
+
 def test_public_methods_have_json_schemas(load):
     [(_, _, [get, stray])], _ = load(ENDS, app_other=OTHER).schema()
     line = {"type": "object", "required": ["item"], "additionalProperties": False,

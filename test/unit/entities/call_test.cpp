@@ -1,6 +1,8 @@
 #include "entities/call.hpp"
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -26,6 +28,36 @@ TEST(EntityCall, MalformedTextIsRejectedWithItsCause) {
   EXPECT_EQ(error("Order/1/place?idempotency_key="), "an idempotency key must have 1 to 255 bytes");
   for (const char* text : {"Order/1%/place", "Order/1%4/place", "Order/%-1/place"})
     EXPECT_TRUE(error(text).starts_with("a percent sign")) << text;
+}
+
+TEST(EntityCall, MalformedArgumentsAreRejectedWithTheirCauseAndPlace) {
+  const std::string lengthy(100'000, 'x');
+  const std::vector<std::pair<std::string, std::string>> cases{
+      {R"({"a":1,})", R"(at byte 8 (`{"a":1,}`): unexpected '}'; expected string literal)"},
+      {R"({"a":True})", "true, false and null"},
+      {"{'a':1}", "double quotes"},
+      {"{\"a\":\"x\ny\"}", "must be escaped"},
+      {R"({"a":")" + lengthy, "missing closing quote"},
+      {"{\"a\":\"caf\xe9\"}", R"(invalid UTF-8 at byte 10 (`{"a":"caf\xe9`))"},
+      {"{\"a\":\"\xc2\x85\xe2\x80\xa8\",}", "unexpected '}'"},
+      {R"({"a":"hi \ud83d"})", R"(a lone surrogate at byte 15 (`{"a":"hi \ud83d`))"},
+      {R"({"a":"\ud83d\ude00\ude00"})", "a lone surrogate at byte 24"},
+      {R"({"a":"\\ud83d\ud83d\ude00",})", "unexpected '}'"},
+      {std::string("\xff\xfe{\0}\0", 6), "byte order mark of UTF-16"},
+      {std::string("{\0}\0", 4), "a null byte at byte 2; expected UTF-8"},
+      {"{\"a\":\xef\xbb\xbf[]}", "a byte order mark at byte 6"},
+      {R"({"a":1e999})", "a number is out of range"},
+      {"a=1&b=" + lengthy, "form-encoded: a=1&b="},
+      {"1=2", "form-encoded"},
+      {"null", "but null"},
+      {R"("{}")", R"(but the string "{}")"}};
+  for (auto [arguments, cause] : cases) {
+    const std::string why = normalize_arguments(arguments);
+    EXPECT_NE(why.find(cause), std::string::npos) << why;
+    EXPECT_LT(why.size(), 300U) << why;
+  }
+  std::string marked = "\xef\xbb\xbf{}";
+  EXPECT_EQ(normalize_arguments(marked), "");
 }
 
 TEST(EntityCall, ClientsReachPublicMethodsByTheirCurrentOrStoredNames) {

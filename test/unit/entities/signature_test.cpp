@@ -27,7 +27,8 @@ TEST(EntitySignature, ArgumentsBecomeAnArrayInTheOrderOfTheParameters) {
   EXPECT_EQ(bound_to(both, "[1,2,3]"), "T.m(z, a): too many arguments (3)");
   EXPECT_EQ(bound_to(both, R"({"a":1})"), "T.m(z, a): missing argument z");
   EXPECT_EQ(bound_to(both, R"({"z":1,"b\"":1})"), "T.m(z, a): unknown argument 'b\"'");
-  EXPECT_TRUE(bound_to(both, "[1").ends_with("at byte 3"));
+  EXPECT_TRUE(
+      bound_to(both, "[1").ends_with("byte 3 (`[1`): unexpected end of input; expected ']'"));
 }
 
 TEST(EntitySignature, AMismatchIsNamedWithItsPlace) {
@@ -47,7 +48,11 @@ TEST(EntitySignature, AMismatchIsNamedWithItsPlace) {
       {pair, R"([1,""])", "[1]", "expected at least 2 items, not 1"},
       {R"({"additionalProperties":{"type":"null"}})", "{}", R"({"k":1})",
        "field k: expected null, not 1"},
-      {record, R"({"n":1})", R"({"m":1,"n":1})", "unknown field 'm'"},
+      {record, R"({"n":1})", R"({"m":1,"n":1})", "unknown field 'm'; expected n"},
+      {R"({"type":"boolean"})", "true", R"("True")",
+       R"(expected boolean, not "True"; write true or false)"},
+      {R"({"type":"string","format":"decimal"})", R"("1.5")", "1.5",
+       R"(expected string (a decimal such as "1.50"), not 1.5)"},
       {optional, "null", "{}", "missing field n"},
       {optional, R"({"n":1})", "1", "expected object or null, not 1"}};
   for (const auto& [schema, fits, misfits, why] : cases) {
