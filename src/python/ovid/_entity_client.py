@@ -130,14 +130,15 @@ class ApplicationClient:
     def _execute(self, request: str) -> str:
         deadline, pause = time.monotonic() + self._wait, _POLL_SECONDS_MIN
         while True:
+            is_last = time.monotonic() >= deadline  # An earlier read may miss a result.
             try:
                 return self._retried(request)
             except NotYet as error:
-                if (left := deadline - time.monotonic()) <= 0:
+                if is_last:
                     query = request.partition(" ")[0].partition("?")[0]
                     raise NotYet(str(error) or f"{query} has no answer after {self._wait:g} s; "
                                  "with_options(wait=SECONDS) sets how long to wait") from None
-            time.sleep(min(pause, left))
+            time.sleep(max(0, min(pause, deadline - time.monotonic())))
             pause = min(2 * pause, _POLL_SECONDS_MAX)
 
     def _retried(self, request: str) -> str:

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 
 import ovid
 import pytest
@@ -87,6 +88,16 @@ def test_a_client_calls_public_methods(service, tally):
             it.call(Tally.sleep, "b", 2.5)
     wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
     service.await_log("count * count // count", box="tally1")  # the traceback
+
+
+def test_a_wait_ends_with_a_read_that_begins_when_its_time_is_up():
+    replies = [b"not-yet ", b"ok 1"]
+
+    def slow_call(request, timeout):
+        time.sleep(0.2)
+        return ovid.Payload(replies.pop(0))
+
+    assert ovid.ApplicationClient(slow_call).with_options(wait=0.1).call_by_name("T", "k", "q") == 1
 
 
 def test_a_module_is_simulated_without_a_service_file(service, tally, monkeypatch):

@@ -71,15 +71,17 @@ int call_application(CallClient& client, const OperatorOptions& options) {
   if (!options.idempotency_key.empty()) call.idempotency_key = options.idempotency_key;
   for (const base::Time end = net::now() + from_seconds(options.wait_seconds);;
        std::this_thread::sleep_for(kQueryPollInterval)) {
+    // A read that begins earlier may miss a result that exists when the wait ends.
+    const bool is_last = net::now() >= end;
     const cluster::Result result =
         client.call(options.agent, text_of(call), from_seconds(options.timeout_seconds));
     const auto reply = result.outcome == cluster::Outcome::Replied
                            ? entities::parse_reply(result.text)
                            : std::nullopt;
-    const bool may_repeat = reply ? reply->status == entities::Status::NotYet
-                                  : result.outcome == cluster::Outcome::NotExecuted;
-    if (!may_repeat || net::now() >= end)
-      return reply ? report_reply(*reply) : report_result(result);
+    const bool repeats = reply
+                             ? reply->status == entities::Status::NotYet && !is_last
+                             : result.outcome == cluster::Outcome::NotExecuted && net::now() < end;
+    if (!repeats) return reply ? report_reply(*reply) : report_result(result);
   }
 }
 
