@@ -195,7 +195,9 @@ std::unique_ptr<StreamServer> Gateways::server_for(const config::Gateway& gatewa
             .access = {secrets.passwords, {own.host, settings_.host}},
             .unix_time = [] { return std::chrono::system_clock::now().time_since_epoch(); },
             .meter = std::bind_front(settings_.meter, gateway.to),
-            .replies = &http_replies_[gateway.name]});
+            .replies = &http_replies_[gateway.name],
+            .not_yet_status = [this,
+                               name = gateway.name] { return wanted_.at(name).not_yet_status; }});
   return std::make_unique<RespServer>(
       settings_.calls, RespServer::Settings{.box = settings_.box,
                                             .agent = gateway.to,

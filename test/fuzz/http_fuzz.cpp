@@ -114,6 +114,7 @@ Exchange exchange_of(std::string_view stream, std::size_t chunk, http::Access ac
       check(session->can_run(), "a notice and a timeout end a wait");
     }
     session->run(false);
+    server.begin_turn(now);  // A wait that has ended gets the turn for its last read.
     responses += session->output();
     session->sent(session->output().size());
   }

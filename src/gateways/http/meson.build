@@ -1,6 +1,7 @@
 gateways_http_files = files(
   'openapi.cpp',
   'parser.cpp',
+  'query_string.cpp',
   'response.cpp',
   'route.cpp',
   'server.cpp',

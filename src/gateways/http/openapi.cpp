@@ -88,7 +88,8 @@ void add_query_parameters(json& operation, json arguments) {
   operation["parameters"].push_back(reference_to("parameters", "wait"));
 }
 
-json operation_of(const std::string& type, const entities::Schema::Method& method) {
+json operation_of(const std::string& type, const entities::Schema::Method& method,
+                  int not_yet_status) {
   json operation;
   operation["operationId"] = type + "." + method.name;
   operation["tags"].push_back(type);
@@ -104,7 +105,7 @@ json operation_of(const std::string& type, const entities::Schema::Method& metho
   add({kBadRequest, kRefused, kHandlerFailed, kNotExecuted});
   json arguments = schema_of(method.parameters);
   if (method.access == entities::Schema::Access::Query) {
-    add({kNotYet});
+    add({{not_yet_status, kNotYet.name, kNotYet.title}});
     add_query_parameters(operation, std::move(arguments));
     return operation;
   }
@@ -127,7 +128,7 @@ bool takes_only_text(const json& schema) {
 }
 
 std::string openapi_document(const entities::Schema& schema, const std::string& title,
-                             std::uint32_t code_version, bool needs_token) {
+                             std::uint32_t code_version, bool needs_token, int not_yet_status) {
   json document{{"openapi", "3.1.0"},
                 {"info", {{"title", title}, {"version", std::to_string(code_version)}}},
                 {"paths", json::object()},
@@ -138,7 +139,7 @@ std::string openapi_document(const entities::Schema& schema, const std::string& 
       if (method.access == entities::Schema::Access::Internal) continue;
       const char* verb = method.access == entities::Schema::Access::Query ? "get" : "post";
       document["paths"][fmt::format("/{}/{{key}}/{}", type.name, method.name)][verb] =
-          operation_of(type.name, method);
+          operation_of(type.name, method, not_yet_status);
     }
   return document.dump(-1, ' ', false, json::error_handler_t::replace);
 }

@@ -13,7 +13,7 @@
 namespace ovid::gateways::http {
 
 std::string openapi_document(const entities::Schema& schema, const std::string& title,
-                             std::uint32_t code_version, bool needs_token);
+                             std::uint32_t code_version, bool needs_token, int not_yet_status);
 
 /// Parses a JSON Schema of a method. Returns one that allows anything if the text is none.
 nlohmann::json schema_of(std::string_view text);

@@ -201,6 +201,9 @@ Progress RequestParser::find_head(std::string_view& input) {
     if (!line.ends_with('\r')) return reject(kBadRequest, "a line does not end with CRLF");
     if (line.starts_with(' ') || line.starts_with('\t'))
       return reject(kBadRequest, "a line begins with white space");
+    if (line.data() == window.data() && std::ranges::count(line, ' ') > 2)
+      return reject(kBadRequest,
+                    "the request line has too many spaces; write %20 for one in a URL");
     if (line.size() > 1) continue;
     input.remove_prefix(scanned_);
     return parse_head(window.substr(0, std::exchange(scanned_, 0)));

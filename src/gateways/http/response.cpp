@@ -7,6 +7,31 @@
 #include <nlohmann/json.hpp>
 
 namespace ovid::gateways::http {
+namespace {
+
+std::string_view reason_phrase(int status) {
+  // These occur only as the configured status of kNotYet.
+  static const std::map<int, std::string_view> kOthers{{402, "Payment Required"},
+                                                       {406, "Not Acceptable"},
+                                                       {407, "Proxy Authentication Required"},
+                                                       {410, "Gone"},
+                                                       {411, "Length Required"},
+                                                       {412, "Precondition Failed"},
+                                                       {416, "Range Not Satisfiable"},
+                                                       {421, "Misdirected Request"},
+                                                       {423, "Locked"},
+                                                       {424, "Failed Dependency"},
+                                                       {425, "Too Early"},
+                                                       {426, "Upgrade Required"},
+                                                       {428, "Precondition Required"},
+                                                       {429, "Too Many Requests"},
+                                                       {451, "Unavailable For Legal Reasons"}};
+  for (const auto* phrases : {&reason_phrases(), &kOthers})
+    if (const auto found = phrases->find(status); found != phrases->end()) return found->second;
+  return "No Result Yet";
+}
+
+}  // namespace
 
 const std::map<int, std::string_view>& reason_phrases() {
   static const std::map<int, std::string_view> kPhrases{{200, "OK"},
@@ -39,14 +64,14 @@ Response response_for(const Problem& problem, std::string_view detail) {
                       kProblemTypePrefix, problem.name, problem.title, problem.status, quoted)};
 }
 
-Response response_for(entities::Reply reply) {
+Response response_for(entities::Reply reply, int not_yet_status) {
   switch (reply.status) {
     case entities::Status::Ok:
       return {.body = std::move(reply.text)};
     case entities::Status::Refused:
       return response_for(kRefused, reply.text);
     case entities::Status::NotYet:
-      return response_for(kNotYet,
+      return response_for({not_yet_status, kNotYet.name, kNotYet.title},
                           reply.text.empty() ? "ask again, or add ?wait=SECONDS" : reply.text);
     case entities::Status::Invalid:
       return response_for(kBadRequest, reply.text);
@@ -63,13 +88,13 @@ Response response_for(entities::Reply reply) {
   return response_for(kHandlerFailed, "the error is in the log of the box that leads the shard");
 }
 
-Response response_for(const cluster::Result& result, bool is_query) {
+Response response_for(const cluster::Result& result, bool is_query, int not_yet_status) {
   const Problem& unknown = is_query ? kNotExecuted : kOutcomeUnknown;
   if (result.outcome != cluster::Outcome::Replied)
     return response_for(result.outcome == cluster::Outcome::Unknown ? unknown : kNotExecuted,
                         result.text);
   auto reply = entities::parse_reply(result.text);
-  return reply ? response_for(*std::move(reply))
+  return reply ? response_for(*std::move(reply), not_yet_status)
                : response_for(unknown, "the agent behind this gateway is not an application");
 }
 
@@ -79,7 +104,7 @@ void append_response(std::string& output, const Response& response, const Framin
   fmt::format_to(end,
                  "HTTP/1.1 {} {}\r\nContent-Type: application/{}\r\nContent-Length: {}\r\n"
                  "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n",
-                 response.status, reason_phrases().at(response.status),
+                 response.status, reason_phrase(response.status),
                  response.status == 200 ? "json" : "problem+json", response.body.size() + 1);
   if (!framing.date.empty()) fmt::format_to(end, "Date: {}\r\n", framing.date);
   if (!response.allow.empty()) fmt::format_to(end, "Allow: {}\r\n", response.allow);

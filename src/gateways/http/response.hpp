@@ -50,14 +50,14 @@ struct Response {
   bool operator==(const Response&) const = default;
 };
 
-/// Returns all statuses that the gateway uses.
+/// Returns all statuses that the gateway uses, apart from a configured one for kNotYet.
 const std::map<int, std::string_view>& reason_phrases();
 
 /// `detail` may be any bytes.
 Response response_for(const Problem& problem, std::string_view detail);
-Response response_for(entities::Reply reply);
+Response response_for(entities::Reply reply, int not_yet_status = kNotYet.status);
 /// The outcome of a query is never unknown, since a query has no effects.
-Response response_for(const cluster::Result& result, bool is_query);
+Response response_for(const cluster::Result& result, bool is_query, int not_yet_status);
 
 /// How a response is framed.
 struct Framing {

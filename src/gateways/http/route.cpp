@@ -1,15 +1,14 @@
 #include "gateways/http/route.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
-#include "gateways/http/openapi.hpp"
+#include "entities/json_errors.hpp"
+#include "gateways/http/query_string.hpp"
 #include "gateways/protocol/stream_session.hpp"
 #include "ovid/agent/effects.hpp"
 
@@ -57,9 +56,30 @@ std::optional<Response> deferral_to_other_box(const Code& code) {
                                   code.version));
 }
 
+/// A body is read as UTF-8 whatever it declares, since some clients call ASCII ISO-8859-1.
+std::optional<Response> rejection_of_media_type(std::string_view declared, std::string_view body) {
+  const std::string lower = lower_case(declared);
+  const auto [type, parameters] = base::halves_of(lower, ';');
+  if (without_spaces(type) != "application/json")
+    return response_for(kNotJson, fmt::format("the Content-Type is \"{}\"; send JSON with "
+                                              "Content-Type: application/json, as curl --json does",
+                                              base::shown(declared)));
+  if (parameters.find("charset=") == std::string_view::npos ||
+      parameters.find("utf-8") != std::string_view::npos ||
+      parameters.find("utf8") != std::string_view::npos ||
+      (entities::invalid_utf8_in(body) == std::string_view::npos &&
+       body.find('\0') == std::string_view::npos))
+    return std::nullopt;
+  return response_for(kNotJson, fmt::format("the body has {}; JSON must be encoded as UTF-8",
+                                            base::shown(without_spaces(parameters))));
+}
+
 std::optional<Response> read_body(const Request& request, entities::Call& call) {
-  if (!Target(request).query.empty())
-    return response_for(kBadRequest, "the arguments of a POST belong in its body, as JSON");
+  if (const std::string_view query = Target(request).query; !query.empty())
+    return response_for(kBadRequest,
+                        fmt::format("the URL of a POST cannot have ?{}; its arguments belong in "
+                                    "its body, as JSON, and only a query can wait",
+                                    base::shown(query)));
   if (request.idempotency_key) {
     std::string_view key = *request.idempotency_key;
     // The IETF's draft of this header quotes the key, and most clients do not.
@@ -72,68 +92,28 @@ std::optional<Response> read_body(const Request& request, entities::Call& call) 
   }
   if (request.body.empty()) return std::nullopt;
   if (request.content_encoding && lower_case(*request.content_encoding) != "identity")
-    return response_for(kNotJson, "the body must not be compressed");
-  if (request.content_type &&
-      lower_case(without_spaces(base::halves_of(*request.content_type, ';').first)) !=
-          "application/json")
-    return response_for(kNotJson, "send Content-Type: application/json, as curl --json does");
+    return response_for(
+        kNotJson, fmt::format("the Content-Encoding is \"{}\"; the body must not be compressed",
+                              base::shown(*request.content_encoding)));
   call.arguments = request.body;
-  return std::nullopt;
-}
-
-bool decode_form(std::string_view encoded, std::string& decoded) {
-  std::string text(encoded);
-  std::ranges::replace(text, '+', ' ');
-  return entities::percent_decode(text, decoded);
-}
-
-std::optional<base::Duration> wait_in(std::string_view text) {
-  double seconds = -1;
-  const char* const end = text.data() + text.size();
-  if (std::from_chars(text.data(), end, seconds).ptr == end && seconds >= 0 &&
-      seconds <= static_cast<double>(kWaitMax.count()))
-    return std::chrono::ceil<base::Duration>(std::chrono::duration<double>(seconds));
-  return std::nullopt;
+  return request.content_type ? rejection_of_media_type(*request.content_type, request.body)
+                              : std::nullopt;
 }
 
 std::optional<Response> read_query(const Request& request, const Code& code, entities::Call& call,
-                                   base::Duration& wait) try {
+                                   Invocation& invocation) {
   if (!request.body.empty())
     return response_for(kBadRequest, "the arguments of a GET belong in its URL, not in a body");
   const auto& method = *code.schema->type_named(call.entity.type)->method_named(call.method);
-  std::string members;
-  std::optional<base::Duration> given_wait;
-  nlohmann::json parameters;
-  for (std::string_view rest = Target(request).query; !rest.empty();) {
-    const auto [pair, later] = base::halves_of(rest, '&');
-    rest = later;
-    if (pair.empty()) continue;
-    std::string name;
-    std::string value;
-    if (const auto [left, right] = base::halves_of(pair, '=');
-        !decode_form(left, name) || !decode_form(right, value))
-      return response_for(kBadRequest, "a percent sign lacks its two hexadecimal digits");
-    if (name == kWaitParameter) {
-      if (std::exchange(given_wait, wait_in(value)) || !given_wait)
-        return response_for(kBadRequest, fmt::format("wait must be one number of seconds, from 0 "
-                                                     "to {}",
-                                                     kWaitMax.count()));
-      continue;
-    }
-    if (parameters.is_null()) parameters = schema_of(method.parameters)["properties"];
-    if (!parameters.contains(name))
-      if (auto deferral = deferral_to_other_box(code)) return deferral;
-    // The parser skips a byte order mark, and stops at a null byte.
-    const bool is_json = !takes_only_text(parameters[name]) && !value.starts_with("\xef\xbb\xbf") &&
-                         value.find('\0') == std::string::npos && nlohmann::json::accept(value);
-    members += fmt::format("{}{}:{}", members.empty() ? "" : ",", nlohmann::json(name).dump(),
-                           is_json ? value : nlohmann::json(value).dump());
-  }
-  call.arguments = "{" + members + "}";
-  wait = given_wait.value_or(base::Duration());
+  auto parsed = parse_query_string(Target(request).query, method);
+  if (const auto* why = std::get_if<std::string>(&parsed)) return response_for(kBadRequest, *why);
+  auto& query = std::get<QueryString>(parsed);
+  if (query.has_unknown_name)
+    if (auto deferral = deferral_to_other_box(code)) return deferral;
+  call.arguments = std::move(query.arguments);
+  invocation.wait = query.wait;
+  invocation.advice = std::move(query.advice);
   return std::nullopt;
-} catch (const nlohmann::json::type_error&) {
-  return response_for(kBadRequest, "an argument is not UTF-8");
 }
 
 }  // namespace
@@ -183,9 +163,12 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   const entities::Schema& schema = *code.schema;
   const std::string_view path = Target(request).path;
   if (!is_call_path(path))
-    return response_for(kNotFound, fmt::format("expected /TYPE/KEY/METHOD, {} or {}; write %2F for "
-                                               "a slash in a key",
-                                               kOpenApiPath, kHealthPath));
+    return response_for(
+        kNotFound,
+        fmt::format("unknown path \"{}\"; expected /TYPE/KEY/METHOD, {} or {}; {}",
+                    base::shown(path), kOpenApiPath, kHealthPath,
+                    path.size() > 1 && path.ends_with('/') ? "remove the slash at its end"
+                                                           : "write %2F for a slash in a key"));
   if (request.target.find('#') != std::string::npos)
     return response_for(kBadRequest, "the target has a fragment; write %23 for a number sign");
   auto parsed = entities::parse_call(path.substr(1));
@@ -203,12 +186,13 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
                     ? read_body(request, call)
                     : wrong_method("POST", "this method may change the entity; use POST");
   else if (rejection = rejection_unless_read(request); !rejection)
-    rejection = read_query(request, code, call, invocation.wait);
+    rejection = read_query(request, code, call, invocation);
   if (rejection) return *std::move(rejection);
   if (const std::string why = entities::normalize_arguments(call.arguments); !why.empty())
     return response_for(kBadRequest, why);
   if (!call.arguments.starts_with('{'))
-    return response_for(kBadRequest, "the body must be a JSON object, with the arguments by name");
+    return response_for(kBadRequest,
+                        "the body is an array; expected a JSON object, with the arguments by name");
   // The leader may run other code than this box, in which the method changes the entity.
   call.is_query = invocation.is_query;
   invocation.text = text_of(call);

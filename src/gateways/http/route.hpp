@@ -57,6 +57,7 @@ struct Invocation {
   bool is_query = false;
   base::Duration wait{};
   std::string notice{};  ///< announces a change of the entity, if the query waits
+  std::string advice{};  ///< continues the application's reason, if that rejects the arguments
 };
 /// Returns the call that a complete request stands for, or the response that rejects it.
 std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code);

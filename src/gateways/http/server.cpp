@@ -17,9 +17,8 @@ constexpr base::Duration kPollSpacing = std::chrono::milliseconds(5);
 
 Server::Server(cluster::Calls& calls, Settings settings)
     : calls_(calls), settings_(std::move(settings)) {
-  // The first increase of a counter is seen only if its zero was collected.
-  if (settings_.replies)
-    for (const auto& [status, phrase] : reason_phrases()) settings_.replies->try_emplace(status);
+  for (const auto& [status, phrase] : reason_phrases()) add_reply_counter(status);
+  add_reply_counter(settings_.not_yet_status());
 }
 
 Server::~Server() {
@@ -40,6 +39,20 @@ std::string Server::refuse_connection() {
 void Server::begin_turn(base::Time now) {
   now_ = now;
   while (const auto id = timers_.pop_due(now)) sessions_.at(*id)->on_timer();
+  begin_last_reads();
+}
+
+void Server::show_members(Sentinel::View view) {
+  is_connected_ = view.is_connected;
+  add_reply_counter(settings_.not_yet_status());
+}
+
+base::Time Server::deadline() const {
+  return std::min(timers_.next(), next_last_read());
+}
+
+void Server::add_reply_counter(int status) const {
+  if (settings_.replies) settings_.replies->try_emplace(status);
 }
 
 std::variant<Invocation, Response> Server::route(const Request& request) const {
@@ -53,7 +66,8 @@ std::variant<Invocation, Response> Server::route(const Request& request) const {
   if (path == kHealthPath) return Response{.body = R"({"status":"ok"})"};
   if (path == kOpenApiPath)
     return Response{.body = openapi_document(*code.schema, settings_.agent, code.version,
-                                             !settings_.access.tokens.empty())};
+                                             !settings_.access.tokens.empty(),
+                                             settings_.not_yet_status())};
   return invocation_of(request, code);
 }
 
@@ -97,6 +111,28 @@ void Server::receive(const cluster::Notice& notice) {
 
 base::Duration Server::poll_delay() const {
   return std::max(settings_.poll_interval, kPollSpacing * std::ssize(waiting_));
+}
+
+void Server::forget(const std::string& notice, base::Time wait_until, std::uint64_t session) {
+  waiting_.erase({notice, session});
+  ended_.erase({wait_until, session});
+  last_reads_.erase(session);
+}
+
+base::Time Server::next_last_read() const {
+  if (ended_.empty()) return base::kNever;
+  return last_reads_.size() < kLastReadsMax ? now_ : last_read_at_ + kLastReadsPatience;
+}
+
+void Server::begin_last_reads() {
+  if (next_last_read() > now_) return;
+  if (last_reads_.size() == kLastReadsMax) last_reads_.clear();
+  last_read_at_ = now_;
+  while (!ended_.empty() && last_reads_.size() < kLastReadsMax) {
+    const std::uint64_t session = ended_.extract(ended_.begin()).value().second;
+    last_reads_.insert(session);
+    sessions_.at(session)->allow_last_read();
+  }
 }
 
 std::string_view Server::date() {

@@ -2,9 +2,11 @@
 
 // What the connections of one HTTP gateway share: its settings, their timers, and the queries that
 // wait. A query waits in its gateway, and is read again at each notice of its entity. Unlike an
-// open call, that survives a failover, a move and a change of the code.
+// open call, that survives a failover, a move and a change of the code. It is read a last time when
+// its wait has ended. Since thousands of waits may end together, those reads take turns.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -24,6 +26,11 @@ namespace ovid::gateways::http {
 
 class Session;
 
+/// No more last reads are open at once, so other calls do not queue behind thousands of them.
+inline constexpr std::size_t kLastReadsMax = 64;
+/// If no last read ends within this time, the open ones stop counting: their shard may be down.
+inline constexpr base::Duration kLastReadsPatience = std::chrono::milliseconds(200);
+
 class Server final : public StreamServer {
  public:
   struct Settings {
@@ -40,6 +47,9 @@ class Server final : public StreamServer {
     std::function<entities::CallMeter*()> meter{};
     /// If it is set, it counts the replies. It must outlive the server.
     entities::ReplyCounts* replies = nullptr;
+    /// It is asked for each reply, so the status can change while queries wait. No other problem
+    /// may have that status.
+    std::function<int()> not_yet_status = [] { return kNotYet.status; };
   };
 
   /// Borrows `calls`.
@@ -52,8 +62,8 @@ class Server final : public StreamServer {
                                       std::string address) override;
   std::string refuse_connection() override;
   void begin_turn(base::Time now) override;
-  void show_members(Sentinel::View view) override { is_connected_ = view.is_connected; }
-  base::Time deadline() const override { return timers_.next(); }
+  void show_members(Sentinel::View view) override;
+  base::Time deadline() const override;
 
   std::size_t waiting_queries() const { return waiting_.size(); }
 
@@ -70,6 +80,12 @@ class Server final : public StreamServer {
   void watch(const std::string& notice, std::uint64_t session);
   void receive(const cluster::Notice& notice);
   base::Duration poll_delay() const;
+  /// Call it when a session's request ends.
+  void forget(const std::string& notice, base::Time wait_until, std::uint64_t session);
+  base::Time next_last_read() const;
+  void begin_last_reads();
+  /// The first increase of a counter is seen only if its zero was collected.
+  void add_reply_counter(int status) const;
   std::string_view date();
 
   cluster::Calls& calls_;
@@ -78,6 +94,9 @@ class Server final : public StreamServer {
   base::Timers<std::uint64_t> timers_;                       // by session
   std::set<std::pair<std::string, std::uint64_t>> waiting_;  // notices, with their sessions
   std::optional<base::ClientId> listener_;                   // from the first waiting query on
+  std::set<std::pair<base::Time, std::uint64_t>> ended_;     // waits that have yet to get a turn
+  std::set<std::uint64_t> last_reads_;                       // the sessions that have a turn
+  base::Time last_read_at_{};                                // when the latest turn was given
   bool is_connected_ = false;
   base::Time now_{};
   std::chrono::seconds date_second_{-1};

@@ -34,7 +34,7 @@ Session::Session(Server& server, std::uint64_t id, std::function<void()> on_outp
 
 Session::~Session() {
   metered_.count();
-  server_.waiting_.erase({invocation_.notice, id_});
+  server_.forget(invocation_.notice, wait_until_, id_);
   server_.timers_.cancel(id_);
   server_.sessions_.erase(id_);
 }
@@ -65,7 +65,7 @@ std::size_t Session::buffered_bytes() const {
 }
 
 bool Session::must_stop_waiting() const {
-  return has_hung_up_ || is_draining_ || server_.now_ >= wait_until_;
+  return has_hung_up_ || is_draining_;
 }
 
 bool Session::can_run() const {
@@ -73,7 +73,9 @@ bool Session::can_run() const {
     case State::Reading:
       return is_starved_ ? !takes_input() : output().size() < kUnreadBytesMax;
     case State::Waiting:
-      return must_stop_waiting() || is_woken_ || server_.now_ >= read_at_;
+      return must_stop_waiting() || is_woken_ || server_.now_ >= std::min(read_at_, wait_until_);
+    case State::Queued:
+      return must_stop_waiting() || has_turn_;
     case State::Calling:
     case State::Closing:
       break;
@@ -83,10 +85,10 @@ bool Session::can_run() const {
 
 void Session::run(bool /*has_more_input*/) {
   for (int left = kRequestsPerTurn; left > 0 && can_run(); --left) {
-    if (state_ == State::Waiting)
-      continue_waiting();
-    else
+    if (state_ == State::Reading)
       is_starved_ ? end_input() : read();
+    else
+      continue_waiting();
   }
   set_timer();
 }
@@ -144,6 +146,7 @@ void Session::begin_request() {
 void Session::call() {
   base::check(state_ == State::Reading || invocation_.is_query, "only a query is repeated");
   state_ = State::Calling;
+  is_last_read_ = server_.now_ >= wait_until_;
   is_woken_ = false;
   metered_ = server_.begin_call(invocation_.text);
   caller_.call(invocation_.text);
@@ -152,9 +155,12 @@ void Session::call() {
 void Session::complete(const cluster::Result& result) {
   base::check(state_ == State::Calling, "each call has one result");
   metered_.end(result);
-  Response response = response_for(result, invocation_.is_query);
+  const int not_yet = server_.settings_.not_yet_status();
+  Response response = response_for(result, invocation_.is_query, not_yet);
+  if (response.status == kBadRequest.status && !invocation_.advice.empty())
+    response = response_for({result.outcome, result.text + invocation_.advice}, true, not_yet);
   const bool has_failed = response.status == kNotExecuted.status;
-  if (!invocation_.notice.empty() && (has_failed || response.status == kNotYet.status)) {
+  if (has_failed ? server_.now_ < wait_until_ : response.status == not_yet && !is_last_read_) {
     state_ = State::Waiting;
     latest_ = std::move(response);
     read_at_ = server_.now_ + (has_failed ? kReadRetryDelay : server_.poll_delay());
@@ -166,10 +172,21 @@ void Session::complete(const cluster::Result& result) {
 }
 
 void Session::continue_waiting() {
-  if (!must_stop_waiting()) return call();
   // This status makes a proxy repeat the query at another box.
   if (is_draining_) latest_ = response_for(kNotExecuted, shutdown_text());
-  respond(std::exchange(latest_, {}));
+  if (must_stop_waiting()) return respond(std::exchange(latest_, {}));
+  // A read of a shard that is down would only keep others from their turns.
+  const bool has_failed = latest_.status == kNotExecuted.status;
+  if (state_ == State::Queued || server_.now_ < wait_until_ || has_failed) return call();
+  state_ = State::Queued;
+  has_turn_ = false;
+  server_.ended_.emplace(wait_until_, id_);
+}
+
+void Session::allow_last_read() {
+  base::check(state_ == State::Queued, "only a queued query gets a turn");
+  has_turn_ = true;
+  on_output_();
 }
 
 void Session::respond(const Response& response, bool is_in_sync) {
@@ -181,7 +198,7 @@ void Session::respond(const Response& response, bool is_in_sync) {
   is_starved_ = input_.view().empty();
   began_at_ = base::kNever;
   active_at_ = server_.now_;
-  server_.waiting_.erase({std::exchange(invocation_, {}).notice, id_});
+  server_.forget(std::exchange(invocation_, {}).notice, wait_until_, id_);
   parser_.reset();
 }
 
@@ -195,8 +212,9 @@ void Session::wake() {
 
 base::Time Session::deadline() const {
   switch (state_) {
-    case State::Calling:
-      return base::kNever;  // The router ends every call in time.
+    case State::Calling:  // The router ends every call in time.
+    case State::Queued:
+      return base::kNever;
     case State::Waiting:
       return can_run() ? base::kNever : std::min(wait_until_, read_at_);
     case State::Reading:

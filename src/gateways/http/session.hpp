@@ -3,11 +3,13 @@
 // One HTTP client, without its socket. It has one request at a time, so pipelined ones take effect
 // and are answered in order.
 //
-//   Reading -> Calling <-> Waiting
-//      ^----------+-----------+-----> Closing
+//                 v---------------------+
+//   Reading -> Calling <-> Waiting -> Queued
+//      ^----------+-----------+---------+-----> Closing
 //
 // No wake-up is lost: a query is watched before its first read, and one that is woken during a read
-// makes another.
+// makes another. A wait ends with "not yet" only after a read that began when the time was up,
+// unless the client has hung up. A query is Queued until the server allows that last read.
 
 #include <chrono>
 #include <cstddef>
@@ -48,10 +50,12 @@ class Session final : public StreamSession {
 
   /// For the server: the result of the waiting query may have changed.
   void wake();
+  /// For the server: the queued query has its turn.
+  void allow_last_read();
   void on_timer();
 
  private:
-  enum class State : std::uint8_t { Reading, Calling, Waiting, Closing };
+  enum class State : std::uint8_t { Reading, Calling, Waiting, Queued, Closing };
 
   bool takes_input() const { return state_ != State::Closing && !has_ended_ && !is_draining_; }
   bool is_inside_request() const { return parser_.has_head() || !input_.view().empty(); }
@@ -89,6 +93,8 @@ class Session final : public StreamSession {
   base::Time wait_until_{};
   base::Time read_at_{};  // when the waiting query is read again
   bool is_woken_ = false;
+  bool has_turn_ = false;          // The queued query may be read.
+  bool is_last_read_ = false;      // The latest read began when the time was up.
   Response latest_;                // of the waiting query
   entities::MeteredCall metered_;  // A query that waits counts once, as its last read.
 

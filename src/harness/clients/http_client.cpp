@@ -165,6 +165,7 @@ void HttpClient::send(Connection& connection) {
   while (session.can_run()) session.run(false);
   if (box_.open_calls == calls_before) return;
   connection.called_at = checker_.moment();
+  connection.call_time = run_.world().now();
   if (&connection != &main_ || run_.world().idle() || !run_.world().has_had_fault() || !one_in(24))
     return;
   ++run_.coverage.states[HttpChecker::kDisconnected];
@@ -199,7 +200,7 @@ void HttpClient::receive(Connection& connection) {
     connection.session->sent(head.size() + length);
     const Request request = std::move(connection.open.front());
     connection.open.pop_front();
-    &connection == &main_ ? complete(request, status, body) : end_wait(request, status);
+    &connection == &main_ ? complete(request, status, body) : end_wait(connection, request, status);
   }
   if (connection.session->finished()) disconnect(connection);
 }
@@ -219,12 +220,15 @@ void HttpClient::complete(const Request& request, int status, const std::string&
   on_result_({is_unserved ? cluster::Outcome::NotExecuted : cluster::Outcome::Replied, body});
 }
 
-void HttpClient::end_wait(const Request& request, int status) {
+void HttpClient::end_wait(const Connection& connection, const Request& request, int status) {
   if (status == 200) ++run_.coverage.states[HttpChecker::kWaitAnswered];
   const bool gives_up = status == http::kNotYet.status || status == http::kNotExecuted.status;
   if (gives_up && run_.world().now() < request.waits_until && !box_.stopping_since)
     run_.fail(fmt::format("{}: the waiting query {} got the status {} before its time was up",
                           agent_, base::shown(text_of(*request.call)), status));
+  if (status == http::kNotYet.status && connection.call_time < request.waits_until)
+    run_.fail(fmt::format("{}: the waiting query {} was not read again when its time was up",
+                          agent_, base::shown(text_of(*request.call))));
 }
 
 void HttpClient::disconnect(Connection& connection) {

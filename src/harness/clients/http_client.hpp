@@ -43,6 +43,7 @@ class HttpClient {
     std::string unsent{};
     std::deque<Request> open{};
     std::uint64_t called_at = 0;  // the checker's moment at the session's latest call
+    base::Time call_time{};       // when that call began
   };
 
   bool one_in(std::uint64_t count) const { return run_.random(count) == 0; }
@@ -51,7 +52,7 @@ class HttpClient {
   void send(Connection& connection);
   void receive(Connection& connection);
   void complete(const Request& request, int status, const std::string& body);
-  void end_wait(const Request& request, int status);
+  void end_wait(const Connection& connection, const Request& request, int status);
   void disconnect(Connection& connection);
 
   ServiceRun& run_;

@@ -14,6 +14,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -136,6 +137,33 @@ def test_each_outcome_has_the_status_and_the_problem_type_of_the_manual(grid):
         assert status == problem["status"] == expected, request
         assert re.search(rf"\| {status} \| `{problem['type'].rpartition(':')[2]}`", manual), problem
     assert call("/Tally/u/total") == (200, 2)
+
+
+def test_a_list_is_repeated_or_json(grid):
+    lists = "/Mirror/m/lists?"
+    assert call(lists) == (200, [])
+    assert call(lists + "days=2030-01-02&colours=red&colours=blue") == \
+        call(lists + 'days=["2030-01-02"]&colours=["red","blue"]') == \
+        (200, ["2030-01-02", "RED", "BLUE"])
+    assert call(lists + "days=2030-01-02&days=2030+1")[1]["detail"] == (
+        "argument days of Mirror.lists: item 1: expected a date, which is a string such as "
+        "'2030-01-02', not '2030 1'; days has a plus sign, which stands for a space in a URL; "
+        "write %2B for the sign")
+
+
+def test_ovid_call_reads_again_when_its_wait_ends_during_a_read(grid):
+    grid.check("call", grid.file, "it", "Mirror/m/slowly", json.dumps({"due": time.time() + 0.5}),
+               "--wait", "0.6")
+
+
+def test_the_status_of_not_yet_changes_while_a_connection_is_open(grid):
+    request = get_request("/Tally/never/total?at_least=1")
+    with Connection("a", request) as client:
+        assert client.reply()[0] == 202
+        for status in 425, 202:
+            apply(grid, lambda file: file["gateways"]["web"].update(not_yet_status=status))
+            wait_until(lambda: client.socket.sendall(request) or client.reply()[0] == status,
+                       f"the status {status}")
 
 
 def test_a_traceback_is_in_the_log_and_not_in_the_reply(grid):
@@ -401,10 +429,12 @@ def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(
     print(f"{usage_of(process)[1] - cpu:.1f} CPU seconds, peak {process.peak_kib()} KiB")
 
 
-@pytest.fixture
-def nginx(grid, tmp_path):
-    """Runs the configuration of the manual."""
+@contextlib.contextmanager
+def running_nginx(tmp_path, ports):
+    """Runs the configuration of the manual, for gateways at these ports."""
     [block] = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/reference/http.md").read_text(), re.S)
+    for own, port in zip(PORTS.values(), ports):
+        block = re.sub(rf":{own}\b", f":{port}", block)
     paths = "".join(f"{each}_temp_path {tmp_path};"
                     for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (tmp_path / "nginx.conf").write_text(
@@ -416,6 +446,56 @@ def nginx(grid, tmp_path):
         wait_until(lambda: not process.running() or probe.connect_ex(address) == 0, "nginx")
         assert process.running(), process.error_output()
         yield
+
+
+@pytest.fixture
+def nginx(grid, tmp_path):
+    with running_nginx(tmp_path, PORTS.values()):
+        yield
+
+
+class FakeGateway(http.server.BaseHTTPRequestHandler):
+    """The key says what happens. The server has `is_cut_off`, and lists what it has `executed`."""
+
+    def answer(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        is_served = not self.server.is_cut_off and "/outage/" not in self.path
+        if is_served:
+            self.server.executed.append((self.command, self.path, body))
+        if not is_served or "/lost/" not in self.path:
+            self.send_response(503 if not is_served else 504 if "/unknown/" in self.path else 200)
+            self.end_headers()
+            self.wfile.write(b"reply")
+
+    do_GET = do_POST = answer
+
+
+@needs("nginx")
+@pytest.mark.parametrize("states", ["up up up", "up up down", "up cut up", "cut down up"])
+def test_nginx_gets_around_boxes_but_spreads_no_outage_and_repeats_no_post(tmp_path, states):
+    executed = []
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), FakeGateway))
+                   for _ in PORTS]
+        for server, state in zip(servers, states.split()):
+            server.is_cut_off, server.executed = state == "cut", executed
+            if state == "down":
+                server.server_close()
+            else:
+                threading.Thread(target=server.serve_forever, args=[0.01]).start()
+                stack.callback(server.shutdown)
+        stack.enter_context(running_nginx(tmp_path, [each.server_port for each in servers]))
+        for arguments in [None, {"text": "x" * 100_000}] * 4:
+            assert call("/T/outage/m", arguments, port=NGINX_PORT) == (503, b"reply")
+            for _ in PORTS:
+                assert call("/T/a%2Fb/m", arguments, port=NGINX_PORT) == (200, b"reply")
+                assert executed == [("POST", "/T/a%2Fb/m", json.dumps(arguments).encode())
+                                    if arguments else ("GET", "/T/a%2Fb/m", b"")]
+                executed.clear()
+        for key, status in ("unknown", 504), ("lost", 502):
+            assert call(f"/T/{key}/m", {}, port=NGINX_PORT)[0] == status
+            assert len(executed) == 1
+            executed.clear()
 
 
 @needs("nginx")

@@ -1,6 +1,7 @@
 """An application for the tests of the HTTP gateway."""
 import dataclasses
 import enum
+import time
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Literal
@@ -92,6 +93,17 @@ class Mirror(ovid.Entity):
     @ovid.public
     def reflect(self, sample: Sample) -> Sample:
         return sample
+
+    @ovid.query
+    def lists(self, days: set[date], colours: tuple[Colour, ...] | None = None) -> list[str]:
+        return [*sorted(map(str, days)), *(each.name for each in colours or ())]
+
+    @ovid.query
+    def slowly(self, due: float) -> None:
+        is_early = self.unix_time < due
+        time.sleep(0.8)
+        if is_early:
+            raise ovid.NotYet
 
     @ovid.query
     def describe(self, text: str, number: int, flag: bool, day: date, colour: Colour,

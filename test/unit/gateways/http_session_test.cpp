@@ -20,7 +20,9 @@ const entities::Schema kShopSchema{
                {{"place", "place", Visibility::Public, R"({"type":"object"})", "{}"},
                 {"expire", "expire"},
                 {"result", "result", Visibility::Query,
-                 R"({"properties":{"name":{"type":"string"},"n":{"type":"integer"}}})", "{}"}}},
+                 R"({"properties":{"name":{"type":"string"},"n":{"type":"integer"}}})", "{}"},
+                {"since", "since", Visibility::Query,
+                 R"({"properties":{"time":{"type":"string","format":"date-time"}}})", "{}"}}},
               {"Hidden", "Hidden", {{"run", "run"}}}}};
 
 std::string http_get(const std::string& target, const std::string& headers = {}) {
@@ -49,7 +51,8 @@ class HttpClient {
                        .access = {std::move(tokens), {"a.example.org"}},
                        .poll_interval = seconds(10),
                        .meter = [this] { return &meter; },
-                       .replies = &replies}),
+                       .replies = &replies,
+                       .not_yet_status = [this] { return not_yet_status; }}),
         session(server.open(1, [] {}, {})) {}
 
   /// These three return the status of the next response, or 0 if there is none.
@@ -62,8 +65,11 @@ class HttpClient {
     return pass({});
   }
   int pass(base::Duration time) {
-    server.begin_turn(now += time);
-    while (session->can_run()) session->run(false);
+    now += time;
+    do {
+      server.begin_turn(now);
+      while (session->can_run()) session->run(false);
+    } while (server.deadline() <= now);
     received = session->output();
     session->sent(received.size());
     return received.empty() ? 0 : std::stoi(received.substr(9, 3));
@@ -72,6 +78,7 @@ class HttpClient {
   bool has(std::string_view text) const { return received.find(text) != std::string::npos; }
 
   bool is_outdated = false;
+  int not_yet_status = 202;
   HeldCalls calls;
   entities::CallMeter meter{
       {kShopSchema, 1, [this] { return now; }, [] { return std::uint64_t{}; }}};
@@ -277,12 +284,105 @@ TEST_F(HttpSession, AWaitEndsAtItsDeadlineOrWithItsBox) {
   send(http_get("/Order/17/result?wait=2.5"));
   reply("not-yet ");
   EXPECT_EQ(server.deadline(), now + std::chrono::milliseconds(2500));
-  EXPECT_EQ(pass(seconds(3)), 202);
+  EXPECT_EQ(pass(seconds(3)), 0);
+  EXPECT_EQ(reply("not-yet "), 202);
   send(http_get("/Order/17/result?wait=30"));
   reply("not-yet ");
   session->shut_down();
   EXPECT_EQ(pass({}), 503);
   EXPECT_TRUE(session->finished());
+}
+
+TEST_F(HttpSession, AWaitEndsWithAReadThatBeginsWhenItsTimeIsUp) {
+  for (const auto& [last, status] :
+       {std::pair{"ok 1", 200}, {"not-yet ", 202}, {"unavailable ", 503}})
+    for (const bool is_slow : {false, true}) {
+      send(http_get("/Order/17/result?wait=2"));
+      if (is_slow) pass(seconds(2));
+      EXPECT_EQ(reply("not-yet "), 0);
+      EXPECT_EQ(pass(seconds(2)), 0);
+      ASSERT_EQ(called(), "Order/17/result?query");
+      EXPECT_EQ(reply(last), status);
+    }
+  send(http_get("/Order/17/result?wait=0.1"));
+  reply("", cluster::Outcome::NotExecuted);
+  pass(std::chrono::milliseconds(100));
+  EXPECT_EQ(reply("ok 1"), 200);
+}
+
+TEST_F(HttpSession, WaitsThatEndTogetherTakeTurnsThatNoSilentShardCanKeep) {
+  std::vector<std::unique_ptr<StreamSession>> all;
+  const auto turn = [&](base::Duration time) {
+    do {
+      server.begin_turn(now += std::exchange(time, {}));
+      for (const auto& each : all)
+        while (each->can_run()) each->run(false);
+    } while (server.deadline() <= now);
+  };
+  for (std::uint64_t id = 2; all.size() < 5 * kLastReadsMax; ++id) {
+    all.push_back(server.open(id, [] {}, {}));
+    all.back()->receive(http_get("/Order/17/result?wait=1"));
+  }
+  turn({});
+  while (!calls.open.empty()) calls.complete({.text = "not-yet "});
+  turn(seconds(1));
+  EXPECT_EQ(calls.open.size(), kLastReadsMax);
+  calls.complete({.text = "ok 1"});
+  turn({});
+  EXPECT_EQ(calls.open.size(), kLastReadsMax);
+  EXPECT_EQ(server.deadline(), now + kLastReadsPatience);
+  turn(kLastReadsPatience);
+  EXPECT_EQ(calls.open.size(), 2 * kLastReadsMax);
+  all.pop_back();  // Neither this client nor the next gets its turn.
+  all.back()->shut_down();
+  for (turn({}); !calls.open.empty(); turn({})) calls.complete({.text = "ok 1"});
+  for (const auto& each : all)
+    EXPECT_TRUE(each->output().starts_with(each == all.back() ? "HTTP/1.1 503" : "HTTP/1.1 200"));
+  EXPECT_EQ(server.waiting_queries(), 0U);
+}
+
+TEST_F(HttpSession, TheStatusOfNotYetCanChangeWhileAQueryWaits) {
+  send(http_get("/Order/17/result?wait=20"));
+  reply("not-yet ");
+  not_yet_status = 425;
+  server.show_members({});
+  EXPECT_EQ(replies.count(425), 1U);
+  pass(seconds(10));
+  EXPECT_EQ(reply("not-yet "), 0);
+  pass(seconds(10));
+  EXPECT_EQ(reply("not-yet "), 425);
+  EXPECT_TRUE(has("425 Too Early\r\n") && has("no-store") && has("problem:not-yet") &&
+              has(R"("status":425)"));
+  EXPECT_EQ(meter.figures().methods.at("Order.result").counts.outcomes,
+            (std::vector<std::uint64_t>{0, 0, 1, 0, 0, 0, 0, 0, 0}));
+  send(http_get("/openapi.json"));
+  EXPECT_TRUE(has(R"("425")") && !has(R"("202")"));
+  not_yet_status = 470;
+  send(http_get("/Order/17/result"));
+  EXPECT_EQ(reply("not-yet "), 470);
+}
+
+TEST_F(HttpSession, ARejectionNamesItsCause) {
+  const std::string latin = "Content-Type: application/json; charset=ISO-8859-1\r\n";
+  for (const auto& [request, cause] :
+       {std::pair{http_post("{\"a\":\"\xe9\"}", latin), "charset=iso-8859-1; JSON must be"},
+        {http_post("a=1", "Content-Type: application/x-www-form-urlencoded\r\n"), "x-www-form"},
+        {http_post("[1]"), "the body is an array"},
+        {http_get("/Order/17/result/"), "remove the slash"},
+        {http_get("/Order/17/result?name=100%"), "name=100%"},
+        {http_get("/Order/17/result?name=%E9"), "is not UTF-8"},
+        {http_get("/Order/17/result?n=1&n=2"), "n occurs 2 times"},
+        {http_get("/Order/17/result?wait=5s"), "5s"},
+        {http_get("/Order/17/result?name=a b"), "%20"}}) {
+    HttpClient client;
+    client.send(request);
+    EXPECT_TRUE(client.has(cause)) << client.received;
+  }
+  send(http_post(R"({"a":1})", latin));
+  EXPECT_EQ(reply("ok null"), 200);
+  send(http_get("/Order/17/since?time=2030-01-01T10:00:00+01:00"));
+  EXPECT_EQ(reply("invalid no time"), 400);
+  EXPECT_TRUE(has("no time; time has a plus sign") && has("%2B"));
 }
 
 TEST_F(HttpSession, AWaitingQueryCountsOnceWithTheLatencyOfItsLastRead) {

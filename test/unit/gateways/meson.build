@@ -1,4 +1,5 @@
 unit_services += files(
+  'http_query_string_test.cpp',
   'http_session_test.cpp',
   'resp_session_test.cpp',
   'sentinel_test.cpp',

@@ -56,6 +56,9 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
                                  ? ": stop requiring client certificates"
                                  : ": require client certificates from " + to.tls_client_ca_file));
   if (from.announce != to.announce) steps.push_back(owner + ": announce other addresses");
+  if (from.not_yet_status != to.not_yet_status)
+    steps.push_back(
+        fmt::format("{}: reply {} if a query has no result yet", owner, to.not_yet_status));
   if (from.splits_commands != to.splits_commands)
     steps.push_back(owner + (to.splits_commands ? ": split" : ": stop splitting") +
                     " commands on several slots");
