@@ -32,7 +32,10 @@ class ValueSampler {
 
   static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
   /// Such a schema may stand for a type that contains itself, so the sampler avoids it.
-  static bool is_any(const Json& schema) { return !schema.is_object() || schema.empty(); }
+  static bool is_any(const Json& schema) {
+    return !schema.is_object() ||
+           schema.size() == schema.count("x-ovid-type") + schema.count("description");
+  }
 
   Json value(const Json& schema, int depth) {
     if (!schema.is_object()) return below(kNumbers);

@@ -39,6 +39,10 @@ export function object<P extends Record<string, Schema>>(
 export function nullable<T>(schema: Schema<T>): Schema<T | null>;
 /** Lets a client omit a parameter or a property. */
 export function withDefault<S extends Schema>(schema: S, value: Infer<S>): S;
+/** Describes a parameter or a property in the OpenAPI document. */
+export function withDescription<S extends Schema>(schema: S, text: string): S;
+/** Makes a schema a named type of the OpenAPI document, and so of generated clients. */
+export function named<S extends Schema>(name: string, schema: S, description?: string): S;
 
 type Parameter = readonly [name: string, schema: Schema];
 type Values<P extends Parameter[]> = { [I in keyof P]: Infer<P[I][1]> };
@@ -49,6 +53,8 @@ export interface Signature<Access, Args extends unknown[], Result> {
   readonly [signatureType]: (...args: Args) => Result;
   /** Declares the result. By default a public method has none, and a query returns any JSON. */
   returns<T>(schema: Schema<T>): Signature<Access, Args, T>;
+  /** Describes the method in the OpenAPI document. */
+  describe(text: string): Signature<Access, Args, Result>;
 }
 
 /** Lets clients call a method: `static api = { add: ovid.public(["count", ovid.integer]) }`. */
@@ -152,6 +158,8 @@ export interface EntityClass {
   new (): Entity;
   /** The public methods and the queries. All other methods are internal. */
   readonly api?: Record<string, Signature<"public" | "query", any, unknown>>;
+  /** Describes the class in the OpenAPI document. Subclasses do not inherit it. */
+  readonly description?: string;
   /** The earlier name of a renamed class. */
   readonly storedAs?: string;
   /** The earlier names of renamed fields and methods: `{ total: "cents" }`. */

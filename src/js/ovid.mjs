@@ -181,6 +181,24 @@ export const object = (properties) => ({
   additionalProperties: false,
 });
 
+function checkDescription(text) {
+  return typeof text === "string" ? text : fail(`a description is a string, not ${show(text)}`);
+}
+
+export function withDescription(schema, text) {
+  if (!isRecord(schema)) fail(`withDescription expects a schema first, not ${show(schema)}`);
+  return { ...schema, description: checkDescription(text) };
+}
+
+export function named(name, schema, text = schema?.description ?? "") {
+  if (typeof name !== "string" || name === "" || !isRecord(schema)) {
+    fail('named expects a name and a schema, as in ovid.named("Line", ovid.object({ ... }))');
+  }
+  const copy = { ...schema, "x-ovid-type": { name, description: checkDescription(text) } };
+  if (copy.description === text) delete copy.description;
+  return copy;
+}
+
 const IS_OF_TYPE = {
   array: Array.isArray,
   boolean: (value) => typeof value === "boolean",
@@ -214,7 +232,7 @@ function conform(schema, value, path) {
 }
 
 class Signature {
-  constructor(access, parameters, result) {
+  constructor(access, parameters, result, description) {
     if (!parameters.every((each) => typeof each?.[0] === "string" && isRecord(each[1]))) {
       fail(`ovid.${access} expects parameters such as ["count", ovid.integer]`);
     }
@@ -222,11 +240,15 @@ class Signature {
     // A mistake within a schema, as in ovid.array(String), would otherwise disable its check.
     for (const [name, schema] of parameters) encode(schema, `the schema of ${name}`);
     encode(result, "the schema of the result");
-    Object.assign(this, { access, parameters, result });
+    Object.assign(this, { access, parameters, result, description });
   }
 
   returns(schema) {
-    return new Signature(this.access, this.parameters, schema);
+    return new Signature(this.access, this.parameters, schema, this.description);
+  }
+
+  describe(text) {
+    return new Signature(this.access, this.parameters, this.result, checkDescription(text));
   }
 }
 
@@ -497,6 +519,8 @@ class EntityType {
   constructor(Class) {
     if (!(Class?.prototype instanceof Entity)) fail(`${show(Class)} is not a subclass of Entity`);
     this.Class = Class;
+    const description = own(Class, "description");
+    if (typeof description === "string") this.description = description;
     const bodies = new Map();
     for (let each = Class; each !== Entity; each = Object.getPrototypeOf(each)) {
       const hidden = privateFieldOf(each);
@@ -763,18 +787,20 @@ class Application {
       const limits = { timeout, concurrency, attempts, give_up_after: giveUpAfter };
       return { name, stored_name: storedName, ...limits };
     };
-    const describeMethod = ({ name, storedName, access, parameters, result }) => ({
+    const describeMethod = ({ name, storedName, access, parameters, result, description }) => ({
       name,
       stored_name: storedName,
       access,
       parameters: parameters?.map(([name, schema]) => ({ name, schema })),
       result,
+      description,
     });
     return {
       code_version: this.codeVersion,
       types: [...this.entities.values()].map(({ name, storedName, type }) => ({
         name,
         stored_name: storedName,
+        description: type.description,
         methods: type.methods.map(describeMethod),
       })),
       tasks: [...this.tasks.values()].map(describeTask),

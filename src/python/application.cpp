@@ -53,18 +53,19 @@ std::optional<base::Duration> duration_from(std::optional<std::int64_t> nanoseco
 }
 
 entities::Schema schema_from(const py::object& application) {
-  using Method = std::tuple<std::string, std::string, int, std::string, std::string>;
-  using Type = std::tuple<std::string, std::string, std::vector<Method>>;
+  using Method = std::tuple<std::string, std::string, int, std::string, std::string, std::string>;
+  using Type = std::tuple<std::string, std::string, std::vector<Method>, std::string>;
   using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t,
                           std::optional<std::uint32_t>, std::optional<std::int64_t>>;
   const auto [types, tasks] =
       application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
   entities::Schema schema;
-  for (const auto& [type, stored_type, methods] : types) {
-    schema.types.push_back({type, stored_type});
-    for (const auto& [name, stored_name, access, parameters, result] : methods)
-      schema.types.back().methods.push_back(
-          {name, stored_name, static_cast<entities::Schema::Access>(access), parameters, result});
+  for (const auto& [type, stored_type, methods, type_description] : types) {
+    schema.types.push_back({type, stored_type, {}, type_description});
+    for (const auto& [name, stored_name, access, parameters, result, description] : methods)
+      schema.types.back().methods.push_back({name, stored_name,
+                                             static_cast<entities::Schema::Access>(access),
+                                             parameters, result, description});
   }
   for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
     schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,

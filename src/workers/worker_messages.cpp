@@ -144,6 +144,7 @@ void describe_methods(entities::Schema::Type& type, const nlohmann::json& method
     method.access = access == "query" ? Access::Query : Access::Public;
     method.parameters = described_parameters(each, label);
     method.result = described_schema(each, "result");
+    method.description = reply_text(each, "description");
   }
 }
 
@@ -236,9 +237,11 @@ entities::Schema schema_in(const nlohmann::json& hello) {
   constexpr std::uint32_t kDefaultConcurrency = 256;
   entities::Schema schema;
   DescribedNames types("types");
-  for (const nlohmann::json& each : reply_field(hello, "types"))
-    describe_methods(schema.types.emplace_back(types.next<entities::Schema::Type>(each)),
-                     reply_field(each, "methods"));
+  for (const nlohmann::json& each : reply_field(hello, "types")) {
+    auto& type = schema.types.emplace_back(types.next<entities::Schema::Type>(each));
+    type.description = reply_text(each, "description");
+    describe_methods(type, reply_field(each, "methods"));
+  }
   if (schema.types.empty()) throw std::runtime_error("it has no entity types");
   DescribedNames tasks("tasks");
   for (const nlohmann::json& each : reply_field(hello, "tasks")) {

@@ -44,6 +44,12 @@ type Entity struct {
 	// optional. A query may only read.
 	Public, Queries []any
 
+	// Description is the type's text in the OpenAPI document. Descriptions has those of methods,
+	// as in {"Place": "Begins the order."}. A field's text is in its tag description, and a
+	// struct's in that tag of a field "_ struct{}".
+	Description  string
+	Descriptions map[string]string
+
 	// StoredName keeps the name of a renamed type. StoredMethods does so for methods, as in
 	// {"Submit": "place"}.
 	StoredName    string
@@ -147,7 +153,8 @@ func (p *program) addEntity(entity Entity) (err error) {
 		if _, ok := typ.MethodByName(m.Name); ok {
 			return fmt.Errorf("%s needs a pointer receiver", h.label)
 		}
-		described := object{"name": snakeCase(m.Name), "stored_name": h.storedName}
+		described := withDescription(object{"name": snakeCase(m.Name), "stored_name": h.storedName},
+			entity.Descriptions[m.Name])
 		if err := p.addHandler(h, described); err != nil {
 			return fmt.Errorf("%s: %w", h.label, err)
 		}
@@ -163,8 +170,13 @@ func (p *program) addEntity(entity Entity) (err error) {
 		return fmt.Errorf("%s: Public, Queries and StoredMethods may list only its exported "+
 			"methods that take an *ovid.Context, each once, as in (*%[1]s).Name", t.name)
 	}
-	p.describedTypes = append(p.describedTypes,
-		object{"name": t.name, "stored_name": t.StoredName, "methods": methods})
+	for name := range entity.Descriptions {
+		if _, ok := reflect.PointerTo(typ).MethodByName(name); !ok {
+			return fmt.Errorf("%s: Descriptions has %q; expected a method's name in Go", t.name, name)
+		}
+	}
+	p.describedTypes = append(p.describedTypes, withDescription(
+		object{"name": t.name, "stored_name": t.StoredName, "methods": methods}, entity.Description))
 	return nil
 }
 
@@ -192,7 +204,7 @@ func (p *program) addHandler(h *handler, described object) (err error) {
 		if h.result, err = p.codecs.of(f.Out(0)); err != nil {
 			return fmt.Errorf("result%w", err)
 		}
-		described["result"] = h.result.schema
+		described["result"] = h.result.wholeSchema()
 	}
 	if h.access == "internal" {
 		return nil

@@ -25,6 +25,7 @@ type codec struct {
 	reflect.Type
 	schema         object
 	custom         bool // whether the type marshals itself
+	recursive      bool // whether a schema inside of its own has only its name
 	key, elem      *codec
 	fields, sorted []field // in the order of declaration, and by name
 }
@@ -32,6 +33,7 @@ type codec struct {
 // A field is a member of a struct, or a parameter.
 type field struct {
 	name, goName        string
+	description         string
 	index               []int
 	codec               *codec
 	omitEmpty, optional bool
@@ -41,10 +43,14 @@ type codecs map[reflect.Type]*codec
 
 func (cs codecs) of(t reflect.Type) (c *codec, err error) {
 	if c := cs[t]; c != nil {
+		c.recursive = c.recursive || c.schema[typeKeyword] != nil && c.schema["type"] == nil
 		return c, nil
 	}
 	c = &codec{Type: t, schema: object{}} // Where a type contains itself, any value is allowed.
-	cs[t] = c
+	// Other types are not shared, since []Node has less of a schema inside of Node than outside.
+	if t.Name() != "" || t.Kind() == reflect.Struct {
+		cs[t] = c
+	}
 	custom := t.Kind() != reflect.Pointer && marshals(t)
 	if custom != (has[json.Unmarshaler](t) || has[encoding.TextUnmarshaler](t)) {
 		return nil, fmt.Errorf(": %v needs methods both to marshal and to unmarshal, or none", t)
@@ -129,7 +135,22 @@ func (c *codec) isBytes() bool {
 	return c.Kind() == reflect.Slice && c.elem.Kind() == reflect.Uint8 && !c.elem.custom
 }
 
+// typeKeyword gives a schema the name under which the OpenAPI document defines it.
+const typeKeyword = "x-ovid-type"
+
+// packagePrefix matches the packages in a name such as "Page[example.com/shop.Item]".
+var packagePrefix = regexp.MustCompile(`[^][*, ]*\.`)
+
 func (cs codecs) initStruct(c *codec) error {
+	if c.Name() != "" && c.Type != typeOf[None]() {
+		blank, _ := c.FieldByName("_")
+		if len(blank.Index) > 1 { // It describes an embedded struct.
+			blank.Tag = ""
+		}
+		c.schema[typeKeyword] = withDescription(
+			object{"name": packagePrefix.ReplaceAllString(c.Name(), ""), "id": len(cs)},
+			blank.Tag.Get("description"))
+	}
 	if err := cs.addFields(c, c.Type, nil); err != nil {
 		return err
 	}
@@ -138,13 +159,13 @@ func (cs codecs) initStruct(c *codec) error {
 		if properties[f.name] != nil {
 			return fmt.Errorf(".%s: another field has the JSON name %q", f.goName, f.name)
 		}
-		properties[f.name] = f.codec.schema
+		properties[f.name] = withDescription(f.codec.schema, f.description)
 		if !f.optional {
 			required = append(required, f.name)
 		}
 	}
-	c.schema = object{"type": "object", "properties": properties, "required": required,
-		"additionalProperties": false}
+	c.schema = merged(c.schema, object{"type": "object", "properties": properties,
+		"required": required, "additionalProperties": false})
 	c.sorted = append(c.sorted, c.fields...)
 	sort.Slice(c.sorted, func(i, j int) bool { return c.sorted[i].name < c.sorted[j].name })
 	return nil
@@ -172,7 +193,8 @@ func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 			err = fmt.Errorf(": unsupported json tag %q; expected a name, and omitempty", tag)
 		default:
 			added := field{name: orDefault(name, f.Name), goName: f.Name, index: at,
-				omitEmpty: options != "", optional: options != "" || f.Type.Kind() == reflect.Pointer}
+				omitEmpty: options != "", optional: options != "" || f.Type.Kind() == reflect.Pointer,
+				description: f.Tag.Get("description")}
 			added.codec, err = cs.of(f.Type)
 			c.fields = append(c.fields, added)
 		}
@@ -198,20 +220,58 @@ func (cs codecs) parameter(t reflect.Type) (field, error) {
 func (c *codec) describeFields() ([]object, error) {
 	parameters := []object{}
 	for _, f := range c.fields {
-		schema := object{}
-		for keyword, value := range f.codec.schema {
-			schema[keyword] = value
-		}
+		schema := withDescription(f.codec.wholeSchema(), f.description)
 		if f.optional {
 			zero, err := f.codec.encode(f.goName, reflect.Zero(f.codec.Type))
 			if err != nil {
 				return nil, err
 			}
-			schema["default"] = json.RawMessage(zero)
+			schema = merged(schema, object{"default": json.RawMessage(zero)})
 		}
 		parameters = append(parameters, object{"name": f.name, "schema": schema})
 	}
 	return parameters, nil
+}
+
+// wholeSchema also defines the recursive structs within c, of which c.schema may have only names.
+func (c *codec) wholeSchema() object {
+	definitions, seen := object{}, map[*codec]bool{nil: true}
+	var visit func(*codec)
+	visit = func(each *codec) {
+		if seen[each] {
+			return
+		}
+		seen[each] = true
+		if each.recursive && each != c {
+			definitions[strconv.Itoa(len(definitions))] = each.schema
+		}
+		visit(each.elem)
+		for _, f := range each.fields {
+			visit(f.codec)
+		}
+	}
+	if visit(c); len(definitions) == 0 {
+		return c.schema
+	}
+	return merged(c.schema, object{"$defs": definitions})
+}
+
+// merged returns a new object, because schemas are shared.
+func merged(first, second object) object {
+	both := object{}
+	for _, each := range []object{first, second} {
+		for key, value := range each {
+			both[key] = value
+		}
+	}
+	return both
+}
+
+func withDescription(described object, text string) object {
+	if text == "" {
+		return described
+	}
+	return merged(described, object{"description": text})
 }
 
 // encode returns equal text for equal values. Errors begin with name.

@@ -237,6 +237,40 @@ func TestDescription(t *testing.T) {
 }
 
 type (
+	folder struct {
+		_     struct{} `description:"It has files."`
+		Files []file   `json:"files" description:"by age"`
+	}
+	file struct {
+		Parent *folder `json:"parent"`
+	}
+	page[T any] struct {
+		Item T `json:"item" description:"the first"`
+	}
+	disk struct{ Root *folder }
+)
+
+func (*disk) Find(*Context, page[int]) (page[*Cart], error) { return page[*Cart]{}, nil }
+func (*disk) List(*Context, None) ([]file, error)           { return nil, nil }
+
+func TestNamesAndDescriptions(t *testing.T) {
+	entity := Entity{Type: disk{}, Queries: []any{(*disk).Find, (*disk).List},
+		Description: "Stores files.", Descriptions: map[string]string{"Find": "Finds one."}}
+	const name = `"x-ovid-type":{"description":"It has files.","id":2,"name":"folder"}`
+	expect(t, "hello", must(compile(&App{Entities: []Entity{entity}}, 1)).hello(new(request)),
+		`{"description":"Stores files.","methods"`, `"description":"Finds one.","name":"find"`,
+		`{"name":"item","schema":{"description":"the first","type":"integer"}}`,
+		`"name":"page[*Cart]"`, `"files":{"description":"by age","items":{"additionalProperties"`,
+		`"parent":{"anyOf":[{`+name+`},{"type":"null"}]}`,
+		// The result of List has only the name of folder, which no other schema defines.
+		`"result":{"$defs":{"0":{"additionalProperties"`, `"type":"object",`+name)
+	entity.Descriptions = map[string]string{"find": "Finds one."}
+	if _, err := compile(&App{Entities: []Entity{entity}}, 1); err == nil {
+		t.Error("a description of an unknown method was accepted")
+	}
+}
+
+type (
 	byValue    struct{}
 	noArgument struct{}
 	unnamed    struct{}

@@ -11,7 +11,7 @@ from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
 from ._errors import explain, reason_of, shortened, text_of
 from ._import_record import ImportRecord
-from ._json_form import to_json
+from ._json_form import description_of, to_json
 from ._kind import Kind, LoadError, import_module, names_agent
 from ._native import Access, End, Question
 from ._signature import InvalidCall
@@ -87,12 +87,13 @@ class Application:
         """Returns the types and the tasks, each as a tuple with the members of entities::Schema."""
         described = []
         for each in self.types.values():
-            methods = [(method.name, method.stored_name, method.access, "", "")
+            methods = [(method.name, method.stored_name, method.access, "", "", "")
                        if method.access == Access.INTERNAL else
                        (method.name, method.stored_name, method.access,
-                        to_json(method.signature.schema()), to_json(method.signature.result.schema))
+                        to_json(method.signature.schema()), to_json(method.signature.result.schema),
+                        description_of(method.function))
                        for method in each.handlers.values()]
-            described.append((each.name, each.stored_name, methods))
+            described.append((each.name, each.stored_name, methods, description_of(each.cls)))
         return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
                             each.concurrency, each.attempts, each.give_up_after_ns)
                            for each in self.tasks.values()]

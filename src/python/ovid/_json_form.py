@@ -6,8 +6,10 @@ finite, and a dataclass is wrapped in an object with its name only where a union
 import dataclasses
 import enum
 import functools
+import inspect
 import json
 import math
+import re
 import typing
 from collections import Counter, OrderedDict
 from typing import Any
@@ -166,12 +168,36 @@ def object_schema(members: dict[str, Any], required: list[str]) -> dict[str, Any
             "additionalProperties": False}
 
 
+def description_of(declared: Any) -> str:
+    """Returns the docstring of a class or a function, unless it is inherited or generated."""
+    text = vars(declared).get("__doc__") if isinstance(declared, type) else declared.__doc__
+    if not isinstance(text, str) or _is_record(declared) and re.fullmatch(
+            rf"{re.escape(declared.__name__)}(\(.*\))?", text):
+        return ""
+    return inspect.cleandoc(text).strip().encode(errors="backslashreplace").decode()
+
+
+def _is_named(hint: Any) -> bool:
+    return isinstance(hint, type) and (_is_record(hint) or isinstance(hint, enum.EnumMeta))
+
+
 def _schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
     """The result has no references, so it allows any value where a type contains itself."""
+    origin = _parts(hint)[0]
+    if not _is_named(origin):
+        return {} if hint in outer else _unnamed_schema(hint, (*outer, hint))
+    name = {"x-ovid-type": {"name": origin.__name__, "description": description_of(origin),
+                            "id": id(origin)}}
+    # Only classes stay in `outer`, so that list[Node] is still a list inside of Node.
+    return name if origin in outer else name | _unnamed_schema(
+        hint, (*filter(_is_named, outer), origin))
+
+
+def _unnamed_schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
     origin, arguments = _parts(hint)
-    if origin in (Any, object) or hint in outer:
+    if origin in (Any, object):
         return {}
-    inner = functools.partial(_schema, outer=(*outer, hint))
+    inner = functools.partial(_schema, outer=outer)
     if origin in _TYPE_NAMES:
         return {"type": _TYPE_NAMES[origin]}
     if origin is bytes:

@@ -51,6 +51,12 @@ test("the process for handlers", async (t) => {
     const served = methods.filter(({ access }) => access === "public").map(({ name }) => name);
     assert.deepEqual(served, ["addItem", "attach", "cancel", "draw", "fail", "print"]);
     assert.deepEqual(hello.checks[2], { name: "ends", kind: "at_end", further_calls: false });
+    const { description, parameters } = methods.find(({ name }) => name === "attach");
+    assert.deepEqual([hello.types[0].description, description], ["Holds items.", "Adds a note."]);
+    assert.deepEqual(parameters[0].schema, {
+      description: "to keep",
+      "x-ovid-type": { name: "Note", description: "Anything." },
+    });
   });
 
   await t.test("stores any key as data, in sorted order, and shares no default", async () => {
@@ -299,6 +305,9 @@ test("mistakes in a schema or a task are named", () => {
   const task = (options) => ovid.task({ run() {}, timeout: 1, ...options });
   assert.throws(() => ovid.public(["ids", ovid.array(ovid.int)]), /ids\.items is undefined/);
   assert.throws(() => ovid.query().returns(ovid.object({ id: String })), /id is .*String/);
+  assert.throws(() => ovid.named(ovid.string), /named expects a name and a schema/);
+  assert.throws(() => ovid.withDescription("text", ovid.string), /expects a schema first/);
+  assert.throws(() => ovid.query().describe(7), /a description is a string, not 7/);
   assert.throws(() => task({ stored_as: "old" }), /unknown option stored_as/);
   assert.throws(() => task({ fake: "paid" }), /fake is 'paid'/);
   for (const value of [0, -1, "3", null, NaN, Infinity, 2 ** 32, 3n]) {

@@ -23,11 +23,12 @@ const echo = ovid.task({
 });
 
 const shared = [];
+const note = ovid.named("Note", ovid.json, "Anything.");
 
 class Cart extends ovid.Entity {
   static api = {
     addItem: ovid.public(["name", ovid.string], ["count", ovid.withDefault(ovid.integer, 1)]),
-    attach: ovid.public(["data", ovid.json]),
+    attach: ovid.public(["data", ovid.withDescription(note, "to keep")]).describe("Adds a note."),
     cancel_: ovid.public(),
     draw: ovid.public().returns(ovid.array(ovid.number)),
     fail: ovid.public(["text", ovid.string]),
@@ -36,6 +37,7 @@ class Cart extends ovid.Entity {
     peek: ovid.query(),
     touch: ovid.query(),
   };
+  static description = "Holds items.";
   static storedAs = "Basket";
   static storedNames = { notes: "remarks", checkOut: "buy" };
 

@@ -21,13 +21,14 @@ ovid.task({
   giveUpAfter: 60,
 });
 
-const line = ovid.object({ item: ovid.string, size: ovid.oneOf("S", "L") });
+const size = ovid.withDescription(ovid.oneOf("S", "L"), "of the cup");
+const line = ovid.named("Line", ovid.object({ item: ovid.string, size }), "One item.");
 
 class Stock extends ovid.Entity {
   static api = {
     add: ovid.public(["count", ovid.withDefault(ovid.integer, 1)]).returns(ovid.integer),
     fill: ovid.public(["lines", ovid.array(line)], ["note", ovid.nullable(ovid.string)]),
-    level: ovid.query(),
+    level: ovid.query().describe("Counts the free items."),
   };
   free = 0;
   add(count: number) {

@@ -13,6 +13,7 @@ import sys
 import textwrap
 import uuid
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple
+from unittest.mock import ANY
 
 import ovid
 import pytest
@@ -463,7 +464,7 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
     assert task[:2] in removed
     assert new.fake(*task[:2], "id", "k", 1, lambda *_: 0)[:2] == (0, '"id k me none"')
-    [(name, stored_name, [method])], tasks = new.schema()
+    [(name, stored_name, [method], _)], tasks = new.schema()
     assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
     assert tasks == [("notify", "mail", 10**9, 256, 2, 3 * 10**9)]
     assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
@@ -559,14 +560,15 @@ def test_an_error_names_the_path_to_a_value_and_its_format(load):
 
 
 def test_public_methods_have_json_schemas(load):
-    [(_, _, [get, stray])], _ = load(ENDS, app_other=OTHER).schema()
+    [(_, _, [get, stray], _)], _ = load(ENDS, app_other=OTHER).schema()
     line = {"type": "object", "required": ["item"], "additionalProperties": False,
+            "x-ovid-type": {"name": "Line", "description": "", "id": ANY},
             "properties": {"item": {"enum": ["tea"]}, "count": {"type": "integer"}}}
     assert json.loads(get[3]) == {
         "type": "object", "required": ["x"], "additionalProperties": False, "properties": {
             "x": {"type": "number"}, "line": {"anyOf": [line, {"type": "null"}], "default": None}}}
     assert json.loads(get[4]) == {"type": "array", "items": {"type": "string"}}
-    assert stray == ("stray", "stray", 0, "", "")
+    assert stray == ("stray", "stray", 0, "", "", "")
 
 
 ASYNC_FAKES = """

@@ -49,6 +49,8 @@ TEST(DefaultWorkload, DrawsSmallValuesThatFitTheirSchema) {
             (Texts{R"("a")", R"("b")", "null"}));
   EXPECT_EQ(values_drawn_from(R"({"type": "array", "items": {"enum": [true]}})"),
             (Texts{"[]", "[true]", "[true,true]"}));
+  EXPECT_EQ(values_drawn_from(R"({"type": "array", "items": {"x-ovid-type": {"name": "Node"}}})"),
+            (Texts{"[]"}));
   EXPECT_EQ(values_drawn_from(R"({"type": "array", "prefixItems": [{"type": "boolean"}]})"),
             (Texts{"[false]", "[true]"}));
   EXPECT_EQ(values_drawn_from(R"({"type": "object", "additionalProperties": {"const": 1}})"),
