@@ -1,4 +1,5 @@
 gateways_http_files = files(
+  'named_schemas.cpp',
   'openapi.cpp',
   'parser.cpp',
   'query_string.cpp',

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "gateways/http/named_schemas.hpp"
 #include "gateways/http/route.hpp"
 
 namespace ovid::gateways::http {
@@ -43,14 +44,16 @@ json parameter(std::string_view name, const char* place, const char* description
   return {{"name", name}, {"in", place}, {"description", description}, {"schema", schema}};
 }
 
-json components(bool needs_token) {
+json problem_schema() {
   const json text{{"type", "string"}};
+  return {{"type", "object"},
+          {"required", {"type", "title", "status", "detail"}},
+          {"properties",
+           {{"type", text}, {"title", text}, {"status", {{"type", "integer"}}}, {"detail", text}}}};
+}
+
+json components(bool needs_token) {
   json all;
-  all["schemas"]["Problem"] = {
-      {"type", "object"},
-      {"required", {"type", "title", "status", "detail"}},
-      {"properties",
-       {{"type", text}, {"title", text}, {"status", {{"type", "integer"}}}, {"detail", text}}}};
   const auto text_up_to = [](std::size_t bytes) {
     return json{{"type", "string"}, {"minLength", 1}, {"maxLength", bytes}};
   };
@@ -73,30 +76,66 @@ json problem_response(std::string_view description) {
           {"content", content_of("application/problem+json", reference_to("schemas", "Problem"))}};
 }
 
-void add_query_parameters(json& operation, json arguments) {
+/// Returns the schema of `T` for that of `T | None`.
+json without_null(json schema) {
+  if (!schema.value("anyOf", json()).is_array() || schema.contains("x-ovid-type")) return schema;
+  auto& options = schema["anyOf"].get_ref<json::array_t&>();
+  std::erase(options, json{{"type", "null"}});
+  if (options.size() != 1 || !options[0].is_object()) return schema;
+  json only = std::move(options[0]);
+  schema.erase("anyOf");
+  only.update(schema);
+  return only;
+}
+
+/// Returns whether generated clients write such a value as the gateway reads it.
+bool has_plain_form(const json& schema) {
+  if (has_only(schema, {"string", "integer", "number", "boolean", "null"})) return true;
+  return schema.value("type", json()) == "array" && !schema.contains("prefixItems") &&
+         has_only(schema.value("items", json()), {"string", "integer", "number", "boolean"});
+}
+
+json query_parameter(const std::string& name, json schema, NamedSchemas& types) {
+  json described{{"name", name}, {"in", "query"}};
+  if (!schema.is_object()) schema = json::object();
+  if (schema.contains("description")) described["description"] = schema["description"];
+  schema.erase("description");
+  if (json plain = without_null(schema); has_plain_form(plain)) {
+    // Clients leave out a null, so only a parameter with that default can get one.
+    const bool takes_null = schema.contains("default") && schema["default"].is_null();
+    described["schema"] = types.referring(std::move(takes_null ? schema : plain));
+    return described;
+  }
+  // OpenAPI has `content` for this, but generators ignore it, and would send an object's members
+  // as parameters of their own. They all send a string as it is.
+  add_description(described, "Pass the value as JSON text.");
+  described["schema"] = {{"type", "string"},
+                         {"contentMediaType", "application/json"},
+                         {"contentSchema", types.referring(std::move(schema))}};
+  return described;
+}
+
+void add_query_parameters(json& operation, json arguments, NamedSchemas& types) {
   const json required = arguments["required"];
   for (const auto& each : arguments["properties"].items()) {
-    json described{{"name", each.key()},
-                   {"in", "query"},
-                   {"required", std::count(required.begin(), required.end(), each.key()) > 0}};
-    if (has_only(each.value(), {"string", "integer", "number", "boolean", "null"}))
-      described["schema"] = each.value();
-    else
-      described["content"] = content_of("application/json", each.value());
+    json described = query_parameter(each.key(), each.value(), types);
+    described["required"] = std::count(required.begin(), required.end(), each.key()) > 0;
     operation["parameters"].push_back(std::move(described));
   }
   operation["parameters"].push_back(reference_to("parameters", "wait"));
 }
 
 json operation_of(const std::string& type, const entities::Schema::Method& method,
-                  int not_yet_status) {
+                  int not_yet_status, NamedSchemas& types) {
   json operation;
   operation["operationId"] = type + "." + method.name;
   operation["tags"].push_back(type);
+  add_description(operation, method.description);
   operation["parameters"].push_back(reference_to("parameters", "key"));
   json& responses = operation["responses"];
-  responses["200"] = {{"description", "The result"},
-                      {"content", content_of("application/json", schema_of(method.result))}};
+  responses["200"] = {
+      {"description", "The result"},
+      {"content", content_of("application/json", types.referring(schema_of(method.result)))}};
   responses["default"] = problem_response("Another problem");
   const auto add = [&responses](std::initializer_list<Problem> problems) {
     for (const Problem& each : problems)
@@ -106,13 +145,14 @@ json operation_of(const std::string& type, const entities::Schema::Method& metho
   json arguments = schema_of(method.parameters);
   if (method.access == entities::Schema::Access::Query) {
     add({{not_yet_status, kNotYet.name, kNotYet.title}});
-    add_query_parameters(operation, std::move(arguments));
+    add_query_parameters(operation, std::move(arguments), types);
     return operation;
   }
   add({kKeyReused, kOutcomeUnknown});
   operation["parameters"].push_back(reference_to("parameters", "idempotency-key"));
+  const json body = types.referring(arguments);
   operation["requestBody"] = {{"required", !arguments.value("required", json()).empty()},
-                              {"content", content_of("application/json", arguments)}};
+                              {"content", content_of("application/json", body)}};
   return operation;
 }
 
@@ -134,13 +174,20 @@ std::string openapi_document(const entities::Schema& schema, const std::string& 
                 {"paths", json::object()},
                 {"components", components(needs_token)}};
   if (needs_token) document["security"].emplace_back()["token"] = json::array();
-  for (const entities::Schema::Type& type : schema.types)
+  NamedSchemas types(json{{"Problem", problem_schema()}});
+  for (const entities::Schema::Type& type : schema.types) {
+    const std::size_t earlier_paths = document["paths"].size();
     for (const entities::Schema::Method& method : type.methods) {
       if (method.access == entities::Schema::Access::Internal) continue;
       const char* verb = method.access == entities::Schema::Access::Query ? "get" : "post";
       document["paths"][fmt::format("/{}/{{key}}/{}", type.name, method.name)][verb] =
-          operation_of(type.name, method, not_yet_status);
+          operation_of(type.name, method, not_yet_status, types);
     }
+    if (document["paths"].size() == earlier_paths) continue;
+    json& tag = document["tags"].emplace_back(json{{"name", type.name}});
+    add_description(tag, type.description);
+  }
+  document["components"]["schemas"] = types.definitions();
   return document.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 

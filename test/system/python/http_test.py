@@ -317,6 +317,7 @@ def test_the_schemas_of_openapi_agree_with_the_gateway(grid):
 
     def fits(value, part):
         schema = part["content"]["application/json"]["schema"]
+        schema = schema | {"components": document["components"]}  # for its references
         return jsonschema.Draft202012Validator(schema).is_valid(value)
 
     check_schemas(document)

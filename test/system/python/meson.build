@@ -8,7 +8,8 @@ if python_package.length() > 0
   foreach name : ['boxes', 'checks', 'codec', 'containment', 'draining', 'durable', 'entity_api',
       'entity_client', 'entity_sim', 'environment', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_settings', 'loading', 'mistakes',
-      'network', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate', 'status_page',
+      'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
+      'status_page',
       'stepper', 'task_worker', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
