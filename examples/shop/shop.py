@@ -12,6 +12,7 @@ class Stock(ovid.Entity):
 
     @ovid.public
     def add(self, count: int) -> None:
+        """Makes more items available."""
         self.free += count
 
     def reserve(self, order: str) -> None:
@@ -26,6 +27,7 @@ class Order(ovid.Entity):
 
     @ovid.public
     def place(self, item: str, cents: int) -> None:
+        """Reserves one item, and charges for it."""
         if self.status != "new":
             raise ovid.Refused("exists")
         self.status, self.item, self.cents = "reserving", item, cents
@@ -51,6 +53,7 @@ class Order(ovid.Entity):
 
     @ovid.query
     def result(self) -> str:
+        """Says how the order has ended."""
         if self.status in ("new", "reserving", "charging"):
             raise ovid.NotYet
         return self.status

@@ -141,8 +141,13 @@ func noItemIsLost(w *ovid.World) error {
 
 var app = &ovid.App{
 	Entities: []ovid.Entity{
-		{Type: Stock{}, Public: []any{(*Stock).Add}},
-		{Type: Order{}, Public: []any{(*Order).Place}, Queries: []any{(*Order).Result}},
+		{Type: Stock{}, Public: []any{(*Stock).Add},
+			Descriptions: map[string]string{"Add": "Makes more items available."}},
+		{Type: Order{}, Public: []any{(*Order).Place}, Queries: []any{(*Order).Result},
+			Descriptions: map[string]string{
+				"Place":  "Reserves one item, and charges for it.",
+				"Result": "Says how the order has ended.",
+			}},
 	},
 	Tasks:  []ovid.AnyTask{charge},
 	Checks: []ovid.Check{ovid.AtEnd("no_item_is_lost", noItemIsLost)},

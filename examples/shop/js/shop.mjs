@@ -9,7 +9,9 @@ export const charge = ovid.task({
 });
 
 export class Stock extends ovid.Entity {
-  static api = { add: ovid.public(["count", ovid.integer]) };
+  static api = {
+    add: ovid.public(["count", ovid.integer]).describe("Makes more items available."),
+  };
 
   free = 0;
 
@@ -27,8 +29,10 @@ export class Stock extends ovid.Entity {
 
 export class Order extends ovid.Entity {
   static api = {
-    place: ovid.public(["item", ovid.string], ["cents", ovid.integer]),
-    result: ovid.query().returns(ovid.string),
+    place: ovid
+      .public(["item", ovid.string], ["cents", ovid.integer])
+      .describe("Reserves one item, and charges for it."),
+    result: ovid.query().returns(ovid.string).describe("Says how the order has ended."),
   };
 
   status = "new";
