@@ -408,6 +408,10 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
     why = client.agent + (via && via->is_executed(call.forwarded()->number)
                               ? " got the request, but did not reply in time"
                               : " did not reply in time");
+  } else if (via && call.timer.is_overdue(now, timeout * 2 / 3) &&
+             via->is_queued(call.forwarded()->number)) {
+    // If it left the box just before its timeout, its outcome would be unknown.
+    why = client.agent + " is too busy with earlier calls";
   } else {
     return;
   }

@@ -222,10 +222,11 @@ std::uint64_t Term::count_sender(BoxNumber box) {
   return senders_.size();
 }
 
-/// A large batch may take seconds, in which the boxes would take the group for unavailable. Each
-/// part that is decided shows that it has a majority.
+/// A large batch, or a queue of large calls, may take seconds, in which the boxes would take the
+/// group for unavailable. Each part that is decided shows that it has a majority.
 void Term::report_progress() {
-  const bool is_slow = !proposed_.empty() && proposed_.front().at + kTick < box_.now();
+  const bool is_slow = (!proposed_.empty() && proposed_.front().at + kTick < box_.now()) ||
+                       pending_bytes_ >= box_.settings.tuning.batch_bytes;
   if (!is_slow || recent_.back() == applier_.position().next) return;
   const auto& sessions = applier_.machine().state().calls.sessions();
   for (const auto& [box, report] : box_.up) {

@@ -104,6 +104,18 @@ OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
   same(grid.await(awaited), "ok 2");
 }
 
+OVID_SCENARIO(a_call_that_cannot_leave_its_box_in_good_time_is_not_executed) {
+  LateGrid grid;
+  grid.begin_late('b', "add");
+  const std::string large = R"(Counter/k/add {"a":")" + std::string(600'000, 'x') + R"("})";
+  grid.begin('b', large);
+  const auto sent = grid.begin('b', large);
+  same(grid.call('b', "Counter/k/add"), "not executed: x is too busy with earlier calls");
+  grid.runner->finish();
+  same(grid.await(sent), "ok 3");
+  same(grid.call('b', "Counter/k/get"), "ok 3");
+}
+
 OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
   LateGrid grid;
   grid.call('b', "Counter/k/clock");
