@@ -1,7 +1,11 @@
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "drivers/net/source.hpp"
 #include "gateways/protocol/sentinel.hpp"
+#include "gateways/tls.hpp"
 
 namespace ovid::gateways {
 
@@ -18,6 +22,13 @@ class Gateway : public net::Source {
   virtual bool is_delivering(base::Time now) = 0;
   /// Ends the refusals of new requests, which would otherwise keep it delivering.
   virtual void stop_reading() {}
+  /// Puts other passwords and TLS settings in force. Clients that they do not admit are
+  /// disconnected between two requests.
+  virtual void renew(const std::vector<std::string>& /*passwords*/, const TlsContext& /*tls*/,
+                     base::Time /*now*/) {}
+  /// Frees the port for a successor, and goes on as after shut_down(), for a bounded time. If it
+  /// returns false, only its destruction frees the port.
+  virtual bool retire(base::Time /*now*/) { return false; }
   /// Call it inside a turn.
   virtual void show_members(const Sentinel::View& /*view*/) {}
 };

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "cluster/layout/layout.hpp"
+#include "drivers/net/now.hpp"
 #include "gateways/protocol/resp_server.hpp"
 #include "gateways/tcp_gateway.hpp"
 #include "gateways/zmq_gateway.hpp"
@@ -16,6 +17,9 @@ namespace ovid::gateways {
 namespace {
 
 constexpr std::chrono::seconds kListenLookupTimeout{10};
+/// Files are read once they have not changed for this long. Half of a password is a password too,
+/// and a certificate and its key are not replaced in the same instant.
+constexpr std::chrono::milliseconds kFilesSettleTime{900};
 
 }  // namespace
 
@@ -24,7 +28,14 @@ Gateways::Gateways(Settings settings)
       connections_max_(net::connections_for_clients(cluster::kBoxesMax)) {}
 
 Gateways::~Gateways() {
-  for (const auto& [name, running] : running_) settings_.loop.remove(*running.source);
+  for (Gateway* const source : sources()) settings_.loop.remove(*source);
+}
+
+std::vector<Gateway*> Gateways::sources() const {
+  std::vector<Gateway*> all;
+  for (const auto& [name, running] : running_) all.push_back(running.source.get());
+  for (const Running& each : replaced_) all.push_back(each.source.get());
+  return all;
 }
 
 void Gateways::show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of) {
@@ -61,13 +72,12 @@ void Gateways::shut_down() {
 }
 
 bool Gateways::has_requests() const {
-  return std::ranges::any_of(running_,
-                             [](const auto& each) { return each.second.source->has_requests(); });
+  return std::ranges::any_of(sources(), &Gateway::has_requests);
 }
 
 bool Gateways::is_delivering(base::Time now) {
   bool any = false;
-  for (const auto& [name, running] : running_) any |= running.source->is_delivering(now);
+  for (Gateway* const source : sources()) any |= source->is_delivering(now);
   return any;
 }
 
@@ -79,9 +89,6 @@ bool Gateways::is_current(const config::Gateway& running) const {
   const config::Gateway& wanted = wanted_.at(running.name);
   return running.protocol == wanted.protocol && running.to == wanted.to &&
          running.requires_keys() == wanted.requires_keys() &&
-         std::ranges::all_of(
-             config::kGatewayFiles,
-             [&](const auto& file) { return running.*file.second == wanted.*file.second; }) &&
          running.server_key == wanted.server_key &&
          running.splits_commands == wanted.splits_commands &&
          running.listen.at(settings_.box) == wanted.listen.at(settings_.box);
@@ -95,11 +102,26 @@ void Gateways::close_if(const std::function<bool(const config::Gateway&)>& condi
   });
 }
 
+void Gateways::replace_if(const std::function<bool(const config::Gateway&)>& condition) {
+  for (auto each = running_.begin(); each != running_.end();)
+    if (condition(each->second.gateway) && each->second.source->retire(net::now()))
+      replaced_.push_back(std::move(running_.extract(each++).mapped()));
+    else
+      ++each;
+  close_if(condition);
+}
+
 std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>& gateways) {
   wanted_.clear();
   for (const config::Gateway& gateway : gateways)
     if (gateway.listen.contains(settings_.box)) wanted_.emplace(gateway.name, gateway);
   close_if([this](const config::Gateway& old) { return !wanted_.contains(old.name); });
+  std::erase_if(replaced_, [this](const Running& old) {
+    const bool ends = !wanted_.contains(old.gateway.name) ||
+                      (!old.source->has_requests() && !old.source->is_delivering(net::now()));
+    if (ends) settings_.loop.remove(*old.source);
+    return ends;
+  });
   resolved_ = resolver_.take();
   std::vector<std::string> errors;
   for (const auto& [name, gateway] : wanted_) {
@@ -118,14 +140,42 @@ std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>&
 void Gateways::update(const config::Gateway& gateway) {
   if (gateway.requires_keys())
     settings_.loop.authenticator().allow("gateway " + gateway.name, gateway.keys);
-  if (running_.contains(gateway.name) && is_current(running_.at(gateway.name).gateway)) return;
+  if (running_.contains(gateway.name) && is_current(running_.at(gateway.name).gateway))
+    return renew(running_.at(gateway.name), gateway);
   const net::Address address = address_of(gateway);
-  const Secrets secrets = settings_.secrets(gateway);
-  refuse_invalid_replacement(gateway.name, secrets.tls);
-  Running opened{gateway, open(gateway, address, secrets), secrets.tls.files};
-  close_if([&](const config::Gateway& old) { return old.name == gateway.name; });
+  const std::string stamp = settings_.stamp(gateway);
+  const Secrets secrets = read_secrets(gateway);
+  Running opened{gateway, open(gateway, address, secrets), secrets.tls.files, stamp};
+  replace_if([&](const config::Gateway& old) { return old.name == gateway.name; });
   settings_.loop.add(*opened.source);
   running_.emplace(gateway.name, std::move(opened));
+}
+
+/// Settings that have been applied take effect at once, because `ovid apply` waits for that.
+void Gateways::renew(Running& running, const config::Gateway& gateway) {
+  const base::Time now = net::now();
+  const std::string stamp = settings_.stamp(gateway);
+  if (std::exchange(running.seen_stamp, stamp) != stamp) running.seen_at = now;
+  if (stamp != running.stamp) {
+    const bool is_rewritten = gateway == running.gateway;
+    if (is_rewritten && now < running.seen_at + kFilesSettleTime) return;
+    const Secrets secrets = read_secrets(gateway);
+    if (is_rewritten && settings_.stamp(gateway) != stamp) return;
+    running.source->renew(secrets.passwords, secrets.tls.context, now);
+    running.certificates = secrets.tls.files;
+    running.stamp = stamp;
+    if (is_rewritten)
+      settings_.log(fmt::format("gateway {}: reloaded its changed files", gateway.name));
+  }
+  running.gateway = gateway;
+}
+
+Secrets Gateways::read_secrets(const config::Gateway& gateway) const {
+  Secrets secrets = settings_.secrets(gateway);
+  refuse_invalid_replacement(gateway.name, secrets.tls);
+  for (const std::string& text : secrets.warnings)
+    settings_.loop.authenticator().warn(fmt::format("gateway {}: {}", gateway.name, text));
+  return secrets;
 }
 
 /// A gateway that works is not given up for one that clients cannot connect to. Any other opens
@@ -165,7 +215,7 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const ne
   // An outdated gateway gives up its port only after everything else has been checked.
   if (!disk::Descriptor(net::listen_at({address.host, 0}, 1, 0)))
     net::cannot_bind(address, "TCP", errno);
-  close_if([&](const config::Gateway& old) {
+  replace_if([&](const config::Gateway& old) {
     return old.listen.at(settings_.box).port == address.port && !is_current(old);
   });
   net::Authenticator& authenticator = settings_.loop.authenticator();
@@ -177,7 +227,6 @@ std::unique_ptr<Gateway> Gateways::open(const config::Gateway& gateway, const ne
   const auto warn = [&authenticator, name = gateway.name](const std::string& text) {
     authenticator.warn(fmt::format("gateway {}: {}", name, text));
   };
-  if (!secrets.warning.empty()) warn(secrets.warning);
   return std::make_unique<TcpGateway>(std::move(listener), server_for(gateway, secrets),
                                       settings_.loop.client_limit(), warn, secrets.tls.context);
 }

@@ -1,8 +1,10 @@
 #pragma once
 
-// The gateways of one box, opened and closed as its service file changes.
+// The gateways of one box, opened and closed as its service file changes. Passwords and TLS
+// settings change in place, also when their files get new contents.
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -22,7 +24,7 @@ namespace ovid::gateways {
 struct Secrets {
   std::vector<std::string> passwords{};      ///< any of them is accepted
   std::optional<net::KeyPair> server_key{};  ///< nullopt: that of the box
-  std::string warning{};                     ///< about the password, for the log
+  std::vector<std::string> warnings{};       ///< about the passwords, for the log
   Tls tls{};
 };
 
@@ -34,8 +36,11 @@ class Gateways {
     zmq::context_t& context;
     cluster::Calls& calls;
     std::string box;
-    /// Called whenever a gateway opens. Throws base::CannotStart.
+    /// Called whenever a gateway opens or its stamp has changed. Throws base::CannotStart.
     std::function<Secrets(const config::Gateway&)> secrets;
+    /// Returns a text that changes with the names and contents of its password and TLS files.
+    std::function<std::string(const config::Gateway&)> stamp;
+    std::function<void(const std::string&)> log;
     /// Returns this box's code of the application with that name.
     std::function<http::Code(const std::string&)> code;
     std::string host;  ///< of the box
@@ -50,7 +55,8 @@ class Gateways {
 
   /// Opens and closes gateways to match; unchanged ones keep their connections. Returns one error
   /// for each that could not be opened, which keeps its previous settings if it has any; call it
-  /// again to retry. Only the first call waits for name resolution.
+  /// every second, to retry and to notice new contents of files. Only the first call waits for name
+  /// resolution.
   std::vector<std::string> configure(const std::vector<config::Gateway>& gateways);
   /// Tells each gateway where its counterparts are. Call it inside a turn.
   void show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of);
@@ -73,10 +79,17 @@ class Gateways {
     config::Gateway gateway;
     std::unique_ptr<Gateway> source;
     std::vector<Validity> certificates;
+    std::string stamp;  // of the files whose contents are in force
+    std::string seen_stamp{};
+    base::Time seen_at{};  // when the files first had that stamp
   };
 
   bool is_current(const config::Gateway& running) const;
   void close_if(const std::function<bool(const config::Gateway&)>& condition);
+  void replace_if(const std::function<bool(const config::Gateway&)>& condition);
+  std::vector<Gateway*> sources() const;
+  void renew(Running& running, const config::Gateway& gateway);
+  Secrets read_secrets(const config::Gateway& gateway) const;
   void update(const config::Gateway& gateway);
   net::Address address_of(const config::Gateway& gateway);
   void refuse_invalid_replacement(const std::string& name, const Tls& tls) const;
@@ -92,6 +105,7 @@ class Gateways {
   std::map<std::string, config::Gateway> wanted_;              // by name
   std::map<std::string, entities::ReplyCounts> http_replies_;  // These outlast a reopening.
   std::map<std::string, Running> running_;                     // by name
+  std::list<Running> replaced_;  // These still answer the requests that they have accepted.
 };
 
 }  // namespace ovid::gateways

@@ -1,5 +1,6 @@
 gateways_files = files(
   'gateways.cpp',
+  'refusals.cpp',
   'routing_ids.cpp',
   'tcp_gateway.cpp',
   'tls.cpp',

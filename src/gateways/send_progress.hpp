@@ -3,10 +3,14 @@
 // Written is not delivered: input that reaches a closed TCP socket resets the connection, and that
 // discards the replies which the kernel has yet to send. So a socket stays open until they arrive.
 
+#include <cerrno>
 #include <chrono>
+#include <cstddef>
+#include <optional>
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include "ovid/base/time.hpp"
 
@@ -22,6 +26,14 @@ inline constexpr std::chrono::seconds kDeliveryTimeMax{10};
 
 inline constexpr const char* kUndeliveredWarning =
     "a client reads too slowly for the shutdown, and may miss the replies to executed requests";
+
+/// Returns the number of bytes, or nullopt if no more input can come.
+inline std::optional<ssize_t> discard_input(int socket) {
+  constexpr std::size_t kAllBytes = std::size_t{256} << 20;
+  const ssize_t count = recv(socket, nullptr, kAllBytes, MSG_TRUNC);
+  if (count > 0) return count;
+  return count < 0 && errno == EAGAIN ? std::optional<ssize_t>(0) : std::nullopt;
+}
 
 /// Follows the send queue of one TCP socket.
 class SendProgress {

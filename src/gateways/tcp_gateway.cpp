@@ -14,6 +14,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "drivers/net/keep_alive.hpp"
+#include "drivers/net/now.hpp"
 
 namespace ovid::gateways {
 namespace {
@@ -28,6 +29,12 @@ constexpr std::chrono::seconds kQuietTime{1};
 constexpr std::chrono::seconds kHandshakeTimeMax{10};
 /// Each may take a millisecond, for which the whole box waits.
 constexpr int kHandshakesPerTurn = 8;
+/// Parsing one large request can take this long, and the box sends no heartbeat meanwhile.
+constexpr std::chrono::milliseconds kSessionsTimePerTurn{10};
+/// A retired session has this time to end its request, or to wait for a result.
+constexpr std::chrono::seconds kRetirementGrace{10};
+/// By then its calls have ended, and a client that reads has its replies.
+constexpr std::chrono::seconds kRetirementTimeMax{30};
 
 std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
@@ -35,13 +42,6 @@ std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   getnameinfo(reinterpret_cast<const sockaddr*>(&peer), size, host.data(), host.size(), port.data(),
               port.size(), NI_NUMERICHOST | NI_NUMERICSERV);
   return std::string(host.data()) + ":" + port.data();
-}
-
-/// Returns the number of bytes, or nullopt if no more input can come.
-std::optional<ssize_t> discard_input(int socket) {
-  const ssize_t count = recv(socket, nullptr, kBufferedBytesMax, MSG_TRUNC);
-  if (count > 0) return count;
-  return count < 0 && errno == EAGAIN ? std::optional<ssize_t>(0) : std::nullopt;
 }
 
 }  // namespace
@@ -54,7 +54,7 @@ TcpGateway::Connection::Connection(TcpGateway& gateway, disk::Descriptor accepte
   if (!gateway.tls_) return;
   tls.emplace(gateway.tls_);
   handshake_by = now + kHandshakeTimeMax;
-  gateway.unblock_at_ = std::min(gateway.unblock_at_, handshake_by);
+  gateway.enforce_at_ = std::min(gateway.enforce_at_, handshake_by);
 }
 
 TcpGateway::TcpGateway(disk::Descriptor listener, std::unique_ptr<StreamServer> server,
@@ -77,30 +77,81 @@ bool TcpGateway::watch(int descriptor, Connection* connection) {
 }
 
 net::Source::Wait TcpGateway::wait(bool accepts_input) {
-  return {epoll_.number(),
-          accepts_input && !active_.empty()
-              ? base::Time{}
-              : std::min({accept_at_, unblock_at_, poll_at_, server_->deadline()})};
+  return {epoll_.number(), (accepts_input && !active_.empty()) || !unreviewed_.empty()
+                               ? base::Time{}
+                               : std::min({accept_at_, enforce_at_, poll_at_, refusals_.deadline(),
+                                           server_->deadline()})};
 }
 
 void TcpGateway::read(const Turn& turn) {
   if (turn.readable) take_events();
   server_->begin_turn(turn.now);
   close_connections(turn.now);
+  if (refusals_.deadline() <= turn.now) refusals_.poll(turn.now);
   if (poll_at_ <= turn.now || (accept_at_ <= turn.now && !lingering_.empty() && !limit_.has_room()))
     poll_lingering(turn.now);
   if (accept_at_ <= turn.now) accept_clients(turn.now);
-  if (unblock_at_ <= turn.now) unblock_writers(turn.now);
+  if (enforce_at_ <= turn.now) enforce_deadlines(turn.now);
+  review_certificates(turn.now);
+  if (turn.accepts_input && !active_.empty()) run_sessions();
+  server_->end_turn();
+}
+
+void TcpGateway::run_sessions() {
+  const base::Time end = net::now() + kSessionsTimePerTurn;
   int handshakes = 0;
+  std::size_t next = 0;
   // A session may activate others.
-  for (std::size_t i = 0; turn.accepts_input && i < active_.size(); ++i) {
-    Connection& connection = *active_[i];
+  while (next < active_.size() && (next == 0 || net::now() < end)) {
+    Connection& connection = *active_[next++];
     if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
       receive(connection);
     if (connection.hung_up) connection.session->hang_up();
     connection.session->run(connection.readable);
   }
-  server_->end_turn();
+  // Those that are left go first in the next turn.
+  for (std::size_t i = 0; i < active_.size(); ++i) active_[i]->is_postponed = i >= next;
+  std::rotate(active_.begin(), active_.begin() + static_cast<std::ptrdiff_t>(next), active_.end());
+}
+
+void TcpGateway::renew(const std::vector<std::string>& passwords, const TlsContext& tls,
+                       base::Time now) {
+  server_->set_passwords(passwords);
+  tls_ = tls;
+  unreviewed_.clear();
+  for (auto& [descriptor, connection] : connections_)
+    if (!connection.session->review_password() || (tls_ && !connection.tls))
+      retire_session(connection, now);
+    else if (connection.tls)
+      unreviewed_.push_back(descriptor);
+}
+
+/// A check costs as much as a handshake. One that is in progress is checked when it ends.
+void TcpGateway::review_certificates(base::Time now) {
+  for (int left = kHandshakesPerTurn; left > 0 && !unreviewed_.empty(); --left) {
+    const auto found = connections_.find(unreviewed_.back());
+    unreviewed_.pop_back();
+    if (found == connections_.end()) continue;
+    if (const std::optional<TlsStream>& tls = found->second.tls;
+        tls && tls->is_established && !tls->is_admitted_by(tls_))
+      retire_session(found->second, now);
+  }
+}
+
+void TcpGateway::retire_session(Connection& connection, base::Time now) {
+  if (connection.close_by != base::kNever) return;
+  connection.session->retire();
+  connection.retire_by = now + kRetirementGrace;
+  connection.close_by = now + kRetirementTimeMax;
+  enforce_at_ = std::min(enforce_at_, connection.retire_by);
+  activate(connection);
+}
+
+bool TcpGateway::retire(base::Time now) {
+  server_->retire();
+  for (auto& [descriptor, connection] : connections_) retire_session(connection, now);
+  shut_down();
+  return true;
 }
 
 void TcpGateway::shut_down() {
@@ -176,6 +227,10 @@ void TcpGateway::take_events() {
 
 void TcpGateway::accept_clients(base::Time now) {
   for (int left = kAcceptsPerTurn; left > 0; --left) {
+    if (refusals_.is_full() && !limit_.has_room() && !refusals_.close_silent(now)) {
+      accept_at_ = now + kDeliveryPollInterval;
+      return;
+    }
     sockaddr_storage peer{};
     socklen_t size = sizeof peer;
     disk::Descriptor socket(accept4(listener_.number(), reinterpret_cast<sockaddr*>(&peer), &size,
@@ -186,9 +241,7 @@ void TcpGateway::accept_clients(base::Time now) {
       return;
     }
     if (!limit_.admits(descriptor)) {
-      const std::string error = server_->refuse_connection();
-      ::send(descriptor, error.data(), error.size(), MSG_NOSIGNAL);
-      warn_(kTooManyClientsWarning);
+      refuse_client(std::move(socket), now);
       continue;
     }
     const auto set = [descriptor](int level, int option, int value) {
@@ -205,6 +258,16 @@ void TcpGateway::accept_clients(base::Time now) {
                     .first->second))
       connections_.erase(descriptor);
   }
+}
+
+/// The refusals of all gateways together borrow no more reserved descriptors than the mesh port.
+void TcpGateway::refuse_client(disk::Descriptor socket, base::Time now) {
+  warn_(kTooManyClientsWarning);
+  std::string error = server_->refuse_connection();
+  if (!refusals_.is_full() && limit_.admits(socket.number() - limit_.mesh_overflow_max()))
+    refusals_.add(std::move(socket), std::move(error), tls_, now);
+  else if (!tls_)
+    ::send(socket.number(), error.data(), error.size(), MSG_NOSIGNAL);
 }
 
 void TcpGateway::activate(Connection& connection) {
@@ -230,9 +293,13 @@ void TcpGateway::receive(Connection& connection) {
 
 void TcpGateway::decrypt(Connection& connection, std::string_view bytes) {
   TlsStream& tls = *connection.tls;
-  if (const std::string plaintext = tls.receive(bytes); !plaintext.empty())
-    connection.session->receive(plaintext);
-  if (tls.is_established) connection.handshake_by = base::kNever;
+  const std::string plaintext = tls.receive(bytes);
+  if (tls.is_established && std::exchange(connection.handshake_by, base::kNever) != base::kNever &&
+      !tls.is_admitted_by(tls_)) {
+    connection.closing = true;  // Its authority was removed during the handshake.
+    return;
+  }
+  if (!plaintext.empty()) connection.session->receive(plaintext);
   if (tls.has_ended) connection.session->receive({});
   if (!tls.error.empty()) warn_("closed a TLS connection: " + tls.error);
 }
@@ -260,6 +327,7 @@ void TcpGateway::send_encrypted(Connection& connection) {
     connection.encrypted = part.size();
   }
   if (!tls.output.erase(0, write(connection, tls.output)).empty()) return;
+  if (tls.output.capacity() > kRetainedBufferBytes) tls.output.shrink_to_fit();
   connection.session->sent(std::exchange(connection.encrypted, 0));
   if (!tls.error.empty() && !std::exchange(tls.has_ended, true)) connection.session->receive({});
   if (!connection.session->finished()) return;
@@ -273,11 +341,15 @@ void TcpGateway::send(Connection& connection) {
   else if (const std::size_t count = write(connection, connection.session->output()))
     connection.session->sent(count);
   connection.closing |= connection.session->finished();
+  count_buffers(connection);
+}
+
+void TcpGateway::count_buffers(Connection& connection) {
   buffered_ -= connection.buffered;
   connection.buffered = connection.closing
                             ? 0
                             : connection.session->buffered_bytes() +
-                                  (connection.tls ? connection.tls->output.size() : 0);
+                                  (connection.tls ? memory_of(connection.tls->output) : 0);
   buffered_ += connection.buffered;
 }
 
@@ -287,10 +359,11 @@ void TcpGateway::flush(base::Time now) {
     const StreamSession& session = *connection->session;
     if (connection->readable && session.is_blocked()) {
       connection->unblock_at = std::min(connection->unblock_at, now + kBlockedTimeMax);
-      unblock_at_ = std::min(unblock_at_, connection->unblock_at);
+      enforce_at_ = std::min(enforce_at_, connection->unblock_at);
     }
     connection->active =
-        connection->closing || session.can_run() || can_receive(*connection) ||
+        connection->closing || connection->is_postponed || session.can_run() ||
+        can_receive(*connection) ||
         (connection->writable &&
          (!session.output().empty() || (connection->tls && !connection->tls->output.empty())));
     return !connection->active;
@@ -298,30 +371,38 @@ void TcpGateway::flush(base::Time now) {
   while (buffered_ > kBufferedBytesMax) evict_largest();
 }
 
-/// Their input then grows until they read, or until evict_largest() disconnects them. Also ends
-/// stalled handshakes.
-void TcpGateway::unblock_writers(base::Time now) {
-  unblock_at_ = base::kNever;
+/// The input of an unblocked client grows until it reads, or until evict_largest() disconnects it.
+void TcpGateway::enforce_deadlines(base::Time now) {
+  enforce_at_ = base::kNever;
   for (auto& [descriptor, connection] : connections_) {
     if (connection.unblock_at <= now) {
       connection.unblock_at = base::kNever;
       connection.closing |= !connection.session->unblock();
       activate(connection);
     }
-    if (connection.handshake_by <= now) {
+    if (connection.retire_by <= now) {
+      connection.retire_by = base::kNever;
+      connection.session->shut_down();
+      activate(connection);
+    }
+    if (std::min(connection.handshake_by, connection.close_by) <= now) {
       connection.closing = true;
       activate(connection);
     }
-    unblock_at_ = std::min({unblock_at_, connection.unblock_at, connection.handshake_by});
+    enforce_at_ = std::min({enforce_at_, connection.unblock_at, connection.handshake_by,
+                            connection.retire_by, connection.close_by});
   }
 }
 
+/// A call that is being executed is cut only if no other connection holds much.
 void TcpGateway::evict_largest() {
   Connection& largest = std::ranges::max_element(connections_, {}, [](const auto& each) {
-                          return each.second.buffered;
+                          const std::size_t bytes = each.second.buffered;
+                          const bool is_spared = each.second.session->awaits_result();
+                          return std::pair(!is_spared && bytes > kRetainedBufferBytes, bytes);
                         })->second;
-  buffered_ -= std::exchange(largest.buffered, 0);
-  largest.closing = true;
+  largest.closing = !largest.session->shed_request();
+  count_buffers(largest);
   activate(largest);
   warn_("client buffers exceed 256 MiB; disconnecting the clients that hold the most");
 }

@@ -1,7 +1,8 @@
 #pragma once
 
 // The TCP listener for Redis and HTTP clients. A turn reads and writes each active connection at
-// most once; idle connections cost nothing.
+// most once, and leaves the rest of them for the next turn if it takes long. Idle connections cost
+// nothing.
 
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include "drivers/net/descriptors.hpp"
 #include "gateways/gateway.hpp"
 #include "gateways/protocol/stream_session.hpp"
+#include "gateways/refusals.hpp"
 #include "gateways/send_progress.hpp"
 #include "gateways/tls.hpp"
 
@@ -36,6 +38,9 @@ class TcpGateway final : public Gateway {
   void shut_down() override;
   bool has_requests() const override { return !connections_.empty(); }
   bool is_delivering(base::Time now) override;
+  void renew(const std::vector<std::string>& passwords, const TlsContext& tls,
+             base::Time now) override;
+  bool retire(base::Time now) override;
   void show_members(const Sentinel::View& view) override { server_->show_members(view); }
 
  private:
@@ -47,8 +52,11 @@ class TcpGateway final : public Gateway {
     std::optional<TlsStream> tls;
     std::size_t encrypted = 0;  // of the session's output, which keeps it until it is written
     base::Time handshake_by = base::kNever;
-    std::size_t buffered = 0;  // its share of buffered_
-    bool active = false;       // it is in active_
+    base::Time retire_by = base::kNever;  // Then a retired session is shut down.
+    base::Time close_by = base::kNever;   // Then it is closed, whatever is unanswered.
+    std::size_t buffered = 0;             // its share of buffered_
+    bool active = false;                  // it is in active_
+    bool is_postponed = false;            // The latest turn has had no time for it.
     bool readable = false;
     bool writable = true;
     bool hung_up = false;  // the end of its input is waiting to be read
@@ -71,6 +79,10 @@ class TcpGateway final : public Gateway {
   void close_connections(base::Time now);
   void poll_lingering(base::Time now);
   void accept_clients(base::Time now);
+  void refuse_client(disk::Descriptor socket, base::Time now);
+  void review_certificates(base::Time now);
+  void retire_session(Connection& connection, base::Time now);
+  void run_sessions();
   void activate(Connection& connection);
   static bool can_receive(const Connection& connection);
   void receive(Connection& connection);
@@ -79,7 +91,8 @@ class TcpGateway final : public Gateway {
   static void send_encrypted(Connection& connection);
   /// Returns how many bytes are written or discarded.
   static std::size_t write(Connection& connection, std::string_view bytes);
-  void unblock_writers(base::Time now);
+  void count_buffers(Connection& connection);
+  void enforce_deadlines(base::Time now);
   void evict_largest();
 
   disk::Descriptor listener_;     // closed by shut_down()
@@ -87,14 +100,16 @@ class TcpGateway final : public Gateway {
   const std::unique_ptr<StreamServer> server_;
   const net::ClientLimit limit_;
   const Warn warn_;
-  const TlsContext tls_;  // may be null
+  TlsContext tls_;  // of new connections; may be null
   base::Time accept_at_ = base::kNever;
-  base::Time unblock_at_ = base::kNever;  // not later than the deadlines of any connection
+  base::Time enforce_at_ = base::kNever;  // not later than the deadlines of any connection
   std::uint64_t accepted_ = 0;
   std::size_t buffered_ = 0;
   std::vector<char> scratch_;
   std::vector<Connection*> active_;
   std::map<int, Connection> connections_;  // by descriptor
+  std::vector<int> unreviewed_;  // Their certificates have yet to be checked against tls_.
+  Refusals refusals_;
   std::list<Lingering> lingering_;
   base::Time poll_at_ = base::kNever;  // of those
 };

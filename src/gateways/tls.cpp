@@ -128,6 +128,9 @@ std::string take_pem_error(const std::string& text, const std::string& label) {
   return reason;
 }
 
+/// A memory BIO never shrinks, so one that has held more than this is replaced.
+constexpr std::size_t kRetainedBioBytes = std::size_t{4} << 10;
+
 }  // namespace
 
 bool has_tls() {
@@ -184,6 +187,8 @@ std::string TlsStream::receive(std::string_view bytes) {
   has_ended = reason != SSL_ERROR_WANT_READ;
   if (has_ended && reason != SSL_ERROR_ZERO_RETURN) error = take_tls_error();
   is_established |= SSL_is_init_finished(ssl_.get()) == 1;
+  if (bytes.size() > kRetainedBioBytes && BIO_ctrl_pending(SSL_get_rbio(ssl_.get())) == 0)
+    SSL_set0_rbio(ssl_.get(), BIO_new(BIO_s_mem()));
   take_output();
   return plaintext;
 }
@@ -200,11 +205,29 @@ void TlsStream::close() {
   take_output();
 }
 
+bool TlsStream::is_admitted_by(const TlsContext& context) const {
+  if (!context || context.get() == SSL_get_SSL_CTX(ssl_.get()) ||
+      SSL_CTX_get_verify_mode(context.get()) == SSL_VERIFY_NONE)
+    return true;
+  const Owned<X509> client(SSL_get_peer_certificate(ssl_.get()), X509_free);
+  const Owned<X509_STORE_CTX> check(X509_STORE_CTX_new(), X509_STORE_CTX_free);
+  if (!client || !check ||
+      X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context.get()), client.get(),
+                          SSL_get_peer_cert_chain(ssl_.get())) != 1)
+    return false;
+  X509_STORE_CTX_set_default(check.get(), "ssl_client");
+  X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  const bool is_trusted = X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  return is_trusted;
+}
+
 void TlsStream::take_output() {
   BIO* const written = SSL_get_wbio(ssl_.get());
   const std::size_t count = BIO_ctrl_pending(written);
   output.resize(output.size() + count);
   BIO_read(written, &output[output.size() - count], static_cast<int>(count));
+  if (count > kRetainedBioBytes) SSL_set0_wbio(ssl_.get(), BIO_new(BIO_s_mem()));
 }
 
 }  // namespace ovid::gateways
@@ -230,6 +253,9 @@ std::string TlsStream::receive(std::string_view /*bytes*/) {
 }
 void TlsStream::send(std::string_view /*plaintext*/) {}
 void TlsStream::close() {}
+bool TlsStream::is_admitted_by(const TlsContext& /*context*/) const {
+  return false;
+}
 
 }  // namespace ovid::gateways
 

@@ -53,6 +53,9 @@ class TlsStream {
   /// These add to `output`.
   void send(std::string_view plaintext);
   void close();
+  /// Returns whether a gateway with this context would accept the client of an established stream.
+  /// Dates are ignored, as they are for any connection that is open.
+  bool is_admitted_by(const TlsContext& context) const;
 
   std::string output;  ///< for the socket; the caller removes what it has written
   bool is_established = false;

@@ -90,7 +90,8 @@ struct Exchange {
 Exchange exchange_of(std::string_view stream, std::size_t chunk, http::Access access = {}) {
   const std::string lower = http::lower_case(stream);
   const bool has_body = contains(lower, "content-length") || contains(lower, "chunked");
-  const std::size_t buffered_max = 3 * http::kHeadBytesMax + (has_body ? http::kBodyBytesMax : 0);
+  // The spare capacity of the input counts too.
+  const std::size_t buffered_max = 8 * http::kHeadBytesMax + (has_body ? http::kBodyBytesMax : 0);
   AnyResults application;
   http::Server server(application, {.box = "a",
                                     .agent = "shop",

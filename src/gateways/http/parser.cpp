@@ -7,13 +7,14 @@
 
 #include <fmt/format.h>
 
+#include "gateways/protocol/stream_session.hpp"
+
 #ifdef OVID_HAS_BEAST
 // No input may end the box, so the library's assertions run only in tests with sanitizers.
 #ifndef OVID_SANITIZED
 #define BOOST_DISABLE_ASSERTS
 #endif
 #include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 #endif
 
 namespace ovid::gateways::http {
@@ -53,6 +54,31 @@ std::string with_known_version(std::string_view head) {
   return text;
 }
 
+/// Grows with the bytes that arrive, whereas Beast's string_body reserves all that is announced.
+struct GrowingBody {
+  using value_type = std::string;
+  class reader {
+   public:
+    template <typename Header>
+    reader(Header& /*header*/, std::string& body) : body_(body) {}
+
+    void init(const boost::optional<std::uint64_t>& length, beast::error_code& error) {
+      if (length && *length < size_max_) size_max_ = static_cast<std::size_t>(*length);
+      error = {};
+    }
+    std::size_t put(const boost::asio::const_buffer& bytes, beast::error_code& error) {
+      append_within(body_, {static_cast<const char*>(bytes.data()), bytes.size()}, size_max_);
+      error = {};
+      return bytes.size();
+    }
+    static void finish(beast::error_code& error) { error = {}; }
+
+   private:
+    std::string& body_;
+    std::size_t size_max_ = kBodyBytesMax;
+  };
+};
+
 }  // namespace
 
 struct RequestParser::Beast {
@@ -71,7 +97,8 @@ struct RequestParser::Beast {
         if (view_of(extensions).find('\n') != std::string_view::npos)
           error = beast::http::error::bad_chunk_extension;
       };
-  beast::http::request_parser<beast::http::string_body> parser;
+  beast::http::request_parser<GrowingBody> parser;
+  std::size_t head_bytes = 0;
   /// Whether only trailers remain. Recent versions of Beast consume them line by line.
   bool has_last_chunk = false;
 };
@@ -90,7 +117,10 @@ Progress RequestParser::parse_head(std::string_view head) {
   if (error) return reject(kBadRequest, "malformed request: " + error.message());
   // Beast would count a chunk again at each attempt to parse its header, so check_chunk counts.
   beast_->parser.body_limit(boost::none);
-  return read_headers();
+  const Progress progress = read_headers();
+  beast_->parser.get().clear();  // Thousands of short headers would take many times their size.
+  beast_->head_bytes = head.size();
+  return progress;
 }
 
 Progress RequestParser::read_headers() {
@@ -157,7 +187,10 @@ Progress RequestParser::parse_body(std::string_view& input) {
 }
 
 std::size_t RequestParser::buffered_bytes() const {
-  return beast_ ? kHeadBytesMax + beast_->parser.get().body().size() : 0;
+  if (!beast_) return 0;
+  // Both Beast and the request have parts of the head.
+  return sizeof(Beast) + 2 * beast_->head_bytes + memory_of(beast_->parser.get().body()) +
+         memory_of(request_.body);
 }
 
 #else

@@ -115,7 +115,9 @@ void append_response(std::string& output, const Response& response, const Framin
   else if (framing.is_http_10)
     output += "Connection: keep-alive\r\n";
   output += "\r\n";
-  if (!framing.omits_body) output.append(response.body).push_back('\n');
+  if (framing.omits_body) return;
+  output.reserve(output.size() + response.body.size() + 1);  // or the last byte would double it
+  output.append(response.body).push_back('\n');
 }
 
 std::string date_text(std::chrono::seconds unix_time) {

@@ -15,6 +15,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/layout/calls.hpp"
 #include "core/base/timers.hpp"
@@ -61,6 +62,9 @@ class Server final : public StreamServer {
   std::unique_ptr<StreamSession> open(std::uint64_t id, std::function<void()> on_output,
                                       std::string address) override;
   std::string refuse_connection() override;
+  void set_passwords(std::vector<std::string> passwords) override {
+    settings_.access.tokens = std::move(passwords);
+  }
   void begin_turn(base::Time now) override;
   void show_members(Sentinel::View view) override;
   base::Time deadline() const override;
@@ -89,7 +93,7 @@ class Server final : public StreamServer {
   std::string_view date();
 
   cluster::Calls& calls_;
-  const Settings settings_;
+  Settings settings_;  // Only the tokens change.
   std::map<std::uint64_t, Session*> sessions_;
   base::Timers<std::uint64_t> timers_;                       // by session
   std::set<std::pair<std::string, std::uint64_t>> waiting_;  // notices, with their sessions

@@ -60,8 +60,20 @@ void Session::sent(std::size_t bytes) {
 }
 
 std::size_t Session::buffered_bytes() const {
-  return input_.bytes.size() + parser_.buffered_bytes() + output_.bytes.size() +
-         invocation_.text.size();
+  return memory_of(input_.bytes) + parser_.buffered_bytes() + memory_of(output_.bytes) +
+         memory_of(invocation_.text) + caller_.open_bytes();
+}
+
+bool Session::shed_request() {
+  if (state_ != State::Reading || !is_inside_request() || !output().empty()) return false;
+  respond(response_for(kNotExecuted, "the gateway's buffers are full"), false);
+  set_timer();
+  return true;
+}
+
+void Session::retire() {
+  is_retired_ = true;
+  if (state_ == State::Reading && !is_inside_request()) state_ = State::Closing;
 }
 
 bool Session::must_stop_waiting() const {
@@ -150,6 +162,7 @@ void Session::call() {
   is_woken_ = false;
   metered_ = server_.begin_call(invocation_.text);
   caller_.call(invocation_.text);
+  if (!invocation_.is_query) std::string().swap(invocation_.text);  // The box has its own copy.
 }
 
 void Session::complete(const cluster::Result& result) {
@@ -190,7 +203,7 @@ void Session::allow_last_read() {
 }
 
 void Session::respond(const Response& response, bool is_in_sync) {
-  framing_.closes |= !is_in_sync || is_draining_;
+  framing_.closes |= !is_in_sync || is_draining_ || is_retired_;
   server_.write(output_.bytes, response, framing_);
   metered_.count();
   state_ = std::exchange(framing_, {}).closes ? State::Closing : State::Reading;
@@ -203,6 +216,7 @@ void Session::respond(const Response& response, bool is_in_sync) {
 }
 
 std::string Session::shutdown_text() const {
+  if (is_retired_) return "the gateway's settings have changed";
   return fmt::format("box {} is shutting down", server_.settings_.box);
 }
 

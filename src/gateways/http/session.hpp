@@ -41,12 +41,15 @@ class Session final : public StreamSession {
   void receive(std::string_view bytes) override;
   void hang_up() override { has_hung_up_ = true; }
   void shut_down() override { is_draining_ = true; }
+  void retire() override;
   bool can_run() const override;
   void run(bool has_more_input) override;
   std::string_view output() const override { return output_.view(); }
   void sent(std::size_t bytes) override;
   bool finished() const override { return state_ == State::Closing && output().empty(); }
   std::size_t buffered_bytes() const override;
+  bool awaits_result() const override { return state_ == State::Calling && output().empty(); }
+  bool shed_request() override;
 
   /// For the server: the result of the waiting query may have changed.
   void wake();
@@ -83,6 +86,7 @@ class Session final : public StreamSession {
   bool has_hung_up_ = false;  // The client has closed its end, but its input may be unread.
   bool has_ended_ = false;    // The session has received all of the client's input.
   bool is_draining_ = false;
+  bool is_retired_ = false;
   base::Time began_at_ = base::kNever;  // of the request that is arriving
   base::Time active_at_;                // of the latest response, or progress in sending one
   base::Time timer_at_ = base::kNever;  // not later than deadline()

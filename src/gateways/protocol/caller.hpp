@@ -37,6 +37,8 @@ class Caller {
   }
 
   bool has_room() const { return open_.size() < window_ && open_bytes_ < kWindowBytes; }
+  /// The box holds a copy of each open request.
+  std::size_t open_bytes() const { return open_bytes_; }
 
   void call(std::string_view request) {
     if (!client_)

@@ -20,8 +20,15 @@ constexpr std::size_t kClientNameBytesMax = 1024;
 
 void ConnectionCommands::reset() {
   authenticated_ = server_.settings.passwords.empty();
+  password_.clear();
   resp3_ = false;
   name_.clear();
+}
+
+bool ConnectionCommands::review_password() {
+  const std::vector<std::string>& passwords = server_.settings.passwords;
+  authenticated_ |= passwords.empty();
+  return passwords.empty() || !authenticated_ || is_password(password_, passwords);
 }
 
 std::string ConnectionCommands::auth(const resp::Arguments& args) {
@@ -35,6 +42,7 @@ std::string ConnectionCommands::auth(const resp::Arguments& args) {
       (!passwords.empty() && !is_password(args.back(), passwords)))
     return resp::error("WRONGPASS invalid username-password pair or user is disabled.");
   authenticated_ = true;
+  if (!passwords.empty()) password_ = args.back();
   return std::string(resp::kOk);
 }
 

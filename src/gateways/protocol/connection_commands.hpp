@@ -24,6 +24,8 @@ class ConnectionCommands {
   std::string client(const resp::Arguments& args);
   std::string script(const resp::Arguments& args);
   void reset();
+  /// See StreamSession::review_password().
+  bool review_password();
 
   std::uint64_t id() const { return id_; }
   const std::string& name() const { return name_; }
@@ -40,6 +42,7 @@ class ConnectionCommands {
   RespServer& server_;
   const std::uint64_t id_;
   bool authenticated_ = false;
+  std::string password_;  // with which it has authenticated, if it has needed one
   bool resp3_ = false;
   std::string name_;
 };

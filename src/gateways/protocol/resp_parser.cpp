@@ -6,6 +6,7 @@
 
 #include "core/base/check.hpp"
 #include "core/wire/foreign.hpp"
+#include "gateways/protocol/stream_session.hpp"
 
 namespace ovid::gateways {
 namespace {
@@ -73,13 +74,19 @@ RespParser::Status RespParser::parse(std::string_view& input, std::size_t limit)
     const std::string_view bytes = input.substr(0, bytes_left_);
     input.remove_prefix(bytes.size());
     bytes_left_ -= bytes.size();
-    if (!skipping_) text_ += bytes;
+    if (!skipping_) append_within(text_, bytes, limit);
     if (bytes_left_ > 0) break;
     if (!skipping_ && !text_.ends_with("\r\n")) return invalid("expected CRLF after a bulk string");
     has_name_ = true;
     if (--arguments_left_ == 0 && !skipping_) return finish_command();
   }
   return Status::Incomplete;
+}
+
+std::size_t RespParser::buffered_bytes() const {
+  const std::size_t count =
+      arguments_.capacity() > kRetainedArguments ? arguments_.capacity() : arguments_.size();
+  return memory_of(text_) + count * sizeof(std::string_view);
 }
 
 /// The usual case: an array that has arrived in one piece.
@@ -124,7 +131,7 @@ RespParser::Status RespParser::parse_line(std::string_view line, std::size_t lim
     bytes_left_ = static_cast<std::size_t>(*number) + 2;
   }
   if (skipping_) return Status::Incomplete;
-  text_ += line;
+  append_within(text_, line, limit);
   // The name decides what else a refusal fails, so the number of arguments counts only after it.
   const std::size_t later_bytes = has_name_ ? (arguments_left_ - 1) * kEmptyBulkBytes : 0;
   skipping_ = text_.size() + bytes_left_ + later_bytes > limit;

@@ -29,9 +29,7 @@ class RespParser {
   const std::string& text() const { return text_; }
   /// Of a command; they point into text().
   const resp::Arguments& arguments() const { return arguments_; }
-  std::size_t buffered_bytes() const {
-    return text_.size() + arguments_.size() * sizeof(std::string_view);
-  }
+  std::size_t buffered_bytes() const;
   bool is_inside_command() const { return arguments_left_ > 0; }
 
  private:

@@ -26,6 +26,10 @@ std::string RespServer::refuse_connection() {
   return resp::error("ERR max number of clients reached");
 }
 
+void RespServer::set_passwords(std::vector<std::string> passwords) {
+  settings.passwords = std::move(passwords);
+}
+
 void RespServer::begin_turn(base::Time now) {
   now_ = now;
   if (!listener_) {
@@ -40,6 +44,10 @@ void RespServer::begin_turn(base::Time now) {
   for (const auto& [id, client] : clients) client->review_isolation();
 }
 
+void RespServer::end_turn() {
+  if (!is_retired_) subscriptions.flush(now_);
+}
+
 void RespServer::show_members(Sentinel::View view) {
   if (view.is_connected == is_isolated()) {
     isolated_at_ = view.is_connected ? std::nullopt : std::optional(now_);
@@ -50,7 +58,8 @@ void RespServer::show_members(Sentinel::View view) {
 }
 
 base::Time RespServer::deadline() const {
-  return std::min({waiters.deadline(), subscriptions.deadline(), review_at_});
+  return std::min(
+      {waiters.deadline(), is_retired_ ? base::kNever : subscriptions.deadline(), review_at_});
 }
 
 void RespServer::receive(const cluster::Notice& notice) {

@@ -48,8 +48,10 @@ class RespServer final : public StreamServer {
   std::unique_ptr<StreamSession> open(std::uint64_t id, std::function<void()> on_output,
                                       std::string address) override;
   std::string refuse_connection() override;
+  void set_passwords(std::vector<std::string> passwords) override;
+  void retire() override { is_retired_ = true; }
   void begin_turn(base::Time now) override;
-  void end_turn() override { subscriptions.flush(now_); }
+  void end_turn() override;
   void show_members(Sentinel::View view) override;
   base::Time deadline() const override;
   /// Whether the box reaches neither a leader of the store nor a majority. Its sessions then close,
@@ -62,7 +64,7 @@ class RespServer final : public StreamServer {
   base::Duration uptime() const { return now_ - started_; }
 
   cluster::Calls& calls;
-  const Settings settings;
+  Settings settings;  ///< Only the passwords change.
   Counters counters;
   RespClients clients;
   Waiters waiters{clients};
@@ -76,6 +78,7 @@ class RespServer final : public StreamServer {
   std::optional<base::ClientId> listener_;  // from the first turn on
   std::optional<base::Time> isolated_at_;
   base::Time review_at_ = base::kNever;  // of the isolation, by all clients
+  bool is_retired_ = false;  // Its registrations would overwrite those of its successor.
   base::Time started_{};
   base::Time now_{};
 };

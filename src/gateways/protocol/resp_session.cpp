@@ -17,6 +17,8 @@ constexpr std::size_t kUnauthenticatedBytesMax = std::size_t{16} << 10;
 constexpr std::size_t kUnreadBytesMax = std::size_t{1} << 20;
 /// Many clients write a whole pipeline before they read, so input is still accepted during a pause.
 constexpr std::size_t kPausedInputBytesMax = std::size_t{32} << 20;
+/// The input of such a client grows in steps of this size, because spare capacity counts too.
+constexpr std::size_t kInputGrowthBytesMax = std::size_t{32} << 20;
 /// Of input that is read only to notice that the client has closed its side.
 constexpr std::size_t kReadAheadBytes = std::size_t{16} << 10;
 constexpr std::size_t kBlockedReadAheadBytes = std::size_t{1} << 20;
@@ -87,6 +89,20 @@ void RespSession::end_input(std::string_view reason) {
     lifecycle_ = ClientGone{};
 }
 
+void RespSession::shut_down() {
+  end_input(is_retired_ ? "the gateway's settings have changed" : "the box is shutting down");
+}
+
+void RespSession::retire() {
+  is_retired_ = true;
+  end_input_if_retired();
+}
+
+/// The input is not starved while a blocking command waits.
+void RespSession::end_input_if_retired() {
+  if (is_retired_ && input_.is_starved && !is_inside_pipeline()) shut_down();
+}
+
 void RespSession::drop(bool if_confirmed) {
   if (if_confirmed && !subscribed_.is_confirmed) return;
   lifecycle_ = Dropped{};
@@ -155,7 +171,7 @@ void RespSession::receive(std::string_view bytes) {
   if (bytes.empty()) hang_up();
   if (!takes_input()) return;
   if (bytes.empty()) end_input({});
-  input_.bytes += bytes;
+  append_within(input_.bytes, bytes, input_.bytes.size() + kInputGrowthBytesMax);
   active_at_ = server_.now();
   server_.counters.input_bytes += bytes.size();
   input_.is_starved = false;
@@ -192,9 +208,10 @@ bool RespSession::finished() const {
 }
 
 std::size_t RespSession::buffered_bytes() const {
-  return input_.bytes.size() + parser_.buffered_bytes() + output_.consumed + unread_bytes() +
-         (transaction_ ? transaction_->commands.size() : 0) + watched_.bytes + subscribed_.bytes +
-         (pop_ ? pop_->bytes() : 0);
+  return memory_of(input_.bytes) + parser_.buffered_bytes() + caller_.open_bytes() +
+         memory_of(output_.bytes) + held_bytes_ + (withheld_ ? memory_of(withheld_->replies) : 0) +
+         (transaction_ ? memory_of(transaction_->commands) : 0) + watched_.bytes +
+         subscribed_.bytes + (pop_ ? pop_->bytes() : 0);
 }
 
 std::size_t RespSession::request_limit() const {
@@ -256,6 +273,7 @@ void RespSession::run(bool has_more_input) {
     }
   }
   input_.consume(input_.view().size() - input.size());
+  end_input_if_retired();
 }
 
 void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {

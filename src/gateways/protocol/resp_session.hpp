@@ -45,7 +45,10 @@ class RespSession final : public StreamSession, private RespClient {
   bool can_read_ahead() const override;
   void receive(std::string_view bytes) override;
   void hang_up() override;
-  void shut_down() override { end_input("the box is shutting down"); }
+  void shut_down() override;
+  /// The present pipeline or transaction counts as one request.
+  void retire() override;
+  bool review_password() override { return connection_.review_password(); }
   bool is_blocked() const override;
   /// Only an authenticated client may write everything before it reads.
   bool unblock() override;
@@ -157,6 +160,7 @@ class RespSession final : public StreamSession, private RespClient {
   void end_input(std::string_view reason);
   /// Also ignores the input that has arrived.
   void quit();
+  void end_input_if_retired();
   bool can_end_input() const;
   bool is_inside_pipeline() const;
 
@@ -215,6 +219,7 @@ class RespSession final : public StreamSession, private RespClient {
   ConnectionCommands connection_;
   RespParser parser_;
   Lifecycle lifecycle_{Open{}};
+  bool is_retired_ = false;
   Input input_;
   StreamBuffer output_;
   Pace pace_ = Pace::Free;

@@ -31,6 +31,11 @@ class StreamSession {
   virtual void hang_up() = 0;
   /// Takes no more input. Requests that have begun are answered, and waiting ones stop waiting.
   virtual void shut_down() = 0;
+  /// The gateway's settings no longer admit the client, so the session ends between two requests.
+  virtual void retire() = 0;
+  /// Call it after StreamServer::set_passwords(). Returns false if the session was admitted without
+  /// any of those passwords, and would not ask again.
+  virtual bool review_password() { return true; }
 
   /// Returns whether the client may be stuck in a write, because the session waits for it to read.
   virtual bool is_blocked() const { return false; }
@@ -47,7 +52,13 @@ class StreamSession {
   virtual void sent(std::size_t bytes) = 0;
   /// Returns whether the connection can be closed.
   virtual bool finished() const = 0;
+  /// Returns the memory of its requests and replies, including the box's copies of open calls.
   virtual std::size_t buffered_bytes() const = 0;
+  /// Returns whether it only waits for the result of one call, which will free its memory.
+  virtual bool awaits_result() const { return false; }
+  /// Frees memory by refusing the request that is arriving. If it returns false, close the
+  /// connection instead.
+  virtual bool shed_request() { return false; }
 };
 
 /// What the sessions of one gateway share. It outlives them. In each turn its driver calls
@@ -62,6 +73,10 @@ class StreamServer {
                                               std::string address) = 0;
   /// Returns the bytes for a client that exceeds the limit of connections.
   virtual std::string refuse_connection() = 0;
+  /// Any of them is accepted from now on. If there is none, none is required.
+  virtual void set_passwords(std::vector<std::string> passwords) = 0;
+  /// Another server has taken over the gateway's name. This one still answers its sessions.
+  virtual void retire() {}
 
   virtual void begin_turn(base::Time now) = 0;
   virtual void end_turn() {}
@@ -71,29 +86,49 @@ class StreamServer {
   virtual base::Time deadline() const = 0;
 };
 
+/// Appends like a string, but reserves no spare capacity beyond `size_max`.
+inline void append_within(std::string& text, std::string_view more, std::size_t size_max) {
+  if (const std::size_t size = text.size() + more.size(); size > text.capacity()) {
+    std::string larger;
+    larger.reserve(std::max(size, std::min(2 * text.capacity(), size_max)));
+    larger.append(text).swap(text);
+  }
+  text += more;
+}
+
+/// A connection may keep a buffer of this size for its next request or reply.
+inline constexpr std::size_t kRetainedBufferBytes = std::size_t{8} << 10;
+
+/// Returns the memory that a buffer is charged with, which is none for a retained empty one.
+inline std::size_t memory_of(const std::string& buffer) {
+  return buffer.capacity() > kRetainedBufferBytes ? buffer.capacity() : buffer.size();
+}
+
 /// The input or output of a session.
 struct StreamBuffer {
   std::string_view view() const { return std::string_view(bytes).substr(consumed); }
   void consume(std::size_t count) {
-    constexpr std::size_t kRetainedBytes = std::size_t{8} << 10;
     consumed += count;
     if (2 * consumed < bytes.size()) return;
     bytes.erase(0, std::exchange(consumed, 0));
-    if (bytes.capacity() > kRetainedBytes + 4 * bytes.size()) bytes.shrink_to_fit();
+    if (bytes.capacity() > kRetainedBufferBytes + 4 * bytes.size()) bytes.shrink_to_fit();
   }
 
   std::string bytes;
   std::size_t consumed = 0;
 };
 
-/// The duration of this check does not depend on how much of the attempt is correct.
+/// The duration of this check does not depend on how much of the attempt is correct, or on which
+/// password it matches.
 inline bool is_password(std::string_view attempt, const std::vector<std::string>& passwords) {
-  return std::ranges::any_of(passwords, [attempt](std::string_view password) {
+  bool matches = false;
+  for (const std::string_view password : passwords) {
     std::size_t difference = attempt.size() ^ password.size();
     for (std::size_t i = 0; i < attempt.size(); ++i)
       difference |= static_cast<unsigned char>(attempt[i] ^ password[i % password.size()]);
-    return difference == 0;
-  });
+    matches |= difference == 0;
+  }
+  return matches;
 }
 
 }  // namespace ovid::gateways

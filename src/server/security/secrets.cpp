@@ -6,11 +6,13 @@
 #include <stdexcept>
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include "drivers/net/connection.hpp"
 #include "drivers/net/resolver.hpp"
 #include "gateways/http/parser.hpp"
 #include "server/security/certificate.hpp"
+#include "server/security/gateway_files.hpp"
 #include "server/security/node_keys.hpp"
 #include "server/security/password_file.hpp"
 
@@ -19,11 +21,6 @@ namespace {
 
 std::filesystem::path service_directory(const KeyLocation& location) {
   return std::filesystem::absolute(location.file).parent_path();
-}
-
-Password gateway_password(const config::Gateway& gateway, const KeyLocation& location) {
-  if (gateway.password_file.empty()) return {};
-  return read_password(service_directory(location) / gateway.password_file);
 }
 
 /// Collects distinct warnings, and the errors of steps that would end a real start.
@@ -55,9 +52,28 @@ std::string listen_obstacle(const std::string& listener, const config::Box& box,
 
 gateways::Secrets gateway_secrets(const config::Configuration& service,
                                   const config::Gateway& gateway, const KeyLocation& location) {
-  const Password password = gateway_password(gateway, location);
-  return {password.forms, gateway_key(service, gateway, location), password.warning,
-          gateways::load_tls(gateway, service_directory(location), read_key_text)};
+  gateways::Secrets secrets;
+  for (const std::string& file : password_files(gateway)) {
+    const Password password = read_password(service_directory(location) / file);
+    secrets.passwords.insert(secrets.passwords.end(), password.forms.begin(), password.forms.end());
+    if (!password.warning.empty()) secrets.warnings.push_back(password.warning);
+  }
+  secrets.server_key = gateway_key(service, gateway, location);
+  secrets.tls = gateways::load_tls(gateway, service_directory(location), read_key_text);
+  return secrets;
+}
+
+std::string gateway_files_stamp(const config::Gateway& gateway, const KeyLocation& location) {
+  std::string stamp;
+  for (const auto& [key, path] : files_of(gateway)) {
+    stamp += fmt::format("\n{} {}", key, path);
+    // A pipe cannot be read a second time, so it never counts as changed.
+    if (struct stat file{};
+        stat((service_directory(location) / path).c_str(), &file) == 0 && S_ISREG(file.st_mode))
+      stamp += fmt::format(" {} {} {} {}.{}", file.st_dev, file.st_ino, file.st_size,
+                           file.st_ctim.tv_sec, file.st_ctim.tv_nsec);
+  }
+  return stamp;
 }
 
 std::vector<std::string> gateway_warnings(const config::Configuration& grid,
@@ -68,7 +84,8 @@ std::vector<std::string> gateway_warnings(const config::Configuration& grid,
     if (gateway.protocol == "http" && !gateways::http::is_supported())
       start.warn(fmt::format("gateway {} needs an `ovid` with the feature `http`", gateway.name));
     // Unlike a box, this continues after the first file that cannot be used.
-    start.attempt([&] { start.warn(gateway_password(gateway, location).warning); });
+    for (const std::string& file : password_files(gateway))
+      start.attempt([&] { start.warn(read_password(directory / file).warning); });
     start.attempt([&] { gateway_key(grid, gateway, location); });
     start.attempt([&] {
       for (const auto& file : gateways::load_tls(gateway, directory, read_key_text).files)

@@ -14,6 +14,10 @@ namespace ovid::app {
 gateways::Secrets gateway_secrets(const config::Configuration& service,
                                   const config::Gateway& gateway, const KeyLocation& location);
 
+/// Returns a text that changes when the gateway names other password or TLS files, or when one of
+/// them is written, replaced or removed. It follows symbolic links, and reads no file.
+std::string gateway_files_stamp(const config::Gateway& gateway, const KeyLocation& location);
+
 /// What would keep a gateway from opening with the files of this host, and warnings about its
 /// password and certificates.
 std::vector<std::string> gateway_warnings(const config::Configuration& grid,

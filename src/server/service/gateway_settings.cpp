@@ -9,10 +9,26 @@
 #include "cluster/layout/layout.hpp"
 #include "config/box_reader.hpp"
 #include "config/service/service_reader.hpp"
+#include "server/security/gateway_files.hpp"
 #include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
+namespace {
+
+/// In a pod, secrets have no directories, so the local file has other names for the same files.
+void use_flat_names(config::Gateway& gateway, const config::Gateway& own) {
+  const std::vector<GatewayFile> own_files = files_of(own);
+  const auto flatten = [&own_files](std::string& path) {
+    if (const std::string flat = flat_file_name(path);
+        std::ranges::count(own_files, flat, &GatewayFile::path) > 0)
+      path = flat;
+  };
+  for (const auto& [key, path] : config::kGatewayFiles) flatten(gateway.*path);
+  for (std::string& path : gateway.other_password_files) flatten(path);
+}
+
+}  // namespace
 
 std::vector<config::Gateway> applied_gateways(const std::vector<config::Configuration>& applied,
                                               const std::set<std::string>& agents) {
@@ -30,6 +46,8 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
         gateway.keys.insert(gateway.keys.end(), earlier->keys.begin(), earlier->keys.end());
         gateway.has_key_list |= earlier->has_key_list;
         gateway.announce.merge(earlier->announce);
+        if (gateway.password_file.empty())
+          gateway.other_password_files = earlier->other_password_files;
         for (const auto& [key, path] : config::kGatewayFiles)
           if ((gateway.*path).empty()) gateway.*path = (*earlier).*path;
       }
@@ -109,14 +127,13 @@ std::vector<std::string> LocalGatewaySettings::overlay(std::vector<config::Gatew
                                      gateway.name, config::address_text(applied),
                                      config::address_text(own->listen.at(box_))));
     }
-    // The same file in a pod, where secrets have no directories.
-    for (const auto& [key, path] : config::kGatewayFiles)
-      if (own->*path == flat_file_name(gateway.*path)) gateway.*path = own->*path;
+    use_flat_names(gateway, *own);
     if (!gateway.requires_keys() || trust_keys_) {
       if (!own->server_key.empty()) gateway.server_key = own->server_key;
       gateway.keys.insert(gateway.keys.end(), own->keys.begin(), own->keys.end());
       gateway.has_key_list |= own->has_key_list;
     }
+    if (gateway.password_file.empty()) gateway.other_password_files = own->other_password_files;
     for (const auto& [key, path] : config::kGatewayFiles) {
       if (!(gateway.*path).empty() || (own->*path).empty()) continue;
       gateway.*path = own->*path;

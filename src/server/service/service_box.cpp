@@ -48,6 +48,10 @@ gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gat
   return gateway_secrets(box.grid, gateway, {box.file, box.key});
 }
 
+std::string stamp_files(const BoxOptions& box, const config::Gateway& gateway) {
+  return gateway_files_stamp(gateway, {box.file, box.key});
+}
+
 bool has_secrets(const BoxOptions& box) try {
   for (const config::Gateway& gateway : box.grid.gateways)
     if (gateway.listen.contains(box.name())) read_secrets(box, gateway);
@@ -130,6 +134,8 @@ ServiceBox::ServiceBox(const Parts& parts)
                  .calls = parts.supervisor.calls(),
                  .box = name_,
                  .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
+                 .stamp = std::bind_front(stamp_files, std::cref(parts.options.box)),
+                 .log = [this](const std::string& text) { log(text); },
                  .code = std::bind_front(code_of, std::cref(parts.options.box.kinds),
                                          std::cref(parts.supervisor)),
                  .host = local_.boxes.at(parts.options.box.box).host,
@@ -234,7 +240,7 @@ void ServiceBox::flush(base::Time now) {
   parts_.workers.follow(parts_.supervisor.layout().spec, name_);
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
-  if (!gateway_errors_.empty()) update_gateways();
+  update_gateways();
   for (const std::string& warning : gateways_.certificate_warnings())
     parts_.loop.authenticator().warn(warning);
   release_memory(now);

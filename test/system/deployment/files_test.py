@@ -142,6 +142,24 @@ class Files(unittest.TestCase):
         self.refused("first line", "kubernetes")
 
     @needs_yaml
+    def test_every_password_of_a_list_is_created_and_deployed(self):
+        settings = self.service.settings()
+        paths = ["store.keys/redis.password", "store.keys/next.password"]
+        settings["gateways"]["redis"]["password_file"] = paths
+        self.service.configure(settings)
+        self.assertIn(paths[1], self.service.run("check", SERVICE).stderr)
+        self.assertIn(paths[1], self.service.check("keys", SERVICE, "--gateway", "redis"))
+        passwords = [(self.home / path).read_bytes() for path in paths]
+        objects, _ = self.manifests()
+        in_pod = tomllib.loads(objects["ConfigMap", "store"]["data"]["service.toml"])
+        files = files_of(objects["Secret", "store-beta"])
+        self.assertEqual([files[name] for name in in_pod["gateways"]["redis"]["password_file"]],
+                         passwords)
+        self.service.check("deploy", SERVICE, "--to", "systemd", "-o", "hosts")
+        self.assertEqual([(self.home / "hosts/beta/etc" / path).read_bytes() for path in paths],
+                         passwords)
+
+    @needs_yaml
     def test_the_budget_counts_boxes_and_no_selector_of_theirs_matches_the_exporter(self):
         objects, _ = self.manifests()
         budget = objects["PodDisruptionBudget", "store"]["spec"]

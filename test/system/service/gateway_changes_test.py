@@ -6,7 +6,7 @@ from support import isolate, wait_until
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
-from support.service_case import ServiceCase, apply
+from support.service_case import ServiceCase, apply, wait_for_log
 
 
 def with_gateway(address="127.0.0.1:6381", boxes="a", **gateway):
@@ -56,6 +56,48 @@ class GatewayChanges(ServiceCase):
             (service.directory / "late").write_text("secret")
             service.wait_healthy()
             self.assertEqual(service.redis("a")("AUTH", "secret"), "OK")
+
+    def test_passwords_overlap_and_only_the_clients_of_a_removed_one_are_disconnected(self):
+        with Service(with_gateway(password_file="old")) as service:
+            def client(password):
+                redis = service.redis("a")
+                redis("AUTH", password)
+                return redis
+
+            for password in ("old", "new"):
+                (service.directory / password).write_text(password)
+            service.start_all()
+            idle, blocked = client("old"), client("old")
+            blocked.send(["BLPOP", "jobs", 0])
+            with self.counting(idle):
+                self.assertIn("require the password in new or old",
+                              apply(service, with_gateway(password_file=["new", "old"])))
+            staying = client("new")
+            apply(service, with_gateway(password_file=["new"]))
+            self.assertRaises(ConnectionError, idle.receive)
+            self.assertRaisesRegex(ReplyError, "WRONGPASS", client, "old")
+            staying("RPUSH", "jobs", "one")
+            self.assertEqual(blocked.receive(), ["jobs", "one"])
+            self.assertRaises(ConnectionError, blocked.receive)
+
+            (service.directory / "new").write_text("")
+            wait_for_log(service, "a", "must be a password")
+            self.assert_fails(service, "box a.*previous settings", "status")
+            self.assertEqual(staying("PING"), client("new")("PING"))
+            (service.directory / "new").write_text("newer")
+            self.assertRaises(ConnectionError, staying.receive)
+            client("newer")
+            service.wait_healthy()
+
+    def test_a_gateway_that_moves_answers_what_it_has_accepted(self):
+        with self.store("a") as service:
+            worker, observer = service.redis("a"), service.redis("a")
+            worker.send(["BLPOP", "jobs", 0])
+            wait_until(lambda: "blocked_clients:1" in observer("INFO"), "a blocked client")
+            apply(service, with_gateway("127.0.0.2:6381"))
+            self.assertRegex(str(worker.receive()), "not executed: the gateway's settings")
+            self.assertRaises(ConnectionError, worker.receive)
+            self.assertEqual(service.redis("a")("GET", "colour"), "blue")
 
     def test_a_gateway_switches_to_a_new_agent_once_that_exists(self):
         with self.store("a") as service:

@@ -10,7 +10,7 @@ from support import OVID, TIMEOUT, isolate, require_programs, skip, wait_until
 from support.configurations import store_service
 from support.resp import Redis
 from support.service import Service
-from support.service_case import ServiceCase, apply
+from support.service_case import ServiceCase, apply, wait_for_log
 
 ADDRESS = "127.0.0.1", 6381
 DAY = 86400
@@ -147,6 +147,41 @@ class Tls(ServiceCase):
         for trusted, own in (("old", "client"), ("new", None), ("new", "old")):
             self.assertRaises(OSError, self.connect, trusted, own)
         self.assertEqual(self.connect("new", "client")("SET", "k", 1), "OK")
+
+    def test_a_certificate_is_renewed_behind_a_link_without_cutting_a_request(self):
+        def link(suffix, name):
+            (self.files / "draft").symlink_to(name + suffix)
+            (self.files / "draft").replace(self.files / f"live{suffix}")
+
+        link(".crt", "old")
+        link(".key", "old")
+        worker = self.connect("old")
+        worker.send(["BLPOP", "jobs", 0])
+        with self.counting(self.connect("old")):
+            apply(self.service, with_tls("live"))
+            link(".crt", "new")
+            wait_for_log(self.service, "a", "live.key")
+            self.assert_fails(self.service, "live.key.*previous settings", "status")
+            self.connect("old")
+            link(".key", "new")
+            self.service.wait_healthy()
+            wait_for_log(self.service, "a", "reloaded its changed files")
+        self.connect("new")("RPUSH", "jobs", "one")
+        self.assertEqual(worker.receive(), ["jobs", "one"])
+
+    def test_only_the_clients_of_a_removed_authority_are_disconnected(self):
+        self.issue("issuer", "client", extension=INTERMEDIATE)
+        self.issue("leaf", "issuer")
+        for name, parts in {"leaf": ["leaf", "issuer"], "both": ["client", "new"]}.items():
+            (self.files / f"{name}.crt").write_text(
+                "".join((self.files / f"{part}.crt").read_text() for part in parts))
+        anonymous = self.connect("old")
+        apply(self.service, with_tls("old", tls_client_ca_file="both.crt"))
+        self.assertRaises(ConnectionError, anonymous.receive)
+        staying, removed = self.connect("old", "leaf"), self.connect("old", "new")
+        apply(self.service, with_tls("old", tls_client_ca_file="client.crt"))
+        self.assertRaises(ConnectionError, removed.receive)
+        self.assertEqual(staying("PING"), "PONG")
 
     def test_files_may_be_indented_and_in_any_encoding(self):
         def edited(*names, encoding, newline):

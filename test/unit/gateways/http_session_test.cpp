@@ -106,6 +106,57 @@ TEST_F(HttpSession, APostBecomesACallWithNormalizedArguments) {
   EXPECT_FALSE(session->finished());
 }
 
+TEST_F(HttpSession, ABodyTakesMemoryAsItArrivesAndOnlyOnce) {
+  const std::string request = http_post(R"({"a":")" + std::string(1'000'000, 'x') + R"("})");
+  std::size_t sent = 100;
+  send(request.substr(0, sent));
+  EXPECT_LT(session->buffered_bytes(), 2000U);
+  for (; sent < request.size(); sent += 15'000) {
+    send(request.substr(sent, 15'000));
+    EXPECT_GT(session->buffered_bytes(), sent);
+    EXPECT_LT(session->buffered_bytes(), 1'030'000U);
+  }
+  EXPECT_TRUE(session->awaits_result());
+  EXPECT_FALSE(session->shed_request());
+  EXPECT_EQ(reply("ok 1"), 200);
+  EXPECT_EQ(session->buffered_bytes(), 0U);
+  send(chunked_post("fffff\r\n{    "));
+  EXPECT_LT(session->buffered_bytes(), 2000U);
+}
+
+TEST_F(HttpSession, ARequestThatIsShedGets503AndFreesItsMemory) {
+  send(http_post(std::string(500'000, ' ')).substr(0, 400'000));
+  EXPECT_TRUE(session->shed_request());
+  EXPECT_EQ(pass({}), 503);
+  EXPECT_TRUE(session->finished());
+  EXPECT_EQ(session->buffered_bytes(), 0U);
+  EXPECT_TRUE(calls.open.empty());
+}
+
+TEST_F(HttpSession, NewTokensHoldFromTheNextRequestOn) {
+  server.set_passwords({"new", "old"});
+  send(http_post("{}", "Authorization: Bearer old\r\n"));
+  server.set_passwords({"new"});
+  EXPECT_EQ(reply("ok 1"), 200);
+  EXPECT_EQ(send(http_post("", "Authorization: Bearer old\r\n")), 401);
+  send(http_post("{}", "Authorization: Bearer new\r\n"));
+  EXPECT_EQ(reply("ok 2"), 200);
+}
+
+TEST_F(HttpSession, ARetiredSessionEndsAfterTheRequestThatHasBegun) {
+  const std::string request = http_post("{}");
+  send(request.substr(0, 10));
+  session->retire();
+  send(request.substr(10) + request);
+  EXPECT_EQ(reply("ok 1"), 200);
+  EXPECT_TRUE(has("Connection: close"));
+  EXPECT_TRUE(session->finished());
+  EXPECT_TRUE(calls.open.empty());
+  HttpClient idle;
+  idle.session->retire();
+  EXPECT_TRUE(idle.session->finished());
+}
+
 TEST_F(HttpSession, StatusesTellWhatHasHappened) {
   for (const auto& [text, status] : {std::pair{"refused no", 409},
                                      {"invalid no", 400},

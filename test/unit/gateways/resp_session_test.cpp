@@ -200,6 +200,44 @@ TEST_F(RespSessionTest, TheQueuesOfABlockedClientCountTowardsItsBuffers) {
   EXPECT_GT(session_.buffered_bytes(), 100'000U);
 }
 
+TEST_F(RespSessionTest, ACommandCountsTowardsTheBuffersFromItsArrivalUntilItsResult) {
+  after_sending("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n");
+  EXPECT_LT(session_.buffered_bytes(), 1000U);
+  for (int i = 0; i < 20; ++i) after_sending(std::string(50'000, 'x'));
+  EXPECT_LT(session_.buffered_bytes(), 1'100'000U);
+  after_sending("\r\n");
+  EXPECT_GT(session_.buffered_bytes(), 1'000'000U);
+  EXPECT_LT(session_.buffered_bytes(), 1'100'000U);
+  EXPECT_EQ(after_reply("+OK\r\n"), "+OK");
+  EXPECT_EQ(session_.buffered_bytes(), 0U);
+}
+
+TEST_F(RespSessionTest, ASessionStaysAdmittedWhileItsPasswordIsAccepted) {
+  server_.set_passwords({"old"});
+  EXPECT_FALSE(other_.review_password());
+  EXPECT_EQ(after_sending("RESET\n"), "+RESET");
+  EXPECT_TRUE(session_.review_password());
+  EXPECT_EQ(after_sending("PING\nAUTH old\n"), "-NOAUTH +OK");
+  server_.set_passwords({"new", "old"});
+  EXPECT_TRUE(session_.review_password());
+  server_.set_passwords({"new"});
+  EXPECT_FALSE(session_.review_password());
+  EXPECT_EQ(after_sending("RESET\nPING\n"), "+RESET -NOAUTH");
+  server_.set_passwords({});
+  EXPECT_TRUE(session_.review_password());
+  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+}
+
+TEST_F(RespSessionTest, ARetiredSessionEndsAfterItsTransaction) {
+  EXPECT_EQ(after_sending("MULTI\nINCR k\n"), "+OK +QUEUED");
+  session_.retire();
+  after_sending("EXEC\n");
+  after_sending("INCR k\n");
+  EXPECT_EQ(after_reply("*1\r\n:1\r\n"), "*1 :1");
+  EXPECT_TRUE(session_.finished());
+  EXPECT_TRUE(calls_.open.empty());
+}
+
 TEST_F(RespSessionTest, ABlockedClientCallsOnlyWhenWokenAndMissesNoWakeUp) {
   after_sending("BLPOP k 0\nPING\n");
   after_push();

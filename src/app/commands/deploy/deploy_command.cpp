@@ -25,6 +25,7 @@
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/gateway_files.hpp"
 #include "server/security/password_file.hpp"
 #include "server/service/service_files.hpp"
 #include "workers/worker_application.hpp"
@@ -122,9 +123,8 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
     for (const config::Gateway& gateway : service.gateways) {
       if (!gateway.listen.contains(box.name)) continue;
       add_key(gateway_stem(".", gateway.name), gateway_key(service, gateway, location));
-      for (const auto& [key, path] : config::kGatewayFiles)
-        if (!(gateway.*path).empty())
-          add_secret(secrets.passwords, gateway, key, gateway.*path, options.file, warnings);
+      for (const auto& [key, path] : files_of(gateway))
+        add_secret(secrets.passwords, gateway, key, path, options.file, warnings);
     }
   }
   add_code(deployment, options, warnings);

@@ -389,9 +389,14 @@ std::string with_pod_addresses(const config::Configuration& service) {
             box.name, fmt::format("0.0.0.0:{}", endpoint->port));
       }
   for (const config::Gateway& gateway : service.gateways)
-    for (const auto& [key, path] : config::kGatewayFiles)
-      if (!(gateway.*path).empty())
-        file["gateways"][gateway.name][key].ref<std::string>() = flat_file_name(gateway.*path);
+    for (const auto& [key, member] : config::kGatewayFiles) {
+      const auto flatten = [](std::string& path) { path = flat_file_name(path); };
+      const auto value = file["gateways"][gateway.name][key];
+      if (toml::array* const list = value.as_array())
+        for (toml::node& each : *list) flatten(each.ref<std::string>());
+      else if (value)
+        flatten(value.ref<std::string>());
+    }
   std::ostringstream text;
   text << toml::toml_formatter(file, toml::format_flags::none) << '\n';  // printable ASCII
   return text.str();

@@ -24,6 +24,7 @@
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/gateway_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -128,8 +129,8 @@ class KeyGenerator {
       check(gateway.keys, "client", fmt::format("--gateway {} --client NAME", gateway.name));
       if (!gateway.server_key.empty() && !(options_.server_key && gateway.name == options_.gateway))
         check({gateway.server_key}, "server", "--gateway " + gateway.name + " --server-key");
-      if (!gateway.password_file.empty() && !may_exist(password_path(gateway)))
-        absent(password_path(gateway) + " is absent", "--gateway " + gateway.name);
+      for (const std::string& path : absent_passwords(gateway))
+        absent(path + " is absent", "--gateway " + gateway.name);
     }
     return count;
   }
@@ -147,11 +148,12 @@ class KeyGenerator {
     return keys;
   }
 
-  std::string password_path(const config::Gateway& gateway) const {
-    if (gateway.password_file.empty())
-      return fmt::format("{}/{}.{}", directory_, gateway.name,
-                         gateway.protocol == "http" ? "token" : "password");
-    return fs::path(options_.file).parent_path() / gateway.password_file;
+  std::set<std::string> absent_passwords(const config::Gateway& gateway) const {
+    std::set<std::string> paths;
+    for (const std::string& file : password_files(gateway))
+      if (const std::string path = fs::path(options_.file).parent_path() / file; !may_exist(path))
+        paths.insert(path);
+    return paths;
   }
 
   void check_names() const {
@@ -299,22 +301,27 @@ class KeyGenerator {
         add_server_key(sibling, gateway);
       return;
     }
-    const std::string path = password_path(gateway);
-    const bool exists = may_exist(path);
-    const bool configured = !gateway.password_file.empty();
-    if (configured ? exists || !chosen : !needed) return;
-    if (net::SystemRandom random; !exists)
-      replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
-                        kOwnerOnly);
-    if (exists) make_private(path);
-    report(exists ? "reused" : "created", path);
-    if (configured) return;
+    if (chosen)
+      for (const std::string& path : absent_passwords(gateway)) provide_password(path);
+    if (!gateway.password_file.empty() || !needed) return;
+    const std::string path = fmt::format("{}/{}.{}", directory_, gateway.name,
+                                         gateway.protocol == "http" ? "token" : "password");
+    provide_password(path);
     const fs::path relative = fs::relative(path, fs::absolute(options_.file).parent_path());
     set_toml_value(text_, sibling, "password_file", toml_string(relative));
     if (*relative.begin() == "..")
       warn(path +
            " is outside the directory of the service file; for `ovid deploy`, move or link it "
            "there and update password_file");
+  }
+
+  void provide_password(const std::string& path) {
+    const bool exists = may_exist(path);
+    if (net::SystemRandom random; !exists)
+      replace_with_mode(path, fmt::format("{:016x}{:016x}\n", random.next(), random.next()),
+                        kOwnerOnly);
+    if (exists) make_private(path);
+    report(exists ? "reused" : "created", path);
   }
 
   void save() {

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "config/box_reader.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/gateway_files.hpp"
 #include "server/service/service_files.hpp"
 
 namespace ovid::app {
@@ -43,10 +45,10 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
                                  ? ": stop using its own server key"
                                  : ": clients must use the server key " + to.server_key));
   const std::string secret = to.protocol == "http" ? "token" : "password";
-  if (from.password_file != to.password_file)
-    steps.push_back(owner + (to.password_file.empty()
-                                 ? ": stop requiring a " + secret
-                                 : ": require the " + secret + " in " + to.password_file));
+  if (const std::vector<std::string> files = password_files(to); files != password_files(from))
+    steps.push_back(files.empty() ? fmt::format("{}: stop requiring a {}", owner, secret)
+                                  : fmt::format("{}: require the {} in {}", owner, secret,
+                                                fmt::join(files, " or ")));
   if (from.tls_cert_file != to.tls_cert_file || from.tls_key_file != to.tls_key_file)
     steps.push_back(owner + (to.tls_cert_file.empty() ? ": stop using TLS"
                                                       : ": require TLS, with " + to.tls_cert_file +
