@@ -27,15 +27,22 @@ std::optional<agents::Database> parse_database(std::string_view text) {
   return static_cast<agents::Database>(*index);
 }
 
+/// Returns whether clients choose a sentinel by the outcome of this command. Lettuce asks the next
+/// one only if its handshake fails, which with RESP2 and a password has just AUTH and SETINFO. AUTH
+/// must succeed, or redis-cli could not ask what is wrong.
+bool probes_sentinel(Verb verb, const resp::Arguments& args) {
+  if (verb == Verb::Client)
+    return args.size() == 4 && resp::is_keyword(args[1], "setinfo") &&
+           args[3].starts_with("Lettuce");
+  return verb == Verb::Hello || verb == Verb::Ping || verb == Verb::Sentinel;
+}
+
 }  // namespace
 
 void RespSession::dispatch(const resp::Arguments& args) {
   const agents::redis::Command* const row = agents::redis::find_command(args[0]);
   const GatewayCommand* const own = row ? find_gateway_command(*row) : nullptr;
   const auto is = [&](auto... verbs) { return own && ((own->verb == verbs) || ...); };
-  // Some clients try the next Sentinel only if their handshake fails.
-  if (is(Verb::Hello) && server_.is_isolated_beyond_grace()) begin_closing();
-  if (is(Verb::Sentinel) && server_.is_isolated()) begin_closing();
   if (server_.is_isolated()) schedule_closing();
   if (!connection_.authenticated() && !is(Verb::Auth, Verb::Hello, Verb::Quit, Verb::Reset)) {
     note_refusal(args);
@@ -64,8 +71,26 @@ void RespSession::dispatch(const resp::Arguments& args) {
     submit(row, parser_.text(), args);
   else if (transaction_ && !is(Verb::Exec, Verb::Discard, Verb::Quit, Verb::Reset))
     queue(*own, args);
+  else if (server_.is_isolated() && probes_sentinel(own->verb, args))
+    turn_away(*own, args);
   else
     execute(*own, args);
+}
+
+/// Makes a client ask the next sentinel. Only a connection that ends without a reply does that for
+/// all of them: some take a null as final, and others an error.
+void RespSession::turn_away(const GatewayCommand& command, const resp::Arguments& args) {
+  if (awaits_recovery()) {
+    pace_ = Pace::Held;
+    return;
+  }
+  begin_closing();
+  if (command.verb == Verb::Ping)  // redis-py takes this code for a failed connection.
+    reply(resp::error(fmt::format("LOADING {}", server_.sentinel.isolation_reason())));
+  else if (command.verb == Verb::Sentinel && !server_.sentinel.asks_for_master(args))
+    execute(command, args);
+  else
+    quit();
 }
 
 void RespSession::note_refusal(const resp::Arguments& args) {

@@ -49,6 +49,11 @@ void RespServer::end_turn() {
 }
 
 void RespServer::show_members(Sentinel::View view) {
+  missed_leader_at_ =
+      view.misses_leader ? std::optional(missed_leader_at_.value_or(now_)) : std::nullopt;
+  // A majority that follows a leader elects no other, so reaching it does not end an isolation.
+  if (missed_leader_at_ && (is_isolated() || now_ >= *missed_leader_at_ + kMissedLeaderGrace))
+    view.is_connected = false;
   if (view.is_connected == is_isolated()) {
     isolated_at_ = view.is_connected ? std::nullopt : std::optional(now_);
     review_at_ = now_;

@@ -36,8 +36,11 @@ class RespServer final : public StreamServer {
     std::uint64_t output_bytes = 0;
   };
 
-  /// An isolated box waits this long before it closes a connection on which nothing has failed.
+  /// An isolated box waits this long before it fails a handshake, or closes a connection on which
+  /// nothing has failed.
   static constexpr std::chrono::seconds kIsolationGrace{1};
+  /// A box that misses the leader for less time may just be the first to notice its failure.
+  static constexpr std::chrono::seconds kMissedLeaderGrace{1};
 
   /// Borrows `to_store`.
   RespServer(cluster::Calls& to_store, Settings given);
@@ -54,8 +57,8 @@ class RespServer final : public StreamServer {
   void end_turn() override;
   void show_members(Sentinel::View view) override;
   base::Time deadline() const override;
-  /// Whether the box reaches neither a leader of the store nor a majority. Its sessions then close,
-  /// because nothing else makes Sentinel clients look for another box.
+  /// Whether the box reaches no leader of the store, nor a majority that could elect one. Its
+  /// sessions then close, because nothing else makes Sentinel clients look for another box.
   bool is_isolated() const { return isolated_at_.has_value(); }
   bool is_isolated_beyond_grace() const {
     return isolated_at_ && now_ >= *isolated_at_ + kIsolationGrace;
@@ -77,6 +80,7 @@ class RespServer final : public StreamServer {
 
   std::optional<base::ClientId> listener_;  // from the first turn on
   std::optional<base::Time> isolated_at_;
+  std::optional<base::Time> missed_leader_at_;
   base::Time review_at_ = base::kNever;  // of the isolation, by all clients
   bool is_retired_ = false;  // Its registrations would overwrite those of its successor.
   base::Time started_{};

@@ -122,6 +122,7 @@ void RespSession::schedule_closing() {
 
 /// An open call decides by its result: the session closes if it fails.
 void RespSession::review_isolation() {
+  if (pace_ == Pace::Held) on_output_();
   Open* const open = std::get_if<Open>(&lifecycle_);
   if (!open) return;
   if (!server_.is_isolated()) {
@@ -140,6 +141,10 @@ bool RespSession::is_inside_pipeline() const {
 
 bool RespSession::can_end_input() const {
   return is_in<Closing>() && (pop_ || (input_.is_starved && !is_inside_pipeline()));
+}
+
+bool RespSession::awaits_recovery() const {
+  return takes_input() && server_.is_isolated() && !server_.is_isolated_beyond_grace();
 }
 
 bool RespSession::can_read_ahead() const {
@@ -194,6 +199,7 @@ bool RespSession::can_parse() const {
 bool RespSession::can_resume() const {
   if (pop_ && is_in<Draining>() && !pop_->is_attempting()) return true;
   if (pop_) return has_hung_up() || pop_->has_timed_out() || pop_->wants_attempt();
+  if (pace_ == Pace::Held) return !awaits_recovery();
   return pace_ == Pace::Deferred && open_.empty();
 }
 
@@ -241,8 +247,7 @@ void RespSession::release(bool safe_to_resend) {
 
 void RespSession::run(bool has_more_input) {
   if (is_in<Dropped>()) return;
-  if (can_end_input() && (pop_ || !has_more_input))
-    end_input("this box reaches neither a leader nor a majority");
+  if (can_end_input() && (pop_ || !has_more_input)) end_input(server_.sentinel.isolation_reason());
   if (can_end_pipeline()) end_pipeline();
   if (pop_ && can_resume()) {
     continue_pop();

@@ -137,6 +137,7 @@ class RespSession final : public StreamSession, private RespClient {
   enum class Pace : std::uint8_t {
     Free,
     Deferred,   // it starts once no call is open
+    Held,       // it starts once the box is no longer isolated, or the grace has ended
     Exclusive,  // it has started, and later commands depend on its result
   };
 
@@ -162,6 +163,8 @@ class RespSession final : public StreamSession, private RespClient {
   void quit();
   void end_input_if_retired();
   bool can_end_input() const;
+  /// Returns whether the box is isolated, but may be about to find its peers, as at its start.
+  bool awaits_recovery() const;
   bool is_inside_pipeline() const;
 
   std::size_t request_limit() const;
@@ -184,6 +187,7 @@ class RespSession final : public StreamSession, private RespClient {
 
   void dispatch(const resp::Arguments& args);
   void execute(const GatewayCommand& command, const resp::Arguments& args);
+  void turn_away(const GatewayCommand& command, const resp::Arguments& args);
   void queue(const GatewayCommand& command, const resp::Arguments& args);
   void submit(const agents::redis::Command* command, std::string_view text,
               const resp::Arguments& args);

@@ -33,7 +33,7 @@ std::vector<Sentinel::Event> Sentinel::update(View view) {
 /// During an election it keeps the master if that is up, because clients reconnect at each switch.
 void Sentinel::choose_master(std::vector<Event>& events) {
   const Member next = std::ranges::max(view_.members, {}, [this](const Member& each) {
-    return std::tuple(each.leads, each.is_up, each.box == master_.box);
+    return std::tuple(each.is_up, each.leads, each.follows, each.box == master_.box);
   });
   if (!master_.box.empty() && (next.host != master_.host || next.port != master_.port)) {
     const auto old = std::ranges::find(view_.members, master_.box, &Member::box);
@@ -82,6 +82,16 @@ std::string Sentinel::describe(const Member& member, bool is_master, bool resp3)
   return reply;
 }
 
+bool Sentinel::asks_for_master(const resp::Arguments& args) const {
+  return args.size() == 3 && resp::is_one_of(args[1], "get-master-addr-by-name master") &&
+         args[2] == name_;
+}
+
+std::string_view Sentinel::isolation_reason() const {
+  return view_.misses_leader ? "this box cannot reach the leader that other boxes follow"
+                             : "this box reaches neither a leader nor a majority";
+}
+
 std::string Sentinel::answer(const resp::Arguments& args, bool resp3) const {
   const auto is = [&](std::string_view names) { return resp::is_one_of(args[1], names); };
   const std::string named = "get-master-addr-by-name master sentinels replicas slaves ckquorum";
@@ -92,7 +102,7 @@ std::string Sentinel::answer(const resp::Arguments& args, bool resp3) const {
     return master_.box.empty() ? "*0\r\n" : "*1\r\n" + describe(master_, true, resp3);
   if (!is(named) || args.size() != 3) return resp::subcommand_error(args, named + " myid masters");
   const bool is_known = args[2] == name_ && !master_.box.empty();
-  if (is("get-master-addr-by-name"))  // after a null, clients ask the next sentinel
+  if (is("get-master-addr-by-name"))
     return is_known && view_.is_connected ? resp::command({master_.host, master_.port})
            : resp3                        ? "_\r\n"
                                           : "*-1\r\n";
@@ -100,7 +110,7 @@ std::string Sentinel::answer(const resp::Arguments& args, bool resp3) const {
   if (is("master")) return describe(master_, true, resp3);
   if (is("ckquorum"))
     return view_.is_connected ? "+OK this box reaches a majority\r\n"
-                              : resp::error("NOQUORUM this box does not reach a majority");
+                              : resp::error(fmt::format("NOQUORUM {}", isolation_reason()));
   std::string others;
   std::size_t count = 0;
   for (const Member& each : view_.members)

@@ -19,12 +19,15 @@ class Sentinel {
     std::string box;
     std::string host;
     std::string port;
-    bool is_up = false;
+    bool is_up = false;  ///< This box reaches it, and it is not shutting down.
     bool leads = false;
+    bool follows = false;  ///< Its replica is connected to a leader, and this box knows the leader.
   };
   struct View {
     std::vector<Member> members{};
     bool is_connected = false;  ///< this box reaches the leader or a majority of some shard
+    /// This box reaches no leader, though a replica that it reaches follows one.
+    bool misses_leader = false;
   };
   /// A Pub/Sub message, in the format of Redis Sentinel.
   struct Event {
@@ -37,6 +40,10 @@ class Sentinel {
   /// Returns what has changed since the previous view.
   std::vector<Event> update(View view);
   std::string answer(const resp::Arguments& args, bool resp3) const;
+  /// Returns whether some clients take any reply to this SENTINEL request as final, even a null.
+  bool asks_for_master(const resp::Arguments& args) const;
+  /// Returns why the box is not connected, as static text.
+  std::string_view isolation_reason() const;
 
   /// Whether clients subscribe to it at a Sentinel, which must work without the store.
   static bool is_event(std::string_view channel);

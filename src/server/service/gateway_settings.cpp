@@ -80,7 +80,10 @@ gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
   gateways::Sentinel::View view;
   std::string leader;
   std::set<std::string> up_names;
-  for (const auto& [number, report] : up) up_names.insert(layout.box_name(number));
+  std::set<std::string> followers;
+  bool reaches_leader = false;
+  for (const auto& [number, report] : up)
+    if (!report.stopping) up_names.insert(layout.box_name(number));
   for (const auto& [group, plan] : layout.groups) {
     if (plan.agent != gateway.to || plan.slots.empty()) continue;
     const auto box = cluster::leader_of(up, group);
@@ -88,13 +91,19 @@ gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
     const auto reached =
         std::ranges::count_if(plan.boxes, [&](auto each) { return up.contains(each); });
     view.is_connected |= box || 2 * reached > std::ssize(plan.boxes);
+    reaches_leader |= box.has_value();
+    for (const cluster::BoxNumber each : plan.boxes)
+      if (const auto* status = cluster::status_of(up, each, group); status && status->follows)
+        followers.insert(layout.box_name(each));
   }
+  view.misses_leader = !reaches_leader && !followers.empty();
   for (auto [name, address] : gateway.listen) {
     if (const config::Box* box = box_named(file, name); box && config::is_wildcard(address))
       address.host = box->host;
     if (gateway.announce.contains(name)) address = gateway.announce.at(name);
     view.members.push_back({name, address.host, std::to_string(address.port),
-                            up_names.contains(name), name == leader});
+                            up_names.contains(name), name == leader,
+                            !leader.empty() && followers.contains(name)});
   }
   return view;
 }

@@ -356,6 +356,7 @@ void ServiceBox::update_gateways() {
   auto wanted = is_member ? applied_gateways(applied_, agents_) : local_.gateways;
   gateway_warnings_ = is_member ? local_gateways_.overlay(wanted, local_) : rpc::Errors{};
   rpc::Errors errors = gateways_.configure(wanted);
+  members_due_ = {};  // A new gateway needs its view before it reads a request.
   if (is_member && errors != gateway_errors_)
     for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
   gateway_errors_ = std::move(errors);

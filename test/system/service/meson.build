@@ -53,7 +53,8 @@ foreach name : ['connection_limit', 'json_snapshots', 'redis', 'redis_applicatio
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: {'redis': quick_system, 'json_snapshots': nightly_system}.get(name, 'system'))
 endforeach
-foreach suite, cases : {'system': ['Sentinels', 'Libraries.test_redis_py'], 'long': ['Libraries']}
+foreach suite, cases : {'long': ['Libraries'],
+    'system': ['Sentinels', 'Libraries.test_redis_py', 'Libraries.test_predis_moves_on']}
   test('operations redis_failover ' + suite, python,
     args: ['-B', files('redis_failover_test.py'), cases],
     env: {'OVID': ovid.full_path()}, depends: ovid, suite: suite, timeout: 600)

@@ -3,9 +3,11 @@
 A program in redis_applications/failover adds jobs until its input ends, and runs them. It prints
 `added N` for each acknowledged job, and `done N` for each that has run. A worker that takes jobs
 with a plain pop also prints `pop PORT` when it has sent one, and `took N` or `took` for its reply.
+The programs named `write` there start while their first sentinel is cut off.
 Node.js finds its packages through NODE_PATH.
 """
 import collections
+import contextlib
 import os
 import pathlib
 import shutil
@@ -14,7 +16,9 @@ import subprocess
 import threading
 import unittest
 
-from support import eventually, isolate, python_with, require_scripts, wait_until
+from support import (TIMEOUT, eventually, isolate, namespaces, python_with, require_scripts,
+                     wait_until)
+from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
@@ -25,6 +29,15 @@ PATIENCE = 200  # seconds; a queue takes over a minute to find a stalled job
 
 def master_of(client):
     return client("SENTINEL", "get-master-addr-by-name", "kv")
+
+
+def hangs_up(client):
+    """Whether the sentinel closes the connection instead of naming a master."""
+    try:
+        assert master_of(client), "some clients take a null as final"
+    except ConnectionError:
+        return True
+    return False
 
 
 class Sentinels(unittest.TestCase):
@@ -60,8 +73,7 @@ class Sentinels(unittest.TestCase):
             self.assertRegex(clients[first].receive()[2],
                              f"^kv localhost {ord(old)} localhost ({ord(first)}|{ord(second)})$")
             service.kill(first)
-            wait_until(lambda: master_of(clients[second]) is None, "no master without a majority")
-            self.assertRaises(ConnectionError, clients[second].receive)
+            wait_until(lambda: hangs_up(clients[second]), "no master without a majority")
 
     def test_a_leader_that_loses_its_peers_closes_every_kind_of_client(self):
         with Service(store_service()) as service:
@@ -75,7 +87,9 @@ class Sentinels(unittest.TestCase):
             wait_until(lambda: "blocked_clients:1" in writer("INFO"), "a blocked client")
             for box in set("abc") - {master}:  # their connections stay open, as in a partition
                 service.processes[box].send_signal(signal.SIGSTOP)
-            wait_until(lambda: master_of(service.redis(master)) is None, "no master")
+            wait_until(lambda: hangs_up(service.redis(master)), "no master")
+            self.assertRaisesRegex(ReplyError, "^NOQUORUM", service.redis(master),
+                                   "SENTINEL", "ckquorum", "kv")
             writer.send(["SET", "k", 2])
             for client in writer, worker:
                 self.assertRegex(str(client.receive()), "^(CLUSTERDOWN|TIMEOUT)")
@@ -157,6 +171,32 @@ class Libraries(unittest.TestCase):
         if may_repeat is not None:
             self.assertLessEqual(duplicates, 3 * may_repeat)
 
+    def move_on(self, *command):
+        """The client must write although the first box in its list is cut off."""
+        if reason := namespaces.impossible():
+            self.skipTest(f"cannot create hosts: {reason}")
+        cables = self.enterContext(contextlib.closing(namespaces.Cables(4)))
+        hosts = [cables.address(number) for number in range(3)]
+        settings = {**store_service(), "security": "none"}
+        settings["boxes"] = {box: f"{host}:5101" for box, host in zip("abc", hosts)}
+        settings["gateways"]["redis"]["listen"] = {box: "0.0.0.0:6379" for box in "abc"}
+        service = self.enterContext(Service(settings, dict(zip([*"abc", OPERATOR],
+                                                               cables.machines))))
+        service.start_all()
+        service.redis("a")("SET", "k", 1)
+        leader = "abc".index(service.status()["groups"][-1]["leader"])
+        first, other = sorted({0, 1, 2} - {leader})
+        for peer, cause in (leader, "that other boxes follow"), (other, "nor a majority"):
+            cables.mislead(first, peer)
+            cables.mislead(peer, first)
+            wait_until(lambda: cause in str(service.redis("abc"[first]).pipeline([["PING"]])),
+                       "the isolation")
+            with service.on_machine(OPERATOR):
+                result = subprocess.run([*command, hosts[first], hosts[other], hosts[leader]],
+                                        cwd=PROGRAMS, text=True, capture_output=True,
+                                        timeout=TIMEOUT)
+            self.assertEqual(result.stdout, "OK\n", result.stderr)
+
     def python(self, module):
         if not (python := python_with("redis", module)):
             self.skipTest(f"no Python has {module}")
@@ -198,6 +238,25 @@ class Libraries(unittest.TestCase):
 
     def test_bull(self):
         self.survive(*self.node("bull"))
+
+    def test_predis_moves_on(self):
+        self.require("php", "-r", "require 'Predis/autoload.php';")
+        self.move_on("php", "-d", "error_reporting=E_ERROR", "write.php")
+
+    def test_redis_py_moves_on(self):
+        self.move_on(self.python("redis")[0], "-B", "write.py")
+
+    def test_ruby_moves_on(self):
+        self.require("ruby", "-rredis", "-e", "0")
+        self.move_on("ruby", "write.rb")
+
+    def test_ioredis_moves_on(self):
+        self.require("node", "-r", "ioredis", "-e", "0")
+        self.move_on("node", "write.js", "ioredis")
+
+    def test_node_redis_moves_on(self):
+        self.require("node", "-e", "process.exit(require('redis').createSentinel ? 0 : 1)")
+        self.move_on("node", "write.js", "redis")
 
 
 if __name__ == "__main__":

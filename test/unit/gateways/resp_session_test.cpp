@@ -61,9 +61,18 @@ class IsolatedBox : public RespSessionTest {
     RespSessionTest::SetUp();
     reach_majority(true);
   }
-  void reach_majority(bool is_connected) {
-    server_.show_members({{{"a", "host", "1", true}}, is_connected});
+  void reach_majority(bool is_connected, bool misses_leader = false) {
+    server_.show_members({{{"a", "host", "1", true}}, is_connected, misses_leader});
     server_.begin_turn(server_.now());
+  }
+  /// Returns all that a new connection receives, and "EOF" if it is then closed.
+  std::string exchange(std::string_view commands) {
+    RespSession client(server_, 3, [] {});
+    client.receive(commands);
+    while (client.can_run()) client.run();
+    const std::string received(client.output());
+    client.sent(received.size());
+    return received + (client.finished() ? "EOF" : "");
   }
   std::string after_grace() {
     std::string all;
@@ -91,23 +100,92 @@ TEST_F(IsolatedBox, StaysOpenAfterARequestThatSpansShards) {
   EXPECT_FALSE(session_.finished());
 }
 
-TEST_F(IsolatedBox, ClosesAfterASentinelRequest) {
+TEST_F(IsolatedBox, GivesNoReplyThatAClientTakesAsFinal) {
   reach_majority(false);
-  EXPECT_EQ(after_sending("PING\n"), "+PONG");
-  EXPECT_EQ(after_sending("SENTINEL get-master-addr-by-name kv\nPING\n"), "*-1 +PONG");
+  after_grace();
+  EXPECT_EQ(exchange("SENTINEL get-master-addr-by-name kv\nECHO a\n"), "EOF");
+  EXPECT_EQ(exchange("CLIENT SETINFO lib-name node-redis\nSENTINEL MASTER kv\n"), "+OK\r\nEOF");
+  EXPECT_EQ(exchange("HELLO 3\n"), "EOF");
+  EXPECT_EQ(exchange("AUTH default x\nCLIENT SETINFO lib-name Lettuce\n"), "+OK\r\nEOF");
+}
+
+TEST_F(IsolatedBox, TellsAnOperatorWhatIsWrong) {
+  reach_majority(false);
+  after_grace();
+  const std::string reason = " this box reaches neither a leader nor a majority\r\nEOF";
+  EXPECT_EQ(exchange("PING\n"), "-LOADING" + reason);
+  EXPECT_EQ(exchange("SENTINEL CKQUORUM kv\n"), "-NOQUORUM" + reason);
+  EXPECT_NE(exchange("SENTINEL MASTERS\n").find("master,s_down"), std::string::npos);
+  EXPECT_EQ(exchange("SENTINEL get-master-addr-by-name other\n"), "*-1\r\nEOF");
+}
+
+TEST_F(IsolatedBox, DeliversEarlierRepliesAndExecutesNothingAfterAnUnansweredRequest) {
+  reach_majority(false);
+  after_grace();
+  EXPECT_EQ(after_sending("SET a 1\nSELECT 1\nSET b 1\nSENTINEL master kv\nSET c 1\n"), "");
+  EXPECT_FALSE(session_.finished());
+  EXPECT_EQ(after_failure(), "");
+  EXPECT_EQ(after_result(cluster::Outcome::Unknown), "-NOTEXECUTED +OK -TIMEOUT");
+  EXPECT_TRUE(calls_.open.empty());
   EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, HoldsAHandshakeUntilItRecoversOrTheGraceEnds) {
+  reach_majority(false);
+  int wakeups = 0;
+  RespSession client(server_, 3, [&wakeups] { ++wakeups; });
+  client.receive("HELLO 3\n");
+  client.run();
+  EXPECT_EQ(after_sending("SELECT 1\nPING\nSENTINEL get-master-addr-by-name kv\n"), "+OK");
+  EXPECT_EQ(after_waiting(std::chrono::milliseconds(750)), "");
+  wakeups = 0;
+  reach_majority(true);
+  EXPECT_GT(wakeups, 0);
+  EXPECT_TRUE(client.can_run());
+  EXPECT_EQ(replies(), "+PONG *2 $4 host $1 1");
+  after_grace();
+  EXPECT_FALSE(session_.finished());
+  reach_majority(false);
+  EXPECT_EQ(after_sending("HELLO 3\n"), "");
+  EXPECT_FALSE(session_.finished());
+  EXPECT_EQ(after_grace(), "");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, HoldsNothingOnceItShutsDown) {
+  reach_majority(false);
+  EXPECT_EQ(after_sending("PING\n"), "");
+  session_.shut_down();
+  EXPECT_EQ(replies(), "-LOADING");
+  EXPECT_TRUE(session_.finished());
+}
+
+TEST_F(IsolatedBox, IsAlsoOneThatKeepsMissingTheLeaderOfItsPeers) {
+  reach_majority(true, true);
+  EXPECT_EQ(exchange("PING\n"), "+PONG\r\n");
+  after_grace();
+  reach_majority(true, true);
+  after_grace();
+  EXPECT_EQ(exchange("SENTINEL get-master-addr-by-name kv\n"), "EOF");
+  EXPECT_EQ(exchange("PING\n"),
+            "-LOADING this box cannot reach the leader that other boxes follow\r\nEOF");
+  reach_majority(false);
+  reach_majority(true, true);
+  EXPECT_EQ(exchange("HELLO 3\n"), "EOF");
+  reach_majority(true);
+  EXPECT_EQ(exchange("PING\n"), "+PONG\r\n");
 }
 
 TEST_F(IsolatedBox, ClosesAfterOtherCommandsUnlessItRecoversInTime) {
   reach_majority(false);
-  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+  EXPECT_EQ(after_sending("SELECT 0\n"), "+OK");
   reach_majority(true);
   after_sending("GET k\n");
   EXPECT_EQ(after_failure(), "-CLUSTERDOWN");
   reach_majority(false);
   after_grace();
   EXPECT_FALSE(session_.finished());
-  EXPECT_EQ(after_sending("PING\n"), "+PONG");
+  EXPECT_EQ(after_sending("SELECT 0\n"), "+OK");
   after_grace();
   EXPECT_TRUE(session_.finished());
 }

@@ -10,10 +10,12 @@ namespace {
 class SentinelTest : public testing::Test {
  protected:
   /// Returns the events, one on each line, without the ids of sentinels.
-  std::string see(const std::string& up, const std::string& leader) {
+  std::string see(const std::string& up, const std::string& leader,
+                  const std::string& follower = {}) {
     Sentinel::View view{.is_connected = up.size() > 1};
     for (const std::string box : {"a", "b", "c"})
-      view.members.push_back({box, box, "1", up.find(box) != std::string::npos, box == leader});
+      view.members.push_back(
+          {box, box, "1", up.find(box) != std::string::npos, box == leader, box == follower});
     std::string lines;
     for (auto [channel, message] : sentinel.update(view)) {
       if (message.starts_with("sentinel ")) message.erase(9, 41);
@@ -38,6 +40,17 @@ TEST_F(SentinelTest, FollowsTheLeaderAndKeepsALiveMasterDuringAnElection) {
             "+switch-master kv c 1 a 1\n+sdown sentinel c 1 @ kv a 1\n");
   EXPECT_EQ(see("ab", "a"), "");
   EXPECT_EQ(see("abc", "a"), "-sdown sentinel c 1 @ kv a 1\n");
+}
+
+TEST_F(SentinelTest, NamesNoLeaderThatIsShuttingDown) {
+  see("abc", "b");
+  see("ac", "b");
+  EXPECT_EQ(master(), resp::command({"a", "1"}));
+}
+
+TEST_F(SentinelTest, NamesAFollowerIfTheLeaderHasNoGateway) {
+  see("abc", "d", "b");
+  EXPECT_EQ(see("abc", "d", "c"), "+switch-master kv b 1 c 1\n");
 }
 
 TEST_F(SentinelTest, NamesNoMasterWithoutAMajority) {

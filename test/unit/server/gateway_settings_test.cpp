@@ -7,6 +7,28 @@
 namespace ovid::app {
 namespace {
 
+TEST(GatewaySettings, TheSentinelSeesWhichBoxesCanServe) {
+  config::Gateway gateway;
+  gateway.to = "kv";
+  gateway.listen = {{"a", {"a", 1}}, {"b", {"b", 1}}};
+  cluster::Layout layout;
+  layout.spec.boxes = {{"a", 1}, {"b", 2}, {"c", 3}};
+  layout.groups[1] = {.agent = "kv", .boxes = {1, 2, 3}, .slots = {agent::SlotRange{}}};
+  cluster::Reports up;
+  up[1].replicas[1] = up[2].replicas[1] = {};
+  const auto view = [&] { return sentinel_view(gateway, {}, layout, up); };
+  EXPECT_FALSE(view().misses_leader) << "an election is under way";
+  up[2].replicas[1].follows = true;
+  EXPECT_TRUE(view().misses_leader);
+  up[3].replicas[1].leads = true;
+  EXPECT_FALSE(view().misses_leader);
+  EXPECT_FALSE(view().members.at(0).follows);
+  EXPECT_TRUE(view().members.at(1).follows);
+  EXPECT_TRUE(view().members.at(1).is_up);
+  up[2].stopping = true;
+  EXPECT_FALSE(view().members.at(1).is_up);
+}
+
 TEST(GatewaySettings, TlsAndAnnouncedAddressesNeedLevel3) {
   config::Configuration plain;
   plain.gateways.emplace_back();
