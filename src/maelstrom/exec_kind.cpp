@@ -10,6 +10,7 @@
 #include "exec/process.hpp"
 #include "maelstrom/exec_agent.hpp"
 #include "maelstrom/workload.hpp"
+#include "os/releases.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "ovid/agent/peers.hpp"
 
@@ -185,10 +186,7 @@ class ExecLoader final : public app::KindLoader {
  public:
   explicit ExecLoader(std::function<void(app::AgentKind&)> extend) : extend_(std::move(extend)) {}
 
-  void search_beside(const std::string& file) override {
-    std::error_code ignored;
-    directory_ = std::filesystem::absolute(file, ignored).parent_path();
-  }
+  void search_beside(const std::string& file) override { code_ = app::HeldCode(file); }
 
   void begin_simulation() override {
     is_simulating_ = true;
@@ -198,13 +196,15 @@ class ExecLoader final : public app::KindLoader {
 
   const app::AgentKind& load(const std::string& type) override {
     if (kinds_.contains(type)) return kinds_.at(type);
-    const std::string path = (directory_ / base::halves_of(type, ':').second).lexically_normal();
+    const std::filesystem::path program = base::halves_of(type, ':').second;
+    const std::string directory = directory_of(program);
+    const std::string path = (directory / program).lexically_normal();
     if (const std::string why = exec::obstacle_to_running(path); !why.empty())
       throw base::CannotStart(path + " " + why);
     app::AgentKind kind{.type = exec_type(type), .restless = true, .calls = simulated_calls};
-    kind.make = [this, path](const config::Attributes& attributes) {
+    kind.make = [this, path, directory](const config::Attributes& attributes) {
       return make_exec_agent(path, attributes,
-                             is_simulating_ ? std::nullopt : std::optional(directory_.string()));
+                             is_simulating_ ? std::nullopt : std::optional(directory));
     };
     kind.promises = [type](const config::Configuration& service) {
       return std::make_unique<WorkloadChecks>(service, type);
@@ -214,8 +214,16 @@ class ExecLoader final : public app::KindLoader {
   }
 
  private:
+  /// A program that the release does not bring along is one that the operator has installed.
+  std::filesystem::path directory_of(const std::filesystem::path& program) const {
+    std::error_code ignored;
+    const std::string real = std::filesystem::canonical(code_.directory() / program, ignored);
+    return real.starts_with((code_.directory() / "").string()) ? code_.directory()
+                                                               : code_.service_directory();
+  }
+
   const std::function<void(app::AgentKind&)> extend_;
-  std::filesystem::path directory_;
+  app::HeldCode code_;
   bool is_simulating_ = false;
   std::map<std::string, app::AgentKind> kinds_;
 };

@@ -5,6 +5,8 @@
 
 #include <filesystem>
 
+#include "drivers/disk/descriptor.hpp"
+
 namespace ovid::app {
 
 /// This directory, beside the service file, contains the releases.
@@ -15,5 +17,22 @@ inline constexpr const char* kCurrentRelease = "current";
 /// Returns the absolute directory from which a process that starts now loads the code of this
 /// service file: that of the current release if there is one, and otherwise that of the file.
 std::filesystem::path code_directory(const std::filesystem::path& service_file);
+
+/// The directory from which a loader takes its code. If that is a release, `install.sh` does not
+/// prune it while this object lives.
+class HeldCode {
+ public:
+  HeldCode() = default;
+  explicit HeldCode(const std::filesystem::path& service_file);
+
+  const std::filesystem::path& directory() const { return directory_; }
+  /// This differs from directory() only if that is a release.
+  const std::filesystem::path& service_directory() const { return service_directory_; }
+
+ private:
+  std::filesystem::path service_directory_;
+  std::filesystem::path directory_;
+  disk::Descriptor lock_;
+};
 
 }  // namespace ovid::app

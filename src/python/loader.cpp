@@ -22,6 +22,7 @@
 #include "explore/application/worker_checks.hpp"
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
+#include "os/releases.hpp"
 
 namespace ovid::python {
 namespace {
@@ -89,7 +90,9 @@ class Loader final : public app::Interpreter, public PythonLanguage {
   void search_beside(const std::string& file) override {
     const Gil gil;
     copy_environment_to_python();
-    runtime_->attr("search_beside")(py::bytes(file));
+    code_ = app::HeldCode(file);
+    runtime_->attr("search_in")(py::bytes(code_.directory().string()),
+                                code_.directory() != code_.service_directory());
   }
 
   const app::AgentKind& load(const std::string& type) override {
@@ -178,6 +181,7 @@ class Loader final : public app::Interpreter, public PythonLanguage {
 
   const Reference runtime_;
   Watchdog watchdog_;
+  app::HeldCode code_;
   std::map<std::string, app::AgentKind> kinds_;
 };
 

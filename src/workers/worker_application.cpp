@@ -233,8 +233,7 @@ entities::TaskResult WorkerApplication::fake_in(Child child, const entities::Tas
 }
 
 void WorkerLoader::search_beside(const std::string& file) {
-  std::error_code ignored;
-  directory_ = std::filesystem::absolute(file, ignored).parent_path();
+  code_ = app::HeldCode(file);
 }
 
 const app::AgentKind& WorkerLoader::load(const std::string& type) {
@@ -245,9 +244,12 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
     throw base::CannotStart(failed->second.why);
   const std::string name = type.substr(std::string_view(kWorkerPrefix).size());
   if (name.empty()) throw base::CannotStart("expected a program after \"worker:\"");
+  // No release contains a program that is outside the directory of the service file.
+  const bool is_outside = *std::filesystem::path(name).lexically_normal().begin() == "..";
+  const auto& directory = is_outside ? code_.service_directory() : code_.directory();
   try {
     const auto code = std::make_shared<WorkerApplication>(
-        name, worker_command_for(name, (directory_ / name).lexically_normal()));
+        name, worker_command_for(name, (directory / name).lexically_normal()));
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     return loaded_.emplace(type, std::move(kind)).first->second;
@@ -269,7 +271,7 @@ std::map<std::string, std::string> WorkerLoader::application_files(const std::st
     wanted.pop_back();
     std::string bytes;
     if (path.is_absolute() || *path.begin() == ".." || files.contains(path) ||
-        !app::read_file(directory_ / path, bytes, kProgramBytesMax).empty())
+        !app::read_file(code_.directory() / path, bytes, kProgramBytesMax).empty())
       continue;
     if (is_node_script(path))
       for (const std::string& imported : relative_imports(bytes))

@@ -18,6 +18,7 @@
 #include "config/kind_loader.hpp"
 #include "entities/application.hpp"
 #include "entities/signature.hpp"
+#include "os/releases.hpp"
 
 namespace ovid::workers {
 
@@ -112,7 +113,7 @@ class WorkerLoader : public app::KindLoader {
     base::Time retry_at;
   };
 
-  std::filesystem::path directory_;
+  app::HeldCode code_;
   std::map<std::string, app::AgentKind> loaded_;
   std::map<std::string, Failure> failures_;
 };

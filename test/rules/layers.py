@@ -96,7 +96,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},
     "exec": {"os", "sim/network"},
-    "maelstrom": {*_LIBRARIES, *_SIM, "exec"},
+    "maelstrom": {*_LIBRARIES, *_SIM, "exec", "os"},
     "explore": {*_LIBRARIES, *_SIM, "harness", "workers"},  # with explore/application
     "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore", "web"},
     "web": set(),

@@ -78,6 +78,23 @@ def environment() -> dict[str, str]:
     return {**os.environ, "PYTHONHASHSEED": "0"}
 
 
+def enter_environment(directory: str) -> str:
+    """Restarts this command in a virtual environment, if that exists and is not active yet.
+
+    Returns why the environment cannot be used, or nothing.
+    """
+    if not os.path.isdir(directory) or os.environ.get("VIRTUAL_ENV") == directory:
+        return ""
+    python = f"{directory}/bin/python{sys.version_info.major}.{sys.version_info.minor}"
+    if not os.access(python, os.X_OK):
+        return f"there is no {python}; create that virtual environment with {sys.executable}"
+    package = str(Path(__file__).resolve().parents[1])
+    for name, first in ("PATH", f"{directory}/bin"), ("PYTHONPATH", package):
+        os.environ[name] = os.pathsep.join(filter(None, (first, os.environ.get(name))))
+    os.environ["VIRTUAL_ENV"] = directory
+    os.execv(python, [python, *COMMAND[1:], *sys.argv[1:]])
+
+
 @dataclasses.dataclass
 class TestCode:
     checks: list[Any]  # each an Invariant or a _search.Condition

@@ -18,7 +18,7 @@ from ._errors import exit_now, explain, give_up, handler_stack, write
 from ._hidden_state import Entropy, HiddenState
 from ._host import Host
 from ._kind import Kind, LoadError
-from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode
+from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode, enter_environment
 from ._run import Run
 from ._search import ExploredRun, Search, watchers
 from ._source import files_below
@@ -57,6 +57,7 @@ class Runtime:
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
         self.has_test_code = bool(self._test.checks or self._test.workloads)
         self._directory = "."
+        self._obstacle = ""  # to loading any code
         self._kinds: dict[str, Kind] = {}
         self._applications: dict[str, Application] = {}
         self._logged: set[str] = set()
@@ -68,12 +69,17 @@ class Runtime:
         self.searching = False  # `run` is a Search
         self._sometimes: list[Invariant] = []  # watch those that have not held yet
 
-    def search_beside(self, file: bytes) -> None:
-        self._directory = os.path.dirname(os.path.abspath(os.fsdecode(file)))
+    def search_in(self, directory: bytes, is_release: bool) -> None:
+        is_first = self._directory == "."  # Later, the command may already have had an effect.
+        self._directory = os.path.abspath(os.fsdecode(directory))
+        if is_release and is_first:
+            self._obstacle = enter_environment(os.path.join(self._directory, ".venv"))
 
     def load(self, raw_type: bytes) -> Kind | Application | str:
         """Returns the kind or the application, or why there is none."""
         name = raw_type.decode(errors="replace")
+        if self._obstacle:
+            return f"cannot load {name}: {self._obstacle}"
         if self._directory not in sys.path:
             sys.path.insert(0, self._directory)
         redirect_declarations(None)

@@ -52,7 +52,7 @@ class Commands(unittest.TestCase):
         for box in BOXES:
             etc = shutil.copytree(self.home / "out" / box / "etc",
                                   self.home / box / f"etc/ovid/store-{box}")
-            name, value = (etc / "environment").read_text().strip().split("=")
+            name, value = (etc / "environment").read_text().splitlines()[-1].split("=")
             command = line.replace("%i", etc.name).replace(f"${{{name}}}", value).split()
             self.service.spawn(box, *self.arguments(box, command))
             wait_until(lambda: b"READY=1" in manager.recv(4096), "the notification")

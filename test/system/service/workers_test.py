@@ -302,7 +302,7 @@ class Commands(unittest.TestCase):
         service.check("deploy", service.file, "--to", "systemd", "-o", "out")
         self.assertEqual((service.directory / "out/a/etc/probe").read_bytes(),
                          service.program.read_bytes())
-        self.assertIn("\nchmod ug+x /etc/ovid/test-a/probe\n",
+        self.assertIn('\nexecutables() { "$@" \\\n    ./probe; }\n',
                       (service.directory / "out/a/install.sh").read_text())
 
     def test_deploy_allows_for_the_longest_drain(self):

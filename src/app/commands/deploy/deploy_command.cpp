@@ -77,7 +77,7 @@ void add_code(Deployment& deployment, const DeployOptions& options, Warnings& wa
         loader && kind_of(options.kinds, agent).application) {
       DeployedFiles files = loader->application_files(agent.type);
       const bool is_worker = agent.type.starts_with(workers::kWorkerPrefix);
-      deployment.runs_node |= is_worker && workers::is_node_script(agent.type);
+      deployment.runs_own_code = true;
       if (is_worker && !workers::is_node_script(agent.type) && !files.empty()) {
         if (kubernetes)
           throw base::CannotStart(fmt::format(

@@ -33,7 +33,7 @@ struct Deployment {
   std::optional<Exporter> exporter{};           ///< none if it would lack a key
   DeployedFiles code{};                         ///< of applications, relative to the service file
   std::set<std::string> executables{};          ///< among the code
-  bool runs_node = false;
+  bool runs_own_code = false;                   ///< an agent is no part of Ovid's program
   /// A box gets this time to stop, on top of the default of whatever runs it.
   std::chrono::seconds drain{};
 };
