@@ -3,11 +3,18 @@
 // Kinds that are loaded when a file names them, such as "python:tickets.Dispenser".
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::app {
+
+/// What a loaded type's code imports, apart from its own files and its language's library.
+struct Dependencies {
+  std::set<std::string> packages{};
+  std::set<std::string> outside_files{};  ///< These are not below the configuration's directory.
+};
 
 /// Shared by all copies of the program's kinds.
 class KindLoader {
@@ -19,11 +26,12 @@ class KindLoader {
   virtual void begin_simulation() {}
   /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
   virtual const AgentKind& load(const std::string& type) = 0;
-  /// The source files of a loaded application that lie below the configuration file's directory:
+  /// The source files of a loaded type that lie below the configuration file's directory:
   /// their contents, by relative path.
   virtual std::map<std::string, std::string> application_files(const std::string& /*type*/) const {
     return {};
   }
+  virtual Dependencies dependencies(const std::string& /*type*/) const { return {}; }
   /// Called when a command cannot use its file, before it has had any effect. If load() failed only
   /// because another program has the kind, that program replaces this process.
   virtual void hand_over_if_needed() {}

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <limits>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -112,7 +113,14 @@ class Loader final : public app::Interpreter, public PythonLanguage {
 
   std::map<std::string, std::string> application_files(const std::string& type) const override {
     const Gil gil;
-    return runtime_->attr("application_files")(type).cast<std::map<std::string, std::string>>();
+    return runtime_->attr("needs")(type).attr("files").cast<std::map<std::string, std::string>>();
+  }
+
+  app::Dependencies dependencies(const std::string& type) const override {
+    const Gil gil;
+    const py::object needs = runtime_->attr("needs")(type);
+    return {needs.attr("packages").cast<std::set<std::string>>(),
+            needs.attr("outside_files").cast<std::set<std::string>>()};
   }
 
   std::string shell_command() const override {

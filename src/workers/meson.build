@@ -1,6 +1,7 @@
 workers_files = files(
   'box_workers.cpp',
   'direct_worker.cpp',
+  'program_files.cpp',
   'reply_line.cpp',
   'supervision/handler_worker.cpp',
   'supervision/lifecycle.cpp',

@@ -18,8 +18,8 @@
 #include "drivers/net/now.hpp"
 #include "entities/kind.hpp"
 #include "exec/child.hpp"
-#include "os/files.hpp"
 #include "workers/direct_worker.hpp"
+#include "workers/program_files.hpp"
 #include "workers/worker_messages.hpp"
 
 namespace ovid::workers {
@@ -79,19 +79,6 @@ std::vector<std::string> worker_command_for(const std::string& name,
   const std::string node = app::program_in_path("node");
   if (node.empty()) refuse("needs Node.js, but there is no `node` in PATH");
   return {std::filesystem::absolute(node), path};
-}
-
-/// Returns the relative paths after `from`, `import` and `require` in JavaScript source.
-std::vector<std::string> relative_imports(std::string_view source) {
-  std::vector<std::string> paths;
-  for (const std::string_view word : {"from", "import", "require"})
-    for (std::size_t at = source.find(word); at != source.npos; at = source.find(word, at + 1)) {
-      const std::string_view rest = source.substr(
-          std::min(source.find_first_not_of(" \t\r\n(", at + word.size()), source.size()));
-      if (rest.starts_with("\".") || rest.starts_with("'."))
-        paths.emplace_back(rest.substr(1, rest.find(rest.front(), 1) - 1));
-    }
-  return paths;
 }
 
 }  // namespace
@@ -252,6 +239,7 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
         name, worker_command_for(name, (directory / name).lexically_normal()));
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
+    programs_[type] = code;
     return loaded_.emplace(type, std::move(kind)).first->second;
   } catch (const std::runtime_error& error) {
     failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
@@ -260,27 +248,13 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
 }
 
 std::map<std::string, std::string> WorkerLoader::application_files(const std::string& type) const {
-  constexpr std::size_t kProgramBytesMax = std::size_t{1} << 30;
-  const std::filesystem::path program = type.substr(std::string_view(kWorkerPrefix).size());
-  std::map<std::string, std::string> files;
-  std::vector<std::filesystem::path> wanted{program};
-  // Node.js reads from this file whether a .js file is a module.
-  if (is_node_script(program)) wanted.push_back(program.parent_path() / "package.json");
-  while (!wanted.empty()) {
-    const std::filesystem::path path = wanted.back().lexically_normal();
-    wanted.pop_back();
-    std::string bytes;
-    if (path.is_absolute() || *path.begin() == ".." || files.contains(path) ||
-        !app::read_file(code_.directory() / path, bytes, kProgramBytesMax).empty())
-      continue;
-    if (is_node_script(path))
-      for (const std::string& imported : relative_imports(bytes))
-        for (const char* ending : {"", ".js", ".json", "/index.js"})
-          wanted.push_back(path.parent_path() / (imported + ending));
-    files.emplace(path, std::move(bytes));
-  }
-  if (!files.contains(program.lexically_normal())) files.clear();
-  return files;
+  const WorkerApplication& program = *programs_.at(type);
+  return program_files(code_.directory(), program.name(), program.hello());
+}
+
+app::Dependencies WorkerLoader::dependencies(const std::string& type) const {
+  const WorkerApplication& program = *programs_.at(type);
+  return program_dependencies(code_.directory(), program.hello());
 }
 
 app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {

@@ -99,8 +99,8 @@ class WorkerLoader : public app::KindLoader {
  public:
   void search_beside(const std::string& file) override;
   const app::AgentKind& load(const std::string& type) override;
-  /// Returns an executable, or a script with the modules that it imports by relative paths.
   std::map<std::string, std::string> application_files(const std::string& type) const override;
+  app::Dependencies dependencies(const std::string& type) const override;
 
  protected:
   /// Called once for each new kind, in every command. May throw base::CannotStart.
@@ -115,6 +115,7 @@ class WorkerLoader : public app::KindLoader {
 
   app::HeldCode code_;
   std::map<std::string, app::AgentKind> loaded_;
+  std::map<std::string, std::shared_ptr<WorkerApplication>> programs_;  // of the loaded kinds
   std::map<std::string, Failure> failures_;
 };
 

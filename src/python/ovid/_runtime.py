@@ -19,9 +19,9 @@ from ._hidden_state import Entropy, HiddenState
 from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode, enter_environment
+from ._needs import Needs
 from ._run import Run
 from ._search import ExploredRun, Search, watchers
-from ._source import files_below
 from ._world import Invariant, Workload
 
 _RERUN_EVERY = 32
@@ -57,6 +57,7 @@ class Runtime:
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
         self.has_test_code = bool(self._test.checks or self._test.workloads)
         self._directory = "."
+        self._library_path = list(sys.path)  # before any module of the user's extends it
         self._obstacle = ""  # to loading any code
         self._kinds: dict[str, Kind] = {}
         self._applications: dict[str, Application] = {}
@@ -104,8 +105,8 @@ class Runtime:
         self._log_once(_redacted(details))
         return f"cannot load {name}: {_redacted(summary)}"
 
-    def application_files(self, name: str) -> dict[str, bytes]:
-        return files_below(self._directory, self._applications[name].sources)
+    def needs(self, name: str) -> Needs:
+        return Needs(name.removeprefix("python:"), self._directory, self._library_path)
 
     def _log_once(self, text: str) -> None:
         if text not in self._logged:

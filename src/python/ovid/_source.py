@@ -28,9 +28,9 @@ def version_of(code: type | types.ModuleType) -> int:
     return version
 
 
-def _imports(source: bytes, package: str) -> Iterator[str]:
+def imports_in(tree: ast.AST, package: str) -> Iterator[str]:
     """Yields all names that may be modules which this source imports."""
-    for node in ast.walk(ast.parse(source)):
+    for node in ast.walk(tree):
         if isinstance(node, ast.Import):
             yield from (each.name for each in node.names)
         elif isinstance(node, ast.ImportFrom):
@@ -64,7 +64,7 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> 
         for path, package in (base / "__init__.py", each), (base.with_suffix(".py"), parent):
             try:
                 sources[each] = Source(path, _read(each, path))
-                wanted += _imports(sources[each].code, package)
+                wanted += imports_in(ast.parse(sources[each].code), package)
                 break
             except (OSError, SyntaxError, ValueError, ImportError):
                 pass  # not a module, or one that would fail if it were ever imported
@@ -78,14 +78,6 @@ def sources_of(modules: Iterable[str]) -> dict[str, Source]:
         if file and name.partition(".")[0] not in sys.stdlib_module_names:
             _read_modules(name, pathlib.Path(file).absolute(), sources)
     return sources
-
-
-def files_below(directory: str, sources: dict[str, Source]) -> dict[str, bytes]:
-    """Returns those of these modules that are imported from the directory, by relative path."""
-    return {path: source.code for name, source in sources.items()
-            for path in (name.replace(".", "/") + end for end in ("/__init__.py", ".py"))
-            if (file := pathlib.Path(directory, path)).is_file()
-            and file.read_bytes() == source.code}
 
 
 def hash_of(sources: dict[str, Source]) -> int:

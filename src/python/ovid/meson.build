@@ -33,6 +33,7 @@ package_files = [
   '_kind.py',
   '_launch.py',
   '_native.pyi',
+  '_needs.py',
   '_own_modules.py',
   '_peer.py',
   '_replicas.py',

@@ -1,5 +1,6 @@
 # The tests of suite long are skipped until `prepare` has run.
-foreach name, suite : {'files': 'system', 'commands': 'system', 'apiserver': 'long', 'package': 'long'}
+foreach name, suite : {'files': 'system', 'commands': 'system', 'project': 'system',
+    'releases': 'system', 'apiserver': 'long', 'package': 'long'}
   test('deployment ' + name, python, args: ['-B', files(name + '_test.py')],
     env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
 endforeach

@@ -1,6 +1,5 @@
 #include "app/commands/deploy/deploy_command.hpp"
 
-#include <cstddef>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -8,20 +7,22 @@
 #include <variant>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
 
 #include "app/commands/deploy/kubernetes.hpp"
+#include "app/commands/deploy/output_directory.hpp"
+#include "app/commands/deploy/project_files.hpp"
 #include "app/commands/deploy/systemd.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
-#include "config/kind_loader.hpp"
-#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
 #include "kinds/drain_time.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
+#include "os/releases.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
@@ -45,7 +46,8 @@ void add_secret(DeployedFiles& secrets, const config::Gateway& gateway, std::str
         fmt::format("cannot deploy {0} {1} of gateway {2}; move or link the {3} into the directory "
                     "of {4}, and set {0} to its relative path, without \"..\"",
                     key, given, gateway.name, is_password ? "password" : "file", file));
-  if (*path.begin() == "environment" || *path.begin() == "service.toml")
+  if (const std::string top = *path.begin(); top == "environment" || top == "service.toml" ||
+                                             top == "secrets.env" || top == kReleasesDirectory)
     throw base::CannotStart(
         fmt::format("cannot deploy {} {} of gateway {}: the name is reserved; rename the file", key,
                     given, gateway.name));
@@ -69,44 +71,6 @@ std::optional<Exporter> exporter_of(const config::Configuration& service,
   return exporter;
 }
 
-void add_code(Deployment& deployment, const DeployOptions& options, Warnings& warnings) {
-  const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
-  DeployedFiles code;
-  for (const auto& [id, agent] : deployment.service.agents)
-    if (const KindLoader* loader = loader_of(options.kinds, agent.type);
-        loader && kind_of(options.kinds, agent).application) {
-      DeployedFiles files = loader->application_files(agent.type);
-      const bool is_worker = agent.type.starts_with(workers::kWorkerPrefix);
-      deployment.runs_own_code = true;
-      if (is_worker && !workers::is_node_script(agent.type) && !files.empty()) {
-        if (kubernetes)
-          throw base::CannotStart(fmt::format(
-              "a ConfigMap cannot hold the executable of {}; install it in the image and here, and "
-              "name it by that absolute path, such as \"worker:/opt/{}\"",
-              agent.name, std::filesystem::path(files.begin()->first).filename().string()));
-        deployment.executables.insert(files.begin()->first);
-      }
-      if (files.empty())
-        warnings.insert(
-            fmt::format("the code of {} is not in the directory of {}, so install it for every box",
-                        agent.name, options.file));
-      code.merge(files);
-    }
-  std::size_t size = 0;
-  for (const auto& [path, contents] : code) {
-    if (!kubernetes && path.starts_with("environment/"))
-      throw base::CannotStart("cannot deploy " + path + ": the name environment is reserved");
-    size += 2 * path.size() + contents.size();
-  }
-  if (!kubernetes || size <= kConfigMapCodeBytesMax)
-    deployment.code = std::move(code);
-  else
-    warnings.insert(
-        fmt::format("the code of the applications exceeds the {} KiB of a ConfigMap, so install it "
-                    "in the image",
-                    kConfigMapCodeBytesMax >> 10));
-}
-
 Deployment deployment_of(const config::Configuration& service, const DeployOptions& options,
                          Warnings& warnings) {
   const KeyLocation location{options.file, options.key};
@@ -127,7 +91,7 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
         add_secret(secrets.passwords, gateway, key, path, options.file, warnings);
     }
   }
-  add_code(deployment, options, warnings);
+  add_project_files(deployment, options, warnings);
   deployment.drain = longest_drain(service, options.kinds);
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
@@ -148,20 +112,6 @@ config::Configuration in_pods(const config::Configuration& service, const std::s
   if (const auto* mistakes = std::get_if<std::vector<config::Mistake>>(&parsed))
     throw base::CannotStart("the service cannot run in pods: " + mistakes->front().what);
   return std::get<config::Configuration>(parsed);
-}
-
-void write_deployed(const DeployedFiles& files, const std::filesystem::path& directory,
-                    const std::string& source) {
-  std::error_code error;
-  for (const auto& [name, contents] : files)
-    if (std::filesystem::equivalent(directory / name, source, error))
-      throw base::CannotStart(
-          fmt::format("the output would overwrite {}; choose another -o", source));
-  for (const auto& [name, contents] : files) {
-    make_private_directory((directory / name).parent_path());
-    replace_with_mode(directory / name, contents, kOwnerOnly);
-    print_result(base::on_one_line((directory / name).string()) + "\n");
-  }
 }
 
 /// Appends to .gitignore, because the directory may contain the user's own files.
@@ -207,28 +157,21 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
   for (const auto& [id, agent] : service.agents)
     if (agent.type.starts_with("python:"))
       warnings.insert(fmt::format(
-          "agent {} needs an `ovid` with the feature `python`, and {}{}", agent.name,
-          kind_of(options.kinds, agent).application
-              ? "any libraries and data files that its code uses"
-              : "its module next to the deployed service file",
-          kubernetes ? ""
-                     : "; install a wheel outside /home and /root, which the unit cannot see "
-                       "(ProtectHome)"));
+          "agent {} needs the Python for which `ovid` was built{}", agent.name,
+          kubernetes ? " in the image"
+                     : " on each host, outside /home and /root, which the unit cannot see"));
     else if (agent.type.starts_with(workers::kWorkerPrefix))
-      warnings.insert(fmt::format(
-          "agent {} needs {}, and any data files that its code uses", agent.name,
-          workers::is_node_script(agent.type) ? "`node` in PATH, its npm packages"
-                                              : "a program that is built for each box's system"));
-    else if (agent.type.starts_with("exec:"))
-      warnings.insert(
-          fmt::format("agent {} needs its program on each host; a relative path starts at the "
-                      "deployed service file",
-                      agent.name));
+      warnings.insert(fmt::format("agent {} needs {}", agent.name,
+                                  workers::is_node_script(agent.type)
+                                      ? "`node` in PATH, and its npm packages"
+                                      : "a program that is built for each box's system"));
   for (const config::Box& box : service.boxes)
     if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
       warnings.insert(
           fmt::format("box {} has a loopback address, which other hosts cannot reach", box.name));
   if (!kubernetes) return warnings;
+  if (!service.deploy.setup.empty())
+    warnings.insert("`[deploy] setup` does not run in pods, so the image must do its work");
   for (const config::Gateway& gateway : service.gateways)
     if (!is_exposed(gateway))
       warnings.insert(
@@ -247,6 +190,17 @@ void print_health_checks(const config::Configuration& service) {
       print_result(
           fmt::format("\nA load balancer for gateway {} should check GET /health over {}.\n",
                       gateway.name, gateway.tls_cert_file.empty() ? "HTTP" : "HTTPS"));
+}
+
+void print_secret_names(const config::Configuration& service, bool kubernetes) {
+  if (service.secrets.empty()) return;
+  print_result(fmt::format(
+      kubernetes ? fmt::runtime("\nNo box starts without {1}. Write NAME=value lines to a file, "
+                                "and run: kubectl create secret generic {0}-secrets "
+                                "--from-env-file=FILE\n")
+                 : fmt::runtime("\nNo box starts without {1}. On each host, write NAME=value lines "
+                                "to /etc/ovid/{0}-BOX/secrets.env, with mode 600.\n"),
+      service.name, fmt::join(service.secrets, ", ")));
 }
 
 }  // namespace
@@ -286,9 +240,10 @@ int run_deploy(const DeployOptions& options) {
   const std::string directory = options.output.empty()
                                     ? service.name + (kubernetes ? "-kubernetes" : "-systemd")
                                     : options.output;
-  write_deployed(files, directory, options.file);
+  write_deployed(files, directory, options.file, warnings);
   ignore_secrets(deployment, directory, kubernetes);
   print_health_checks(service);
+  print_secret_names(service, kubernetes);
   warn_of_removed_boxes(deployment, directory);
   for (const std::string& warning : warnings)
     print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));

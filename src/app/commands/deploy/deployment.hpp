@@ -31,7 +31,7 @@ struct Deployment {
   config::Configuration service;
   std::map<std::string, BoxSecrets> secrets{};  ///< for every box
   std::optional<Exporter> exporter{};           ///< none if it would lack a key
-  DeployedFiles code{};                         ///< of applications, relative to the service file
+  DeployedFiles code{};                         ///< of the release, relative to the service file
   std::set<std::string> executables{};          ///< among the code
   bool runs_own_code = false;                   ///< an agent is no part of Ovid's program
   /// A box gets this time to stop, on top of the default of whatever runs it.

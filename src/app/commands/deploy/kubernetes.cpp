@@ -91,6 +91,9 @@ constexpr const char* kStatefulSet = R"(spec:
           imagePullPolicy: IfNotPresent
           command: [ovid, run, /etc/ovid/service.toml, "{box}", --data, /var/lib/ovid,
                     --key, /etc/ovid, --probe-socket, {socket}]
+          # The operator creates this Secret, for the variables that `secrets` names.
+          envFrom:
+            - secretRef: {{name: "{name}-secrets", optional: true}}
           ports:
             - {{name: mesh, containerPort: {port}}}{ports}
           resources:
@@ -144,6 +147,7 @@ constexpr const char* kCodeSource = R"(
                   items:)";
 
 constexpr std::chrono::seconds kKubernetesGraceDefault{30};
+constexpr std::size_t kEntryNameBytesMax = 253;
 constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
 
 // Its labels differ from those of the boxes, so that none of their selectors matches it.
@@ -323,16 +327,22 @@ struct CodeMap {
 };
 
 /// The name of the ConfigMap depends on its contents, so a pod keeps its code until it is deleted.
-CodeMap code_map(const config::Configuration& service, const DeployedFiles& code) {
+CodeMap code_map(const Deployment& deployment) {
+  const config::Configuration& service = deployment.service;
+  const DeployedFiles& code = deployment.code;
   if (code.empty()) return {};
   DeployedFiles entries;
   std::string items;
   std::uint64_t hash = 0;
   for (const auto& [path, contents] : code) {
     const std::string key = flat_file_name(path);
+    const auto quoted = yaml_string(path);
+    if (!quoted || key.size() > kEntryNameBytesMax || key.starts_with(".."))
+      throw base::CannotStart(
+          fmt::format("a ConfigMap cannot hold a file with the path {}; rename it", path));
     entries[key] = contents;
-    items += fmt::format("\n                    - {{key: \"{}\", path: {}}}", key,
-                         yaml_string(path).value());
+    items += fmt::format("\n                    - {{key: \"{}\", path: {}{}}}", key, *quoted,
+                         deployment.executables.contains(path) ? ", mode: 0550" : "");
     hash = base::text_hash(contents, base::text_hash(path, hash));
   }
   const std::string part = fmt::format("code-{:016x}", hash);
@@ -343,7 +353,6 @@ CodeMap code_map(const config::Configuration& service, const DeployedFiles& code
 
 std::string secret_object(const config::Configuration& service, const std::string& owner,
                           const BoxSecrets& secrets) {
-  constexpr std::size_t kEntryNameBytesMax = 253;
   DeployedFiles entries = secrets.keys;
   for (const auto& [path, contents] : secrets.passwords) {
     const std::string name = flat_file_name(path);
@@ -375,6 +384,9 @@ std::string with_pod_addresses(const config::Configuration& service) {
   auto& boxes = file["boxes"].ref<toml::table>();
   for (const config::Box& box : service.boxes) {
     require_object_name(service.name + "-" + box.name);
+    if (box.name == "secrets")
+      throw base::CannotStart(fmt::format(
+          "the Secret of the box would replace {}-secrets; rename box secrets", service.name));
     if (!boxes[box.name].is_table()) boxes.insert_or_assign(box.name, toml::table{});
     auto& entry = boxes[box.name].ref<toml::table>();
     entry.insert_or_assign("address",
@@ -407,7 +419,7 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const config::Configuration& service = deployment.service;
   const auto quoted_image = yaml_string(image);
   if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
-  const CodeMap code = code_map(service, deployment.code);
+  const CodeMap code = code_map(deployment);
   std::string objects = shared_objects(service) + code.object;
   std::string secrets;
   for (const config::Box& box : service.boxes) {

@@ -1,0 +1,297 @@
+#include "app/commands/deploy/project_files.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <filesystem>
+#include <span>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fnmatch.h>
+#include <unistd.h>
+
+#include "app/commands/deploy/kubernetes.hpp"
+#include "config/kind_loader.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/words.hpp"
+#include "os/files.hpp"
+#include "os/releases.hpp"
+#include "workers/worker_application.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::size_t kIncludedFileBytesMax = std::size_t{1} << 30;
+constexpr std::size_t kBriefListNamesMax = 20;
+
+/// No release has a use for what these name, even in an included directory.
+constexpr std::array kDebrisNames{".git",   ".hg",       ".svn",      "__pycache__",  ".*_cache",
+                                  ".cache", ".DS_Store", "ovid-data", "ovid-releases"};
+/// Nobody needs to be told that these are left out.
+constexpr std::array kDevelopmentNames{
+    "test",          "tests",      "testdata",    "__tests__",    "test_*",         "*_test.*",
+    "*.test.*",      "*.spec.*",   "conftest.py", "node_modules", "*.egg-info",     "*.go",
+    "go.mod",        "go.sum",     "*.ts",        "*.[cm]ts",     "tsconfig*.json", "README*",
+    "LICENSE*",      "CHANGELOG*", ".git*",       ".*ignore",     ".idea",          ".vscode",
+    ".editorconfig", ".coverage",  ".tox",        "*.keys",       "*.backup",       "*.deb",
+    "*.log",         "*~"};
+constexpr std::array kOvidSecretNames{"*.keys", "*.key_secret", "secrets.env"};
+constexpr std::array kLikelySecretNames{".env",   ".env.*",  "*.env",     ".envrc",
+                                        ".netrc", ".npmrc",  ".pypirc",   ".ssh",
+                                        ".aws",   "*.token", "*.password"};
+
+bool has_name_among(const std::filesystem::path& path, std::span<const char* const> patterns) {
+  const std::string name = path.filename();
+  return std::ranges::any_of(
+      patterns, [&name](const char* pattern) { return fnmatch(pattern, name.c_str(), 0) == 0; });
+}
+
+/// This recognizes a key in PEM format, also within the JSON file of a cloud account.
+bool is_private_key(const std::string& contents) {
+  if (contents.find(R"("private_key": "-----BEGIN)") != contents.npos) return true;
+  const std::size_t at = contents.find("PRIVATE KEY-----");
+  return at != contents.npos &&
+         contents.compare(contents.rfind('\n', at) + 1, 10, "-----BEGIN") == 0;
+}
+
+std::vector<std::filesystem::path> names_in(const std::filesystem::path& directory,
+                                            std::error_code& error) {
+  std::vector<std::filesystem::path> names;
+  for (std::filesystem::directory_iterator each(directory, error); !error && each != end(each);
+       each.increment(error))
+    names.push_back(each->path().filename());
+  return names;
+}
+
+/// All paths are relative to the directory of the code, and that of the directory itself is empty.
+class ProjectFiles {
+ public:
+  ProjectFiles(Deployment& deployment, const DeployOptions& options,
+               std::set<std::string>& warnings)
+      : deployment_(deployment),
+        options_(options),
+        warnings_(warnings),
+        root_(code_directory(options.file)),
+        service_file_(real(std::filesystem::absolute(options.file))) {
+    const auto beside = std::filesystem::absolute(options.file).parent_path();
+    for (const auto& [box, secrets] : deployment.secrets)
+      for (const auto& [path, contents] : secrets.passwords) secrets_.insert(real(beside / path));
+  }
+
+  /// `is_named`: the service file lists this very path, and not only a directory above it.
+  void include(const std::filesystem::path& path, bool is_named) {
+    std::error_code error;
+    const auto status = std::filesystem::status(root_ / path, error);
+    if (real(path) == service_file_ || (!is_named && is_debris(path))) return;
+    if (error) refuse(path, error.message());
+    if (is_environment(path))
+      refuse(path, "a virtual environment cannot be moved; create it in `setup`");
+    if (secrets_.contains(real(path)) || is_called(path, kOvidSecretNames) ||
+        (!is_named && is_called(path, kLikelySecretNames))) {
+      if (is_named) refuse(path, "it is a secret, and no part of a release");
+      withheld_.insert(path);
+    } else if (is_directory(status)) {
+      include_directory(path);
+    } else if (is_regular_file(status)) {
+      include_file(path, is_named);
+    } else {
+      refuse(path, "it is neither a regular file nor a directory");
+    }
+  }
+
+  void add_agent(const config::AgentPlan& agent, const KindLoader& loader) {
+    const std::filesystem::path program = base::halves_of(agent.type, ':').second;
+    if (agent.type.starts_with("exec:")) {
+      if (!deployment_.code.contains(program.lexically_normal()))
+        warnings_.insert(fmt::format(
+            "agent {} needs its program on each host; list it in `[deploy] include`, or install it "
+            "so that a relative path starts at the deployed service file",
+            agent.name));
+      return;
+    }
+    DeployedFiles files = loader.application_files(agent.type);
+    const Dependencies dependencies = loader.dependencies(agent.type);
+    const char* const where = is_for_pods() ? "in the image" : "on each host";
+    if (files.empty())
+      warnings_.insert(fmt::format("the code of {} is not in the directory of {}, so install it {}",
+                                   agent.name, options_.file, where));
+    else if (!dependencies.outside_files.empty())
+      warnings_.insert(fmt::format(
+          "agent {} uses files that are left out, because it does not import them from the "
+          "directory of {}: {}; move or link them there",
+          agent.name, options_.file, brief_list(dependencies.outside_files)));
+    if (!files.empty() && !dependencies.packages.empty())
+      warnings_.insert(fmt::format("agent {} imports packages that {}: {}", agent.name,
+                                   is_for_pods() ? "the image must have"
+                                   : deployment_.service.deploy.setup.empty()
+                                       ? "each host must have, or `[deploy] setup` must install"
+                                       : "`[deploy] setup` must install, unless each host has them",
+                                   brief_list(dependencies.packages)));
+    if (is_for_pods() && agent.type.starts_with(workers::kWorkerPrefix) &&
+        !workers::is_node_script(program) && !files.empty())
+      throw base::CannotStart(fmt::format(
+          "a ConfigMap cannot hold the executable of {}; install it in the image and here, and "
+          "name it by that absolute path, such as \"worker:/opt/{}\"",
+          agent.name, program.filename().string()));
+    for (auto& [path, contents] : files) add(path, std::move(contents));
+  }
+
+  void name_the_rest() {
+    std::erase_if(withheld_, [this](const auto& path) { return deployment_.code.contains(path); });
+    if (!withheld_.empty())
+      warnings_.insert(fmt::format(
+          "these files in `[deploy] include` are left out, because they look like secrets: {}",
+          brief_list(withheld_)));
+    if (const auto rest = left_out({}); !rest.empty() && !deployment_.code.empty())
+      warnings_.insert(fmt::format(
+          "these files are left out: {}; list those that the code needs in `[deploy] include`",
+          brief_list(rest)));
+  }
+
+ private:
+  bool is_for_pods() const { return options_.target == DeployOptions::Target::Kubernetes; }
+
+  [[noreturn]] static void refuse(const std::filesystem::path& path, const std::string& why) {
+    throw base::CannotStart(fmt::format("cannot deploy {}: {}", path.string(), why));
+  }
+
+  std::filesystem::path real(const std::filesystem::path& path) const {
+    std::error_code ignored;
+    return std::filesystem::canonical(root_ / path, ignored);
+  }
+
+  bool has(const std::filesystem::path& path) const {
+    std::error_code ignored;
+    return exists(root_ / path, ignored);
+  }
+
+  /// A symbolic link does not hide what it leads to.
+  bool is_called(const std::filesystem::path& path, std::span<const char* const> patterns) const {
+    return !path.empty() &&
+           (has_name_among(path, patterns) || has_name_among(real(path), patterns));
+  }
+
+  bool is_environment(const std::filesystem::path& path) const {
+    return !path.empty() && (has(path / "pyvenv.cfg") || has(path / "conda-meta"));
+  }
+
+  /// This includes the output of any `ovid deploy`, which has secrets.
+  bool is_debris(const std::filesystem::path& path) const {
+    return has_name_among(path, kDebrisNames) || is_environment(path) ||
+           (has(path / "install.sh") && has(path / "etc/service.toml")) ||
+           (has(path / "secrets.yaml") && has(path / "service.yaml")) ||
+           (!options_.output.empty() && has(path) &&
+            real(path) == real(std::filesystem::absolute(options_.output))) ||
+           path.filename() == deployment_.service.name + "-systemd";
+  }
+
+  void include_directory(const std::filesystem::path& path) {
+    if (!open_directories_.insert(real(path)).second)
+      refuse(path, "it is a link to a directory that contains it");
+    std::error_code error;
+    for (const std::filesystem::path& name : names_in(root_ / path, error))
+      include(path / name, false);
+    if (error) refuse(path, error.message());
+    open_directories_.erase(real(path));
+  }
+
+  void include_file(const std::filesystem::path& path, bool is_named) {
+    std::string contents;
+    if (const auto error = read_file(root_ / path, contents, kIncludedFileBytesMax); !error.empty())
+      refuse(path, error);
+    if (is_private_key(contents) || is_called(path, kLikelySecretNames)) {
+      if (!is_named) {
+        withheld_.insert(path);
+        return;
+      }
+      warnings_.insert(fmt::format(
+          "{} looks like a secret, but is copied as code, because `[deploy] include` names it",
+          path.string()));
+    }
+    add(path, std::move(contents));
+  }
+
+  void add(const std::filesystem::path& path, std::string contents) {
+    const std::string top = *path.begin();
+    if (top == "service.toml" || top == kReleasesDirectory ||
+        (top == "environment" && !is_for_pods()))
+      refuse(path, "the name " + top + " is reserved");
+    if (access((root_ / path).c_str(), X_OK) == 0) deployment_.executables.insert(path);
+    deployment_.code[path] = std::move(contents);
+  }
+
+  /// Names a directory as a whole if nothing of it is deployed.
+  std::set<std::string> left_out(const std::filesystem::path& directory, bool any = false) const {
+    std::set<std::string> rest;
+    std::error_code ignored;
+    for (const std::filesystem::path& name : names_in(root_ / directory, ignored)) {
+      const std::filesystem::path path = directory / name;
+      const std::string prefix = (path / "").string();
+      const auto below = deployment_.code.lower_bound(prefix);
+      if (deployment_.code.contains(path) || withheld_.contains(path) ||
+          has_name_among(path, kDevelopmentNames) || is_debris(path) ||
+          secrets_.contains(real(path)) || real(path) == service_file_)
+        continue;
+      if (below != deployment_.code.end() && below->first.starts_with(prefix))
+        rest.merge(left_out(path));
+      else if (!is_directory(root_ / path, ignored))
+        rest.insert(path);
+      else if (is_symlink(root_ / path, ignored) || !left_out(path, true).empty())
+        rest.insert(prefix);
+      if (any && !rest.empty()) break;
+    }
+    return rest;
+  }
+
+  Deployment& deployment_;
+  const DeployOptions& options_;
+  std::set<std::string>& warnings_;
+  const std::filesystem::path root_;
+  const std::filesystem::path service_file_;
+  std::set<std::filesystem::path> secrets_;           // the real paths of the gateways' files
+  std::set<std::filesystem::path> open_directories_;  // the real paths of those being included
+  std::set<std::string> withheld_;
+};
+
+}  // namespace
+
+void add_project_files(Deployment& deployment, const DeployOptions& options,
+                       std::set<std::string>& warnings) {
+  ProjectFiles project(deployment, options, warnings);
+  for (const std::string& entry : deployment.service.deploy.include) {
+    std::filesystem::path path;
+    for (const std::filesystem::path& part : std::filesystem::path(entry))
+      if (!part.empty() && part != ".") path /= part;
+    project.include(path, true);
+  }
+  for (const auto& [id, agent] : deployment.service.agents)
+    if (const KindLoader* loader = loader_of(options.kinds, agent.type)) {
+      deployment.runs_own_code = true;
+      project.add_agent(agent, *loader);
+    }
+  project.name_the_rest();
+  std::size_t size = 0;
+  for (const auto& [path, contents] : deployment.code) size += 2 * path.size() + contents.size();
+  if (options.target == DeployOptions::Target::Systemd || size <= kConfigMapCodeBytesMax) return;
+  deployment.code.clear();
+  warnings.insert(fmt::format(
+      "the code exceeds the {} KiB of a ConfigMap, so install it in the image: Python modules in "
+      "PYTHONPATH, and a program at the absolute path that its `type` must name",
+      kConfigMapCodeBytesMax >> 10));
+}
+
+std::string brief_list(const std::set<std::string>& names) {
+  std::string list;
+  std::size_t count = 0;
+  for (const std::string& name : names) {
+    if (count == kBriefListNamesMax)
+      return fmt::format("{} and {} more", list, names.size() - count);
+    list += (count++ == 0 ? "" : ", ") + name;
+  }
+  return list;
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,162 @@
+"""Which files of a project `ovid deploy` copies, and what it says about the others."""
+import os
+import re
+import shutil
+import unittest
+
+from manifests import needs_yaml, objects_in
+from support import ROOT, has_feature
+from support.service import Service
+
+PYTHON = "import ovid\nclass A(ovid.Entity):\n    pass\n"
+SERVE = '''import * as ovid from "%s/ovid.mjs";
+class A extends ovid.Entity {}
+ovid.serve(import.meta.url, { entities: { A } });
+'''
+LIBRARY = (ROOT / "src/js/ovid.mjs").read_text()
+
+needs_node = unittest.skipUnless(shutil.which("node"), "node is not installed")
+needs_python = unittest.skipUnless(has_feature("python"), "this build runs no Python")
+
+
+class Project(unittest.TestCase):
+    def setUp(self):
+        self.service = self.enterContext(Service(""))
+        self.home = self.service.directory / "project"
+        self.etc = self.home / "out/a/etc"
+
+    def write(self, files):
+        for name, text in files.items():
+            path = self.home / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+
+    def deploy(self, kind, target="systemd", status=0, top=None, **settings):
+        self.service.configure({
+            "name": "app", "security": "none", **(top or {}), "deploy": settings,
+            "boxes": {"a": "127.0.0.1:5101"}, "agents": {"app": {"type": kind}}},
+            "project/app.toml")
+        result = self.service.run("deploy", "project/app.toml", "--to", target, "-o", "project/out")
+        self.assertEqual(result.returncode, status, result)
+        return result.stdout + result.stderr
+
+    def assert_copied(self, names):
+        found = {str(each.relative_to(self.etc)) for each in self.etc.rglob("*") if each.is_file()}
+        self.assertCountEqual(found - {"environment", "service.toml"}, names)
+
+    @needs_node
+    def test_a_script_lists_its_modules_and_packages(self):
+        needed = {
+            "package.json": """{"name": "app", "type": "module", "exports": {"./self": "./self.js"},
+                "imports": {"#fees": {"import": "./lib/fees.js"}, "#p/*": "./lib/p/*.js"}}""",
+            "dist/app.js": SERVE % ".." + """import "#fees"; import "#p/x"; import "app/self";
+                import "../shared/a.mjs"; import "./old.cjs"; import "left-pad"; import "fs";
+                const late = (x) => x["from"] + import(/* late */ "./la%20te.js?v=1");
+                const other = () => import("../../outside.mjs");
+                const computed = () => import(`../plugins/${late}.js`);""",
+            "dist/old.cjs": 'require("./table"); require("./folder");', "dist/table.json": "1",
+            "dist/folder/package.json": '{"main": "main.js"}', "dist/folder/main.js": "",
+            "dist/la te.js": "", "lib/fees.js": "", "lib/p/x.js": "", "self.js": "",
+            "ovid.mjs": LIBRARY}
+        self.write({**needed, "../common/a.mjs": 'import "./b.mjs";', "../common/b.mjs": "",
+                    "../outside.mjs": "", "plugins/one.js": "", "app.test.mjs": "",
+                    "node_modules/left-pad/index.js": ""})
+        (self.home / "shared").symlink_to("../common")
+        said = self.deploy("worker:dist/app.js")
+        self.assert_copied([*needed, "shared/a.mjs", "shared/b.mjs"])
+        self.assertRegex(said, r"imports packages .*: left-pad\n")
+        self.assertRegex(said, r"left out, .*: \S+/outside.mjs;")
+        self.assertIn("these files are left out: plugins/;", said)
+        self.service.check("check", self.etc / "service.toml")
+
+    @needs_node
+    def test_a_script_whose_library_lists_nothing_is_deployed(self):
+        library = LIBRARY.replace("files, packages: [...this.#packages] ", "")
+        self.assertNotEqual(library, LIBRARY)
+        needed = {"app.mjs": SERVE % "." + 'import "./lib/a.cjs";', "ovid.mjs": library,
+                  "lib/a.cjs": 'require("./b");', "lib/b/index.js": 'require("../table");',
+                  "lib/table.json": "1"}
+        self.write({**needed, "credentials.json": "", "tool.mjs": ""})
+        for _ in range(2):
+            self.assertIn("left out: credentials.json, tool.mjs;", self.deploy("worker:app.mjs"))
+            self.assert_copied(needed)
+
+    @needs_python
+    def test_python_code_is_copied_with_its_late_imports(self):
+        needed = {
+            "app.py": PYTHON + """import importlib, os, sys
+sys.path.append(os.path.join(os.path.dirname(__file__), "vendor"))
+import vendored, far
+importlib.import_module("com" + "puted".lower())
+def late(name):
+    import space.inner.one, absent_library, pack
+    importlib.import_module("named"), importlib.import_module(f"plugins.{name}")
+""", "vendor/vendored.py": "", "computed.py": "def f(): import deeper", "deeper.py": "",
+            "space/inner/one.py": "from . import two", "space/inner/two.py": "", "named.py": "",
+            "plugins/p.py": "", "pack/__init__.py": "", "pack/member.py": ""}
+        self.write({**needed, "../far/far.py": "", "pack/test_it.py": "", "tool.py": "",
+                    "pack/table.csv": "", "tests/a.py": "", ".git/HEAD": "", "ovid-data/a": "",
+                    "app.keys/a": "", ".venv/pyvenv.cfg": "", "pack/__pycache__/a.pyc": ""})
+        self.service.environment["PYTHONPATH"] = str(self.home.parent / "far")
+        said = self.deploy("python:app")
+        self.assert_copied(needed)
+        self.assertRegex(said, r"imports packages .*: absent_library\n")
+        self.assertRegex(said, r"left out, .*: \S+/far.py;")
+        self.assertIn("these files are left out: pack/table.csv, tool.py;", said)
+
+    @needs_python
+    def test_the_module_of_an_agent_class_is_copied(self):
+        self.write({"it.py": "import ovid\nclass It(ovid.Agent): pass\n"})
+        self.deploy("python:it.It")
+        self.assert_copied(["it.py"])
+
+    def test_an_included_directory_brings_no_secret_along(self):
+        secrets = {"app.keys/operator.key_secret": "", "conf/.env": "", "conf/secrets.env": "",
+                   "conf/tls.pem": "text\n-----BEGIN EC PRIVATE KEY-----\n"}
+        self.write({**secrets, "conf/plain": "", ".git/HEAD": ""})
+        (self.home / "conf/link").symlink_to("../app.keys/operator.key_secret")
+        for _ in range(2):
+            said = self.deploy("kvs", include=["."])
+            self.assert_copied(["conf/plain"])
+            self.assertIn(": app.keys, conf/.env, conf/link, conf/secrets.env, conf/tls.pem\n",
+                          said)
+        self.assertIn("conf/.env looks like a secret", self.deploy("kvs", include=["conf/.env"]))
+        self.assert_copied(["conf/.env"])
+
+    def test_what_cannot_be_included_is_refused(self):
+        self.write({"app.keys/a": "", "environment": "", ".venv/pyvenv.cfg": "", "loop/a": ""})
+        (self.home / "loop/back").symlink_to(".")
+        os.mkfifo(self.home / "pipe")
+        for name in "app.keys", "environment", ".venv", "loop", "pipe", "missing":
+            self.assertIn(f"cannot deploy {name}", self.deploy("kvs", status=1, include=[name]))
+        self.assertFalse((self.home / "out").exists())
+
+    def test_deploying_again_deletes_the_previous_release_and_nothing_else(self):
+        self.write({"data/a/b": "", "data/c": ""})
+        self.deploy("kvs", include=["data"])
+        shutil.rmtree(self.home / "data")
+        self.write({"data/a": "", "data/c/d": "", "out/a/etc/mine": "", "out/notes": ""})
+        self.assertRegex(self.deploy("kvs", include=["data"]),
+                         "ignores .*: project/out/a/etc/mine\n")
+        self.assert_copied(["data/a", "data/c/d", "mine"])
+        self.assertTrue((self.home / "out/notes").exists())
+
+    @needs_yaml
+    def test_pods_get_the_secret_of_the_operator_but_no_setup(self):
+        self.write({"run": ""})
+        (self.home / "run").chmod(0o755)
+        said = self.deploy("kvs", "kubernetes", top={"secrets": ["KEY"]}, include=["run"],
+                           setup="x")
+        self.assertIn("does not run in pods", said)
+        objects = objects_in(self.home / "out")
+        pod = objects["StatefulSet", "app-a"]["spec"]["template"]["spec"]
+        name, = re.findall(r"kubectl create secret generic (\S+)", said)
+        self.assertEqual(pod["containers"][0]["envFrom"],
+                         [{"secretRef": {"name": name, "optional": True}}])
+        self.assertNotIn(("Secret", name), objects)
+        self.assertEqual(pod["volumes"][1]["projected"]["sources"][-1]["configMap"]["items"],
+                         [{"key": "run", "path": "run", "mode": 0o550}])
+
+
+if __name__ == "__main__":
+    unittest.main()

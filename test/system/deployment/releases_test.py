@@ -1,0 +1,208 @@
+"""Runs install.sh on a private /etc, and boxes from what it has installed."""
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+
+from support import ROOT, TIMEOUT, has_feature, isolate, skip, wait_until
+from support.processes import processes_with
+from support.service import Service
+
+ETC = pathlib.Path("/etc/ovid/app-a")
+RELEASES = ETC / "ovid-releases"
+CURRENT = RELEASES / "current"
+DROP_INS = pathlib.Path("/etc/systemd/system/ovid@app-a.service.d")
+PYTHON = '''import ovid
+class A(ovid.Entity):
+    @ovid.query
+    def get(self, expression: str) -> str:
+        import os, pathlib, sys, prices
+        here = pathlib.Path(__file__).parent
+        return str(eval(expression))
+'''
+SCRIPT = '''import * as ovid from "./ovid.mjs";
+import { readFileSync } from "node:fs";
+class A extends ovid.Entity {
+  static api = { get: ovid.query() };
+  get() { return "%s " + readFileSync(new URL("data", import.meta.url)); }
+}
+ovid.serve(import.meta.url, { entities: { A } });
+'''
+
+
+class Releases(unittest.TestCase):
+    def setUp(self):
+        for directory in "/etc/ovid", DROP_INS:
+            shutil.rmtree(directory, ignore_errors=True)
+        self.service = self.enterContext(Service(""))
+        self.home = self.service.directory
+        self.write({"app.py": PYTHON, "prices.py": "", ".bin/systemctl": "#!/bin/sh\n"})
+        (self.home / ".bin/systemctl").chmod(0o755)
+        self.environment = {**os.environ, "PATH": f"{self.home}/.bin:{os.environ['PATH']}"}
+
+    def write(self, files, directory=None):
+        for name, text in files.items():
+            path = (directory or self.home) / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+
+    def deploy(self, output="out", kind="python:app", top=None, **settings):
+        self.service.configure({
+            "name": "app", **(top or {}), "deploy": settings, "boxes": {"a": "127.0.0.1:5101"},
+            "agents": {"app": {"type": kind}}})
+        return self.service.check("deploy", self.service.file, "--to", "systemd", "-o", output)
+
+    def install(self, output="out", status=0):
+        result = subprocess.run(["sh", self.home / output / "a/install.sh"], text=True,
+                                capture_output=True, env=self.environment, timeout=TIMEOUT)
+        self.assertEqual(result.returncode, status, result)
+        return result.stdout + result.stderr
+
+    def start(self):
+        self.service.spawn("a", "run", ETC / "service.toml", "a")
+        self.service.wait_healthy()
+
+    def get(self, expression):
+        return self.service.check("call", self.service.file, "app", "A/1/get",
+                                  f'{{"expression": "{expression}"}}').strip()[1:-1]
+
+    def releases(self):
+        return {each for each in RELEASES.iterdir() if each.is_dir() and each != CURRENT}
+
+    @unittest.skipUnless(shutil.which("node"), "node is not installed")
+    def test_a_running_box_keeps_its_release_while_others_are_pruned(self):
+        shutil.copy(ROOT / "src/js/ovid.mjs", self.home)
+        for number in range(6):
+            self.write({"app.mjs": SCRIPT % number, "data": f"data{number}"})
+            self.deploy(kind="worker:app.mjs", include=["data"])
+            self.assertIn("systemctl restart ovid@app-a.service", self.install())
+            if number == 0:
+                first = CURRENT.resolve()
+                self.start()
+                self.assertNotIn("systemctl restart", self.install())
+        self.assertEqual(len(self.releases()), 4)
+        workers = processes_with(str(first / "app.mjs"))
+        self.assertTrue(workers)
+        for worker in workers:
+            os.kill(worker, signal.SIGKILL)
+        wait_until(lambda: self.service.run("call", self.service.file, "app", "A/1/get").stdout
+                   == '"0 data0"\n', "a new worker of the first release")
+        self.service.kill("a")
+        self.install()
+        self.assertEqual(len(self.releases()), 3)
+        self.assertFalse(first.exists())
+
+    def test_setup_runs_once_without_secrets_and_python_runs_in_its_environment(self):
+        self.write({"secrets.env": "KEY=hidden\n"}, ETC)
+        (ETC / "secrets.env").chmod(0o600)
+        self.environment["KEY"] = self.service.environment["KEY"] = "hidden"
+        said = self.deploy(top={"secrets": ["KEY"]}, setup=(
+            "python3 -m venv --without-pip .venv; env >seen; cat ../../secrets.env >>seen || true; "
+            "cd .venv/lib/*/site-packages; echo 'NAME = 7' >library.py; echo made"))
+        self.assertIn("/etc/ovid/app-BOX/secrets.env", said)
+        self.assertIn("made", self.install())
+        self.assertNotIn("made", self.install())
+        self.assertNotIn("hidden", (CURRENT / "seen").read_text())
+        self.assertEqual((ETC / "secrets.env").stat().st_mode & 0o777, 0o600)
+        self.assertEqual({each.lstat().st_uid for each in ETC.rglob("*")}, {0})
+        self.assertIn("\nMemoryDenyWriteExecute=no\n", (DROP_INS / "code.conf").read_text())
+        self.start()
+        self.assertEqual(self.get("__import__('library').NAME"), "7")
+        self.assertEqual(self.get("sys.prefix"), str(CURRENT.resolve() / ".venv"))
+
+    def test_workers_run_in_the_environment_that_the_operator_names(self):
+        shared = self.home / ".shared"
+        subprocess.run(["/usr/bin/python3", "-m", "venv", "--without-pip", shared], check=True)
+        self.deploy()
+        self.install()
+        self.service.environment["VIRTUAL_ENV"] = str(shared)
+        self.start()
+        self.assertEqual(self.get("sys.prefix"), str(shared))
+
+    def test_a_failed_install_changes_nothing_and_an_older_output_goes_back(self):
+        self.deploy("old")
+        self.install("old")
+        first, text = CURRENT.resolve(), (ETC / "service.toml").read_text()
+        self.deploy(setup="false; touch done")
+        self.assertIn("setup has failed", self.install(status=1))
+        self.assertEqual(self.releases(), {first})
+        self.deploy(setup="touch begun; sleep 60")
+        with subprocess.Popen(["sh", self.home / "out/a/install.sh"], env=self.environment,
+                              start_new_session=True) as script:
+            wait_until(lambda: list(RELEASES.glob("*/begun")), "the setup")
+            self.assertIn("another install.sh", self.install("old", status=1))
+            os.killpg(script.pid, signal.SIGKILL)
+        (self.home / "out/a/etc/prices.py").unlink()
+        self.assertIn("incomplete", self.install(status=1))
+        self.assertEqual((CURRENT.resolve(), (ETC / "service.toml").read_text()), (first, text))
+        self.deploy(setup="true")
+        self.install()
+        self.assertNotEqual(CURRENT.resolve(), first)
+        self.assertEqual(len(self.releases()), 2)
+        self.install("old")
+        self.assertEqual((CURRENT.resolve(), (ETC / "service.toml").read_text()), (first, text))
+
+    def test_a_release_has_exactly_its_files_whatever_their_names(self):
+        names = ["-", "-r f", "a'b\"c $(d) `e` \\n*", "line\nbreak", "\N{EURO SIGN}/{}", "run"]
+        self.write({f"data/{name}": name for name in names})
+        (self.home / "data/run").chmod(0o755)
+        self.deploy(include=["./data/"])
+        self.write({"out/a/etc/prices/__init__.py": "# left by an earlier scp"})
+        self.assertIn("./prices/__init__.py", self.install())
+        self.assertCountEqual(os.listdir(CURRENT),
+                              [".ovid-installed", "app.py", "prices.py", "data"])
+        for name in names:
+            path = CURRENT / "data" / name
+            self.assertEqual((path.read_text(), path.stat().st_mode & 0o777, path.group()),
+                             (name, 0o750 if name == "run" else 0o640, "ovid"))
+
+    def test_a_host_of_the_previous_release_keeps_what_its_operator_has_added(self):
+        self.write({"environment": "BOX=a\nMINE=1\n", "app.py": PYTHON, "old.token": "t",
+                    "prices/__init__.py": "NAME = 'stale'", "gone.py": "", "tables/tax": "19",
+                    "lib/mine.py": "", "lib/rates": "3"}, ETC)
+        self.write({"prices.py": "NAME = 'new'"})
+        self.deploy()
+        self.assertRegex(self.install(), r"does not use .* gone.py lib/mine.py prices/__init__.py")
+        self.install()
+        self.assertRegex((ETC / "environment").read_text(),
+                         r"\A# .*secrets.env.*\nBOX=a\nMINE=1\n\Z")
+        self.assertTrue((ETC / "old.token").exists())
+        self.start()
+        self.assertEqual(self.get("prices.NAME + (here / 'tables/tax').read_text() + "
+                                  "(here / 'lib/rates').read_text()"), "new193")
+        self.assertEqual(self.get("(here / 'gone.py').exists()"), "False")
+        self.service.kill("a")
+        self.write({"environment": "BOX=a\n"}, ETC)  # as the install.sh of 0.5.0 does
+        self.start()
+        self.assertEqual(self.get("prices.NAME"), "stale")
+
+    def test_a_program_that_the_operator_has_installed_runs_unless_the_release_has_it(self):
+        self.write({"node.py": "#!/bin/sh\n"})
+        (self.home / "node.py").chmod(0o755)
+        self.deploy(kind="exec:./node.py", setup="true")
+        self.install()
+        self.assertIn(f"{ETC}/node.py", self.service.run("check", ETC / "service.toml").stderr)
+        shutil.copy(self.home / "node.py", ETC)
+        self.service.check("check", ETC / "service.toml")
+        (ETC / "node.py").chmod(0o644)
+        self.deploy(kind="exec:./node.py", include=["node.py"])
+        self.install()
+        self.service.check("check", ETC / "service.toml")
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0 or not has_feature("python"):
+        skip("needs root and the feature python")
+    isolate(as_root=True)
+    with tempfile.TemporaryDirectory() as layers:
+        for each in "upper", "work":
+            os.mkdir(f"{layers}/{each}")
+        options = f"lowerdir=/etc,upperdir={layers}/upper,workdir={layers}/work"
+        if subprocess.run(["mount", "-t", "overlay", "overlay", "/etc", "-o", options]).returncode:
+            skip("cannot mount an overlay")
+        subprocess.run("id ovid || useradd --system --user-group --no-log-init ovid",
+                       shell=True, check=True, capture_output=True)
+        unittest.main()
