@@ -59,13 +59,15 @@ std::string parked_work(std::uint64_t events, std::uint64_t tasks) {
   return tasks == 0 ? of_events : events == 0 ? of_tasks : of_events + " and " + of_tasks;
 }
 
-void review_applications(const GridHealth& health, base::Duration unix_now, rpc::Errors& problems,
+void review_applications(const GridHealth& health, base::Duration unix_now, Problems& problems,
                          rpc::Errors& warnings) {
   for (const auto& [agent, spec] : health.layout.spec.agents) {
     if (awaits_resumption(health.layout, agent))
-      problems.push_back(fmt::format(
-          "{0} is paused since its restore; inspect it, and then run `ovid resume FILE {0}`",
-          agent));
+      problems.push_back(
+          {{ProblemKind::Paused, {}, agent},
+           fmt::format(
+               "{0} is paused since its restore; inspect it, and then run `ovid resume FILE {0}`",
+               agent)});
     std::uint64_t events = 0;
     std::uint64_t tasks = 0;
     std::int64_t task_age = 0;
@@ -78,8 +80,11 @@ void review_applications(const GridHealth& health, base::Duration unix_now, rpc:
     }
     // These are warnings, because their remedy may be a rollout that waits for a healthy grid.
     if (events + tasks > 0)
-      warnings.push_back(fmt::format("{0} has {1}; see `ovid entities FILE {0} parked`", agent,
-                                     parked_work(events, tasks)));
+      problems.push_back({.id = {ProblemKind::Parked, {}, agent},
+                          .text = fmt::format("{0} has {1}; see `ovid entities FILE {0} parked`",
+                                              agent, parked_work(events, tasks)),
+                          .is_warning = true,
+                          .count = events + tasks});
     if (task_age >= kOldTaskSeconds)
       warnings.push_back(
           fmt::format("a task of {0} has been open for {1} s; see `ovid entities FILE {0} tasks`",

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "operator/problems.hpp"
 #include "operator/session.hpp"
 
 namespace ovid::app {
@@ -24,7 +25,7 @@ std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Durat
 std::string parked_work(std::uint64_t events, std::uint64_t tasks);
 
 /// Adds what needs an operator's attention. A remedy has the word FILE for the service file.
-void review_applications(const GridHealth& health, base::Duration unix_now, rpc::Errors& problems,
+void review_applications(const GridHealth& health, base::Duration unix_now, Problems& problems,
                          rpc::Errors& warnings);
 
 /// Makes each shard refuse deliveries and acknowledgements for this long, through calls at `box`. A

@@ -102,15 +102,16 @@ Capacities capacities_of(const GridHealth& health, cluster::GroupId group) {
   return capacities_of(health.layout, group, *cluster::status_of(health.reports, *leader, group));
 }
 
-void review_capacities(const GridHealth& health, rpc::Errors& problems, rpc::Errors& warnings) {
+void review_capacities(const GridHealth& health, Problems& problems, rpc::Errors& warnings) {
   for (const auto& [group, plan] : health.layout.groups) {
     const std::string shard = health.layout.group_name(group);
     const bool is_keyed = is_application(health.layout, plan.agent);
     const auto status = keyed_status(health, group).value_or(cluster::KeyedStatus{});
     for (const std::string& name : status.exhausted)
-      problems.push_back(fmt::format("{} has reached its {}, and will {}; {}", shard, name,
-                                     effect_of(name, is_keyed),
-                                     remedy_for(name, status, plan.agent)));
+      problems.push_back(
+          {{ProblemKind::Capacity, {}, plan.agent, fmt::format("{} {}", shard, name)},
+           fmt::format("{} has reached its {}, and will {}; {}", shard, name,
+                       effect_of(name, is_keyed), remedy_for(name, status, plan.agent))});
     for (const auto& [name, use] : capacities_of(health, group)) {
       const std::uint64_t percent = use.bytes * 100 / std::max<std::uint64_t>(use.limit, 1);
       if (percent < kCapacityWarningPercent || std::ranges::count(status.exhausted, name) > 0)

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/health.hpp"
+#include "operator/problems.hpp"
 
 namespace ovid::app {
 
@@ -22,7 +23,7 @@ Capacities capacities_of(const GridHealth& health, cluster::GroupId group);
 
 /// Adds a problem for each capacity that a shard of an application has reached, and a warning for
 /// each other capacity of which a shard uses 80 % or more.
-void review_capacities(const GridHealth& health, rpc::Errors& problems, rpc::Errors& warnings);
+void review_capacities(const GridHealth& health, Problems& problems, rpc::Errors& warnings);
 /// Returns a warning for each capacity that a shard would exceed after the change. It assumes that
 /// the data of a shard is spread evenly over its slots.
 std::vector<std::string> exceeded_capacities(const GridHealth& health,

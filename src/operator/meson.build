@@ -10,6 +10,7 @@ operator_files = files(
   'operator_server.cpp',
   'requests.cpp',
   'restore.cpp',
+  'rollout.cpp',
   'session.cpp',
   'sizes.cpp',
 )

@@ -119,6 +119,7 @@ std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
                            box.warnings};
   for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
   if (host_.traffic) reply.traffic = host_.traffic();
+  reply.workers = box.workers;
   return rpc::success<rpc::Status>(std::move(reply));
 }
 

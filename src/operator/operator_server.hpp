@@ -26,6 +26,7 @@ class OperatorServer {
     rpc::Errors warnings{};
     bool serves = true;    ///< despite the problems
     bool forwards = true;  ///< calls; if not, the first problem is the reason
+    std::map<std::string, std::string> workers{};  ///< see rpc::Status::Reply::workers
   };
   struct Host {
     std::string service;

@@ -61,10 +61,12 @@ struct Status {
     Errors warnings{};  ///< do not make it unhealthy
     std::map<cluster::GroupId, std::uint64_t> reads{};  ///< see GroupMetrics::reads
     entities::Traffic traffic{};
+    /// For each problem or warning about a worker that cannot start, the name of that worker.
+    std::map<std::string, std::string> workers{};
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
-    static auto added(auto& self) { return std::tie(self.reads, self.traffic); }
+    static auto added(auto& self) { return std::tie(self.reads, self.traffic, self.workers); }
   };
   static auto fields(auto&) { return std::tie(); }
 };

@@ -126,14 +126,16 @@ void BoxWorkers::stop() {
 }
 
 void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
-                        std::vector<std::string>& warnings) const {
+                        std::vector<std::string>& warnings,
+                        std::map<std::string, std::string>& workers) const {
   const auto add = [&](const Restarts& restarts, const char* role, const std::string& name,
                        bool is_needed) {
     const std::string& obstacle = restarts.obstacle();
     if (obstacle.empty() && (restarts.has_started() || !is_booting_)) return;
-    (restarts.has_started() && !is_needed ? warnings : problems)
-        .push_back(fmt::format("the {} worker of {} {}", role, name,
-                               obstacle.empty() ? "is starting" : obstacle));
+    const std::string text = fmt::format("the {} worker of {} {}", role, name,
+                                         obstacle.empty() ? "is starting" : obstacle);
+    (restarts.has_started() && !is_needed ? warnings : problems).push_back(text);
+    workers[text] = fmt::format("{} worker of {}", role, name);
   };
   for (const auto& [key, worker] : handlers_) {
     add(worker->restarts(), "handler", program_of(key.second), led_types.contains(key.second));

@@ -50,8 +50,10 @@ class BoxWorkers final : public net::Source {
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
   /// again is only a warning, since the rollout of changed files is its remedy.
   /// But if the box still leads a shard of a type whose handlers it cannot run, that shard is down.
+  /// `workers` gets the name of the worker for each such text.
   void report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
-              std::vector<std::string>& warnings) const;
+              std::vector<std::string>& warnings,
+              std::map<std::string, std::string>& workers) const;
 
  private:
   using Key = std::pair<std::string, std::string>;  // the name and the type of an agent

@@ -383,8 +383,10 @@ OperatorServer::Condition ServiceBox::condition() const {
         agent != layout.spec.agents.end() &&
         cluster::leader_of(parts_.supervisor.reports(), group) == number())
       led_types.insert(agent->second.type);
-  parts_.workers.report(led_types, problems, warnings);
-  return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size()};
+  std::map<std::string, std::string> workers;
+  parts_.workers.report(led_types, problems, warnings, workers);
+  return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size(),
+          true, workers};
 }
 
 }  // namespace ovid::app

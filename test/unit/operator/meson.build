@@ -1,1 +1,1 @@
-unit_entities += files('method_health_test.cpp')
+unit_entities += files('method_health_test.cpp', 'rollout_test.cpp')

@@ -18,6 +18,7 @@ app_commands_operate_files = files(
   'restore_command.cpp',
   'restore_source.cpp',
   'resume_command.cpp',
+  'rollout_status.cpp',
   'status_command.cpp',
   'status_page.cpp',
   'status_report.cpp',

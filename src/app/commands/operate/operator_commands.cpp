@@ -12,6 +12,7 @@
 #include "app/commands/operate/entities_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/resume_command.hpp"
+#include "app/commands/operate/rollout_status.hpp"
 #include "app/commands/operate/status_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
 #include "core/base/cannot_start.hpp"
@@ -118,6 +119,19 @@ void declare_status(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--serve", options.serve, "serve a live, read-only page for a browser");
   add_integer(command, "--port", options.port, 0, 65535, "port of --serve, on 127.0.0.1")
       .shown_default("any free one");
+  add_text(command, "--baseline", "FILE", options.baseline,
+           "an earlier output of --json; fail only for problems that are new since then");
+  add_real(command, "--settle", options.settle_seconds, 0, kOperatorSecondsMax,
+           "with --baseline: seconds for which no new problem may appear");
+  add(command, "--rollout", "plan|watch|report",
+      take_choice(options.rollout, {{"plan", RolloutQuery::Plan},
+                                    {"watch", RolloutQuery::Watch},
+                                    {"report", RolloutQuery::Report}}),
+      "for rollout.sh: compare the grid with the file and its code");
+  add_texts(command, "--restarted", "BOX", options.restarted,
+            "with --rollout watch: these boxes must run that code, and have caught up");
+  add_text(command, "--stopping", "BOX", options.stopping,
+           "with --rollout watch: no majority may depend on this box");
 }
 
 void declare_apply(CLI::App& command, OperatorOptions& options) {
@@ -156,6 +170,7 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
            "leave out a logged call that kills or hangs a kvs; `ovid status` names it");
   add_flag(command, "--dry-run", options.dry_run,
            "start the agent from the source here, check a running grid, and change nothing");
+  add_flag(command, "--offline", options.offline, "with --dry-run: do not check a running grid");
 }
 
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
@@ -165,6 +180,8 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
   if (options.serve && (options.json || options.wait_seconds > 0 || !options.box.empty()))
     return "--serve excludes --json, --wait and --box";
   if (!options.serve && options.port != 0) return "--port needs --serve";
+  if (options.offline && !options.dry_run) return "--offline needs --dry-run";
+  if (std::string error = rollout_usage_error(options); !error.empty()) return error;
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
   for (std::string_view names = options.skip_call; !names.empty();) {
     const auto [name, rest] = base::halves_of(names, ',');

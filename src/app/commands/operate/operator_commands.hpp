@@ -14,6 +14,7 @@
 namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
+enum class RolloutQuery : std::uint8_t { None, Plan, Watch, Report };
 enum class EntitiesAction : std::uint8_t {
   Keys,
   Show,
@@ -59,6 +60,11 @@ struct OperatorOptions {
   ProbeKind probe = ProbeKind::None;
   bool serve = false;
   int port = 0;
+  std::string baseline{};
+  double settle_seconds = 0;
+  RolloutQuery rollout = RolloutQuery::None;
+  std::vector<std::string> restarted{};
+  std::string stopping{};
   // backup and restore
   std::string output{};
   std::vector<std::string> sources{};
@@ -72,6 +78,7 @@ struct OperatorOptions {
   bool delete_data = false;
   bool abort = false;
   bool salvage = false;
+  bool offline = false;
 };
 
 void declare_call(CLI::App& command, OperatorOptions& options);

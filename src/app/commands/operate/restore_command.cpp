@@ -101,7 +101,7 @@ bool has_run_scripts(const std::vector<cluster::Image>& images) {
 int run_restore(const OperatorOptions& options) {
   RestoreOrder order = read_sources(options);
   if (options.dry_run) {
-    rehearse_with_grid(std::move(order), options);
+    if (!options.offline) rehearse_with_grid(std::move(order), options);
     return 0;
   }
   std::string summary;

@@ -1,11 +1,14 @@
 #include "app/commands/operate/status_command.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
+#include "app/commands/operate/rollout_status.hpp"
 #include "app/commands/operate/status_page.hpp"
 #include "app/commands/operate/status_report.hpp"
 #include "cli/results.hpp"
@@ -82,6 +85,8 @@ void print_status(const StatusJson& status, const OperatorOptions& options) {
     advise(fmt::format("  {}\n", status_cell(problem)));
   for (const StatusJson& warning : status["warnings"])
     advise(fmt::format("warning: {}\n", status_cell(warning)));
+  for (const StatusJson& problem : status.value("new_problems", StatusJson::array()))
+    advise(fmt::format("new since the baseline: {}\n", status_cell(problem)));
   if (!status["change"].is_null())
     advise(fmt::format("change in progress: {}\n", status_cell(status["change"])));
   for (const std::string& note : status_notes(status)) advise(note + "\n");
@@ -120,19 +125,26 @@ int run_status(const OperatorOptions& options) {
   GridClient grid(options.file, options.key);
   const base::Time deadline = net::now() + from_seconds(options.wait_seconds);
   if (!options.box.empty()) return probe_box(grid, options, deadline);
-  const auto survey = [&] {
-    return status_report(grid, grid.survey(kStatusTimeout), options).json;
-  };
-  StatusJson status = survey();
-  while (!status["problems"].empty() && net::now() < deadline) {
-    std::this_thread::sleep_for(kGridPollInterval);
-    status = survey();
+  if (options.rollout != RolloutQuery::None) return answer_rollout(grid, options);
+  std::optional<RolloutWatch> watch;
+  if (!options.baseline.empty()) watch.emplace(watch_goal(grid, options));
+  StatusJson status;
+  auto verdict = RolloutWatch::Verdict::Pending;
+  for (;; std::this_thread::sleep_for(kGridPollInterval)) {
+    const Survey survey = grid.survey(kStatusTimeout);
+    StatusReport report = status_report(grid, survey, options);
+    status = std::move(report.json);
+    if (watch) verdict = watch->review(survey, report.problems, net::now());
+    if (watch ? verdict != RolloutWatch::Verdict::Pending
+              : status["problems"].empty() || net::now() >= deadline)
+      break;
   }
+  if (watch) status["new_problems"] = watch->objections();
   if (options.json)
     print_result(status.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
   else
     print_status(status, options);
-  return status["problems"].empty() ? 0 : 1;
+  return status[watch ? "new_problems" : "problems"].empty() ? 0 : 1;
 }
 
 }  // namespace ovid::app

@@ -9,11 +9,13 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/operate/method_report.hpp"
+#include "app/commands/operate/rollout_status.hpp"
 #include "cluster/layout/agent_versions.hpp"
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/upgrade.hpp"
 #include "config/box_reader.hpp"
 #include "config/topology.hpp"
+#include "core/base/shown.hpp"
 #include "operator/applications.hpp"
 #include "operator/capacities.hpp"
 #include "os/invocation.hpp"
@@ -27,12 +29,14 @@ constexpr const char* kFailingCodeRemedy =
 
 struct StatusProblems {
   std::string file;  // the service file
-  rpc::Errors texts{};
-  Remedies remedies{};
+  Problems all{};
+  Remedies remedies{};  // of disks, which may cause a problem or a warning
 
-  void add(const std::string& text, const std::string& remedy = "") {
-    texts.push_back(text);
-    if (!remedy.empty()) remedies[text] = remedy;
+  void add(ProblemId id, const std::string& text, const std::string& remedy = "") {
+    all.push_back({std::move(id), text, remedy});
+  }
+  void warn(ProblemId id, const std::string& text) {
+    all.push_back({std::move(id), text, {}, true});
   }
   std::string start_remedy(const std::string& box) const {
     return fmt::format(
@@ -41,14 +45,38 @@ struct StatusProblems {
   }
 };
 
+/// A box of version 0.5.0 names no worker, so all its problems have one identity.
+void add_own_problems(const std::string& box, const rpc::Status::Reply& reply,
+                      StatusProblems& problems) {
+  for (const std::string& problem : reply.problems) {
+    const auto worker = reply.workers.find(problem);
+    problems.add(worker == reply.workers.end()
+                     ? ProblemId{ProblemKind::Box, box}
+                     : ProblemId{ProblemKind::Worker, box, {}, worker->second},
+                 fmt::format("box {}: {}", box, problem));
+  }
+  for (const std::string& warning : reply.warnings)
+    if (const auto worker = reply.workers.find(warning); worker != reply.workers.end())
+      problems.warn({ProblemKind::Worker, box, {}, worker->second},
+                    fmt::format("box {}: {}", box, base::on_one_line(warning)));
+}
+
+ProblemId group_problem(ProblemKind kind, const cluster::Layout& layout, cluster::GroupId group,
+                        const std::string& box = "") {
+  return {kind, box, layout.groups.at(group).agent, layout.group_name(group)};
+}
+
 StatusJson box_status(const Survey& survey, const net::Member& box, StatusProblems& problems) {
   const auto found = survey.replies.find(box.name);
-  const auto report = [&](const std::string& problem, const std::string& remedy = "") {
-    problems.add(fmt::format("box {}: {}", box.name, problem), remedy);
+  const auto report = [&](const std::string& problem, const std::string& remedy) {
+    problems.add(
+        {found == survey.replies.end() ? ProblemKind::Unreachable : ProblemKind::Disconnected,
+         box.name},
+        fmt::format("box {}: {}", box.name, problem), remedy);
   };
   if (found != survey.replies.end()) {
     const rpc::Status::Reply& reply = found->second;
-    for (const std::string& problem : reply.problems) report(problem);
+    add_own_problems(box.name, reply, problems);
     std::vector<std::string> unconnected;
     for (const auto& [peer, number] : survey.layout.spec.boxes)
       if (survey.replies.contains(peer) && !reply.reports.contains(number))
@@ -92,6 +120,8 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
   if (cluster::leader_of(health.reports, group) == box) role = "leader";
   if (up && (!voting || !replica.problem.empty()))
     problems.add(
+        group_problem(voting ? ProblemKind::Replica : ProblemKind::NotVoting, health.layout, group,
+                      health.layout.box_name(box)),
         fmt::format("{} on {}: {}", health.layout.group_name(group), health.layout.box_name(box),
                     replica.problem.empty() ? "not voting" : replica.problem),
         replica.problem.empty() ? "Wait until it has copied the state from the leader, and stop no "
@@ -145,10 +175,12 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group,
   const cluster::GroupPlan& plan = health.layout.groups.at(group);
   const auto* latest = cluster::most_advanced(health.reports, group);
   const auto leader = cluster::leader_of(health.reports, group);
-  if (const std::string outage = health.group_outage(group); !outage.empty()) problems.add(outage);
+  if (const std::string outage = health.group_outage(group); !outage.empty())
+    problems.add(group_problem(ProblemKind::Outage, health.layout, group), outage);
   const std::string failure = health.agent_failure(group);
   if (!failure.empty())
-    problems.add(health.layout.group_name(group) + " " + failure, kFailingCodeRemedy);
+    problems.add(group_problem(ProblemKind::Agent, health.layout, group),
+                 health.layout.group_name(group) + " " + failure, kFailingCodeRemedy);
   const auto max_version = health.layout.max_version(plan.agent);
   std::set<cluster::BoxNumber> boxes(plan.boxes.begin(), plan.boxes.end());
   if (latest)
@@ -179,13 +211,14 @@ void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
         warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
 }
 
-StatusJson report_methods(const Survey& survey, StatusProblems& problems, rpc::Errors& warnings) {
+StatusJson report_methods(const Survey& survey, StatusProblems& problems) {
   const std::vector<MethodHealth> methods = review_methods(survey);
   for (const MethodHealth& each : methods)
     if (each.is_problem())
-      problems.add(complaint_about(each), kFailingCodeRemedy);
+      problems.add({ProblemKind::Method, {}, each.agent, each.method}, complaint_about(each),
+                   kFailingCodeRemedy);
     else if (each.state != MethodHealth::State::Working)
-      warnings.push_back(complaint_about(each));
+      problems.warn({ProblemKind::Method, {}, each.agent, each.method}, complaint_about(each));
   return methods_status(methods);
 }
 
@@ -193,10 +226,11 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   const cluster::Layout& layout = survey.layout;
   const bool founded = layout.grid != 0;
   if (!founded)
-    problems.add(survey.obstacle(), survey.key_rejected_by.empty()
-                                        ? "Start all boxes, from the same file. If they run, `ovid "
-                                          "doctor` examines the connections."
-                                        : kKeyRemedy);
+    problems.add({ProblemKind::Unfounded}, survey.obstacle(),
+                 survey.key_rejected_by.empty()
+                     ? "Start all boxes, from the same file. If they run, `ovid doctor` examines "
+                       "the connections."
+                     : kKeyRemedy);
   StatusJson boxes = StatusJson::array();
   for (const auto& [name, box] : grid.boxes())
     if (!founded || layout.spec.boxes.contains(name))
@@ -205,7 +239,10 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const auto& [number, report] : survey.reports) {
     if (report.disk == cluster::DiskHealth::Healthy) continue;
     const std::string text = fmt::format("box {}: {}", report.box, text_of(report.disk));
-    (report.disk == cluster::DiskHealth::Blocked ? problems.texts : warnings).push_back(text);
+    if (report.disk == cluster::DiskHealth::Blocked)
+      problems.add({ProblemKind::Disk, report.box}, text);
+    else
+      warnings.push_back(text);
     problems.remedies[text] = "Check `dmesg` and the other users of the disk, or replace the box.";
   }
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
@@ -213,21 +250,28 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
     warnings.push_back(each);
   add_replica_warnings(survey, warnings);
   for (const auto& [agent, spec] : layout.spec.agents)
-    if (std::string pause = survey.health().agent_pause(agent); !pause.empty()) problems.add(pause);
-  review_applications(survey.health(), wall_clock(), problems.texts, warnings);
-  review_capacities(survey.health(), problems.texts, warnings);
+    if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
+      problems.add({ProblemKind::Paused, {}, agent}, pause);
+  review_applications(survey.health(), wall_clock(), problems.all, warnings);
+  review_capacities(survey.health(), problems.all, warnings);
   StatusJson groups = StatusJson::array();
   for (const auto& [group, plan] : layout.groups)
     groups.push_back(group_status(survey.health(), group, problems));
   for (const std::string& each : cluster::version_problems(layout, survey.reports))
-    problems.add(each);
+    problems.add({ProblemKind::Version}, each);
   for (const std::string& each :
        cluster::version_warnings(layout, survey.reports, config::kStoreProtocol))
     warnings.push_back(each);
-  const StatusJson methods = report_methods(survey, problems, warnings);
+  const StatusJson methods = report_methods(survey, problems);
+  rpc::Errors texts;
+  for (const Problem& each : problems.all)
+    if (!each.is_warning)
+      texts.push_back(each.text);
+    else if (std::ranges::count(warnings, each.text) == 0)
+      warnings.push_back(each.text);
   return {
       {"name", grid.service().name},
-      {"healthy", problems.texts.empty()},
+      {"healthy", texts.empty()},
       {"founded", founded},
       {"revision", layout.revision},
       {"level", founded ? StatusJson(layout.level) : StatusJson()},
@@ -239,8 +283,9 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
        founded && layout.earlier_files.empty() && layout.spec.file == grid.service().text},
       {"change",
        layout.change ? StatusJson(cluster::progress_of(layout, survey.reports)) : StatusJson()},
-      {"problems", problems.texts},
+      {"problems", texts},
       {"warnings", warnings},
+      {"baseline", baseline_json(baseline_of(survey, problems.all))},
       {"boxes", boxes},
       {"groups", groups},
       {"methods", methods},
@@ -255,6 +300,9 @@ StatusReport status_report(const GridClient& grid, const Survey& survey,
   StatusReport report;
   report.json = grid_status(grid, survey, problems);
   report.remedies = std::move(problems.remedies);
+  for (const Problem& each : problems.all)
+    if (!each.remedy.empty()) report.remedies[each.text] = each.remedy;
+  report.problems = std::move(problems.all);
   return report;
 }
 

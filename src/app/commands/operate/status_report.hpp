@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "app/commands/operate/operator_commands.hpp"
+#include "operator/problems.hpp"
 #include "server/service/grid_client.hpp"
 
 namespace ovid::app {
@@ -20,6 +21,7 @@ using Remedies = std::map<std::string, std::string>;
 struct StatusReport {
   StatusJson json;  ///< of `ovid status --json`
   Remedies remedies;
+  Problems problems;
 };
 StatusReport status_report(const GridClient& grid, const Survey& survey,
                            const OperatorOptions& options);
