@@ -7,15 +7,29 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 import unittest
 
-from guide import BOXES, STORE
-from manifests import files_of, needs_yaml, objects_in
+from guide import BOXES, BUILD, STORE
+from machines import script
+from manifests import files_of, needs_yaml, objects_in, yaml
 from support import ROOT, TIMEOUT, isolate, wait_until
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.hosts import Hosts, require_hosts
 from support.service import SERVICE, Service
+
+# The directory `pod` stands for the operator's pod. The test gets an empty line when the manifests
+# are applied, and the name of each pod that is deleted.
+KUBECTL = """ask() { echo "$1" >&"$CLUSTER" && read -r <&"$CLUSTER"; }
+case $* in
+create*) cat >pod.yaml ;;
+wait* | delete*-rollout-*) ;;
+exec*-rollout-*) while [ "$1" != -- ]; do shift; done; shift; cd pod && exec "$@" ;;
+apply*) ask "" ;;
+delete*) ask "${!#}" ;;
+*) exit 1 ;;
+esac"""
 
 
 class Commands(unittest.TestCase):
@@ -189,6 +203,53 @@ class Commands(unittest.TestCase):
         wait_until(lambda: self.probe("gamma", "readiness"), "readiness after a restart")
         self.service.processes["gamma"].send_signal(signal.SIGSTOP)
         self.assertFalse(self.probe("gamma", "liveness"))
+
+    def roll_out(self):
+        """Plays the cluster for kubectl's stand-in. Returns the boxes whose pods were deleted."""
+        script(self.home / "kubectl", KUBECTL)
+        (self.home / "pod").mkdir(exist_ok=True)
+        cluster, theirs = map(self.enterContext, socket.socketpair())
+        operator = self.service.machines[OPERATOR]
+        with operator.entered():
+            rollout = self.enterContext(subprocess.Popen(
+                [*operator.prefix, "bash", "out/rollout.sh", "--yes"], cwd=self.home,
+                pass_fds=[theirs.fileno()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                text=True,
+                env={**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}", "ROLLOUT_SETTLE": "0",
+                     "ROLLOUT_KUBECTL": "./kubectl", "CLUSTER": str(theirs.fileno())}))
+        theirs.close()
+        deleted = []
+        for request in self.enterContext(cluster.makefile()):
+            if box := request.strip().removeprefix("store-").removesuffix("-0"):
+                deleted.append(box)
+                self.service.stop(*{box} & self.service.processes.keys())
+                self.start_pod(box)
+            else:
+                for box in BOXES:
+                    self.project(box) if box in self.pods else self.start_pod(box)
+            cluster.sendall(b"\n")
+        output = rollout.communicate(timeout=TIMEOUT)[0]
+        self.assertEqual(rollout.returncode, 0, output)
+        return deleted
+
+    @needs_yaml
+    def test_the_rollout_script_replaces_one_pod_at_a_time_and_applies_the_file(self):
+        self.deploy_pods()
+        self.roll_out()
+        self.check_store()
+        settings = self.service.settings()
+        settings["agents"]["kv"]["shards"] = 2
+        self.update_manifests(settings)
+        self.service.kill("gamma")
+        self.assertEqual(self.roll_out(), ["gamma", "alpha", "beta"])
+        status = self.service.check("status", "out/service.toml", "--key", "store.keys")
+        self.assertIn("kv/shard2", status)
+        backup, = self.home.glob("store-backups/kv.*.backup")
+        self.service.check("restore", SERVICE, "kv", backup, "--dry-run", "--offline")
+        pod, = yaml.safe_load_all((self.home / "pod.yaml").read_text())
+        for key in ("image", "securityContext"):
+            self.assertEqual(pod["spec"]["containers"][0][key],
+                             self.pods["alpha"]["containers"][0][key])
 
 
 if __name__ == "__main__":

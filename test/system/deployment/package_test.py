@@ -8,15 +8,10 @@ import subprocess
 import unittest
 
 from guide import BOXES, BUILD, COMMANDS, STORE, prepared
+from machines import script
 from support import ROOT, isolate, wait_until
 from support.cluster import OPERATOR, Cluster
 from support.hosts import ETC, Hosts, require_hosts, with_mounts
-
-
-def script(path, text):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(f"#!/bin/bash\n{text}\n")
-    path.chmod(0o755)
 
 
 class Package(unittest.TestCase):
@@ -47,8 +42,10 @@ class Package(unittest.TestCase):
 
     def kill_box(self, root):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            print((root / "run/box.log").read_text())
-            os.kill(int((root / "run/box.pid").read_text()), signal.SIGKILL)
+            state = root / f"run/units/ovid@store-{root.name}.service"
+            print((state / "log").read_text())
+            (state / "stopping").touch()
+            os.kill(int((state / "pid").read_text()), signal.SIGKILL)
 
     def shell(self, commands):
         workstation = self.hosts.machines[-1]

@@ -13,6 +13,7 @@
 #include "app/commands/deploy/kubernetes.hpp"
 #include "app/commands/deploy/output_directory.hpp"
 #include "app/commands/deploy/project_files.hpp"
+#include "app/commands/deploy/rollout.hpp"
 #include "app/commands/deploy/systemd.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
@@ -234,9 +235,13 @@ int run_deploy(const DeployOptions& options) {
   Warnings warnings = caveats(service, options);
   Deployment deployment = deployment_of(service, options, warnings);
   deployment.service = deployed;
-  const DeployedFiles files = kubernetes
-                                  ? kubernetes_files(deployment, options.image, options.volume_gib)
-                                  : systemd_files(deployment);
+  DeployedFiles files = kubernetes ? kubernetes_files(deployment, options.image, options.volume_gib)
+                                   : systemd_files(deployment);
+  const std::string keys = options.key.empty() ? key_directory(service, options.file) : options.key;
+  const Workstation here{own_program_anywhere(), std::filesystem::absolute(options.file),
+                         std::filesystem::absolute(keys)};
+  files.merge(kubernetes ? kubernetes_rollout(deployment, here, options.image)
+                         : systemd_rollout(deployment, here));
   const std::string directory = options.output.empty()
                                     ? service.name + (kubernetes ? "-kubernetes" : "-systemd")
                                     : options.output;
@@ -254,6 +259,8 @@ int run_deploy(const DeployOptions& options) {
           : fmt::format(
                 "\nNext: copy {}/BOX to each box's host, and run `sudo sh BOX/install.sh` there\n",
                 shown));
+  print_result(fmt::format("Or let a script do that, and restart the boxes one by one: sh {}\n",
+                           base::on_one_line(shell_word(directory + "/rollout.sh"))));
   return 0;
 }
 

@@ -4,5 +4,6 @@ app_commands_deploy_files = files(
   'kubernetes.cpp',
   'output_directory.cpp',
   'project_files.cpp',
+  'rollout.cpp',
   'systemd.cpp',
 )
