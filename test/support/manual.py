@@ -28,7 +28,8 @@ def commands(session):
 
 
 def exit_status(quoted):
-    return int("violates an invariant" in quoted or ": INVALID" in quoted)
+    failures = ("violates an invariant", ": INVALID", "The rollout has stopped")
+    return int(any(each in quoted for each in failures))
 
 
 def matches(quoted, output):
@@ -41,11 +42,11 @@ class Shell(contextlib.ExitStack):
     """Closing it kills all that it has started. Only bash runs the slow commands; for those, zsh
     must just arrive at the same arguments."""
 
-    def __init__(self, name, directory, **options):
+    def __init__(self, name, directory, prefix=(), **options):
         super().__init__()
         self.runs_slow_commands = name == "bash"
         process = self.enter_context(subprocess.Popen(
-            STARTS[name], cwd=directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            [*prefix, *STARTS[name]], cwd=directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             start_new_session=True, **options))
         self.callback(os.killpg, process.pid, signal.SIGKILL)
         self.lines = Lines(process.stdin, process.stdout)

@@ -4,6 +4,10 @@ foreach name, suite : {'files': 'system', 'commands': 'system', 'project': 'syst
   test('deployment ' + name, python, args: ['-B', files(name + '_test.py')],
     env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
 endforeach
+foreach name, suite : {'Guide': 'system', 'Troubles': 'long'}
+  test('deployment rollout ' + name.to_lower(), python, args: ['-B', files('rollout_test.py'), name],
+    env: faults_env, depends: [ovid, emulator, python_package], suite: suite, timeout: 600)
+endforeach
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
   test('deployment lintian', python, args: ['-B', files('lintian_test.py')],
     env: faults_env, depends: [ovid, ovid_bench, libovid, python_package], suite: 'lint', timeout: 600)
