@@ -24,6 +24,7 @@
 #include "maelstrom/exec_kind.hpp"
 #include "os/invocation.hpp"
 #include "os/releases.hpp"
+#include "workers/code_files.hpp"
 
 namespace ovid::python {
 namespace {
@@ -79,7 +80,9 @@ void copy_environment_to_python() {
   copy.attr("update")(changed);
 }
 
-class Loader final : public app::Interpreter, public PythonLanguage {
+class Loader final : public app::Interpreter,
+                     public PythonLanguage,
+                     public workers::CodeFileSource {
  public:
   explicit Loader(const py::object& runtime)
       : PythonLanguage(hold(runtime)), runtime_(hold(runtime)) {
@@ -121,6 +124,11 @@ class Loader final : public app::Interpreter, public PythonLanguage {
     const py::object needs = runtime_->attr("needs")(type);
     return {needs.attr("packages").cast<std::set<std::string>>(),
             needs.attr("outside_files").cast<std::set<std::string>>()};
+  }
+
+  workers::CodeFiles loaded_files(const std::string& type) const override {
+    const Gil gil;
+    return runtime_->attr("loaded_files")(py::bytes(type)).cast<workers::CodeFiles>();
   }
 
   std::string shell_command() const override {

@@ -1,14 +1,19 @@
 """Lets a worker import an application just as its box did, even after the files have changed."""
+import base64
 import contextlib
 import importlib.machinery
 import json
 import os
 import pathlib
+import re
 import sys
+import zlib
 from collections.abc import Iterator
 
 from ._own_modules import KeptLoader, OwnModules, Snapshot, take_snapshot
 from ._source import Source, pinned
+
+_TEST_FILE = re.compile(r"(^|/)(tests?/|test_|conftest\.py)|_test\.py")
 
 
 class ImportRecord:
@@ -27,8 +32,8 @@ class ImportRecord:
         """Reads the modules that might be imported later. Only a box needs to take that time."""
         self._snapshot = take_snapshot(self._directory)
 
-    def pack(self, sources: dict[str, Source]) -> str:
-        """Returns text for `reproduced`, with these sources and those imported by name."""
+    def _with_imported(self, sources: dict[str, Source]) -> dict[str, Source]:
+        """Returns these sources, and the directory's modules that were imported by name."""
         sources = dict(sources)
         for name in sys.modules.keys() - self._earlier_modules - sources.keys():
             with contextlib.suppress(AttributeError, KeyError, OSError, TypeError):
@@ -37,6 +42,25 @@ class ImportRecord:
                         and "site-packages" not in path.parts
                         and vars(sys.modules[name])["__spec__"].name == name):
                     sources[name] = Source(path, path.read_bytes())
+        return sources
+
+    def reachable(self, sources: dict[str, Source]) -> list[Source]:
+        """Returns all sources that a worker gets and may import.
+
+        Code that imports by name may later want any module of the directory, except for tests.
+        """
+        found = list(self._with_imported(sources).values())
+        if any(b"import_module" in code or b"__import__" in code for _, code in found):
+            snapshot = self._snapshot or take_snapshot(self._directory)
+            found += (Source(pathlib.Path(self._directory, file),
+                             zlib.decompress(base64.b64decode(packed)))
+                      for file, packed in snapshot.files.items()
+                      if packed and not _TEST_FILE.search(file))
+        return found
+
+    def pack(self, sources: dict[str, Source]) -> str:
+        """Returns text for `reproduced`, with these sources and those imported by name."""
+        sources = self._with_imported(sources)
         return json.dumps([self._environment, self._working_directory,
                            {name: (str(path), code.decode("latin-1"))
                             for name, (path, code) in sources.items()}, self._snapshot])

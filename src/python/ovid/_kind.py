@@ -18,7 +18,7 @@ from ._handlers import Handlers
 from ._launch import MissingGuard
 from ._native import FIRST_CALL_PORT
 from ._peer import Directory
-from ._source import code_hash_of, version_of
+from ._source import hash_of, sources_of_class, version_of
 from ._step import Context
 from ._world import Invariant, is_lazy
 
@@ -144,7 +144,8 @@ class Kind:
             if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
         self.routes = dict(cls.routes)
         self.route_names = {number: name for name, number in cls.routes.items()}
-        self.code_hash = code_hash_of(cls)
+        self.sources = sources_of_class(cls)
+        self.code_hash = hash_of(self.sources)
         self.durable = bool(cls.durable)
         self.has_timers = cls.on_timer is not Agent.on_timer
         self.has_reads = cls.is_read_only is not Agent.is_read_only

@@ -108,6 +108,13 @@ class Runtime:
     def needs(self, name: str) -> Needs:
         return Needs(name.removeprefix("python:"), self._directory, self._library_path)
 
+    def loaded_files(self, raw_type: bytes) -> dict[bytes, bytes]:
+        name = raw_type.decode(errors="replace")
+        sources = [*self._kinds[name].sources.values()] if name in self._kinds else []
+        if application := self._applications.get(name):
+            sources = application.import_record.reachable(application.sources)
+        return {os.fsencode(os.path.normpath(path)): code for path, code in sources}
+
     def _log_once(self, text: str) -> None:
         if text not in self._logged:
             self._logged.add(text)

@@ -85,6 +85,6 @@ def hash_of(sources: dict[str, Source]) -> int:
     return zlib.crc32(b"\0".join(sources[name].code for name in sorted(sources))) or 1
 
 
-def code_hash_of(cls: type) -> int:
-    """Returns a hash of the modules of a class and of its base classes."""
-    return hash_of(sources_of(base.__module__ for base in cls.__mro__))
+def sources_of_class(cls: type) -> dict[str, Source]:
+    """Returns the modules of a class and of its base classes."""
+    return sources_of(base.__module__ for base in cls.__mro__)

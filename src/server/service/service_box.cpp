@@ -44,6 +44,13 @@ OperatorServer::Role operator_role(net::Role role) {
   return role == net::Role::Operator ? OperatorServer::Role::Operator : OperatorServer::Role::Box;
 }
 
+bool is_status_request(std::string_view body) {
+  constexpr std::size_t kStatusRequestBytesMax = 1024;
+  if (body.size() > kStatusRequestBytesMax) return false;
+  const auto request = cluster::decode<rpc::Request>(body);
+  return request && std::holds_alternative<rpc::Status>(request->command);
+}
+
 gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gateway) {
   return gateway_secrets(box.grid, gateway, {box.file, box.key});
 }
@@ -129,6 +136,7 @@ ServiceBox::ServiceBox(const Parts& parts)
       local_gateways_(name_, std::filesystem::path(parts.options.data) / name_,
                       parts.options.box.trust_local_keys),
       meters_(parts.options.box.kinds, parts.supervisor),
+      code_(parts.options.box.kinds, parts.options.box.file),
       gateways_({.loop = parts.loop,
                  .context = parts.context,
                  .calls = parts.supervisor.calls(),
@@ -170,6 +178,7 @@ ServiceBox::ServiceBox(const Parts& parts)
   parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));
   parts_.loop.add(*this);
   parts_.loop.add(parts_.workers);
+  parts_.loop.add(code_);
   parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error) {
     if (entities::CallMeter* meter = meters_.find(agent)) meter->record_timeout(event, error);
   });
@@ -177,6 +186,7 @@ ServiceBox::ServiceBox(const Parts& parts)
 
 ServiceBox::~ServiceBox() {
   parts_.workers.on_timeout({});
+  parts_.loop.remove(code_);
   parts_.loop.remove(parts_.workers);
   parts_.loop.remove(*this);
 }
@@ -185,6 +195,7 @@ void ServiceBox::serve(const net::OperatorRequest& request) {
   const auto respond = [this, to = request.reply_to](const std::string& response) {
     parts_.loop.respond(to, response);
   };
+  if (is_status_request(request.body)) code_.compare();
   operators_.handle(request.body,
                     {operator_role(request.role), request.reply_to.connection, respond});
 }
@@ -238,6 +249,7 @@ void ServiceBox::flush(base::Time now) {
   if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
   publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
   parts_.workers.follow(parts_.supervisor.layout().spec, name_);
+  code_.follow(parts_.supervisor.layout().spec, name_);
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
   update_gateways();
@@ -265,6 +277,7 @@ void ServiceBox::release_memory(base::Time now) {
 void ServiceBox::follow_layout() {
   const cluster::Layout& layout = parts_.supervisor.layout();
   parts_.workers.follow(layout.spec, name_);
+  code_.follow(layout.spec, name_);
   if (!layout.change) trim_due_ = net::now() + kServiceTick;
   const std::set<std::string> before = std::exchange(agents_, {});
   for (const auto& [name, agent] : layout.spec.agents) agents_.insert(name);
@@ -383,6 +396,7 @@ OperatorServer::Condition ServiceBox::condition() const {
         agent != layout.spec.agents.end() &&
         cluster::leader_of(parts_.supervisor.reports(), group) == number())
       led_types.insert(agent->second.type);
+  for (std::string& each : code_.warnings()) warnings.push_back(std::move(each));
   std::map<std::string, std::string> workers;
   parts_.workers.report(led_types, problems, warnings, workers);
   return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size(),

@@ -23,6 +23,7 @@
 #include "server/service/probe_socket.hpp"
 #include "server/service/readiness.hpp"
 #include "workers/box_workers.hpp"
+#include "workers/code_monitor.hpp"
 
 namespace ovid::app {
 
@@ -115,6 +116,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   rpc::Errors gateway_warnings_;
   LocalGatewaySettings local_gateways_;
   CallMeters meters_;
+  workers::CodeMonitor code_;
   gateways::Gateways gateways_;
   OperatorServer operators_;
   Discovery discovery_;

@@ -4,7 +4,7 @@ import json
 
 import ovid
 import pytest
-from ovid._source import code_hash_of, version_of
+from ovid._source import hash_of, sources_of_class, version_of
 from support import wait_until
 
 COUNTER = '''
@@ -92,6 +92,8 @@ def test_shards_switch_with_a_majority_unless_the_new_version_cannot_start(servi
     service.start_all()
     assert count(service) == ["count 3 v2"] * 2
     assert service.status()["warnings"] == [
+        "box c: the files of it differ from the running code (counter.py); restart the box to run "
+        "them",
         "it: box c has version 1, but version 2 runs; it votes, but cannot lead"]
     service.kill("a")
     assert count(service) == ["count 4 v2"] * 2
@@ -206,6 +208,6 @@ def test_the_code_of_a_class_is_its_module_and_what_that_imports(tmp_path, monke
     monkeypatch.syspath_prepend(tmp_path)
     till = importlib.import_module("shop.till").Till
     for name, text in files.items():
-        before = code_hash_of(till)
+        before = hash_of(sources_of_class(till))
         (tmp_path / name).write_text(text + "\nCHANGED = True")
-        assert (code_hash_of(till) == before) == (name == "unused.py"), name
+        assert (hash_of(sources_of_class(till)) == before) == (name == "unused.py"), name

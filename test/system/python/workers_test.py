@@ -165,7 +165,9 @@ def test_no_task_runs_under_other_code_than_that_of_its_box(box):
     assert box.evaluate("EDITION") == "first"
     os.kill(box.worker(), signal.SIGKILL)
     box.await_log("and is restarted")
-    assert box.evaluate("EDITION") == "first" and not box.status()["warnings"]
+    assert box.evaluate("EDITION") == "first"
+    [warning] = box.status()["warnings"]
+    assert "differ from the running code" in warning
     box.stop("a")
     box.start_all()
     assert box.evaluate("EDITION") == "second"

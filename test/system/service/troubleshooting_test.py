@@ -23,7 +23,7 @@ REPORTERS = ["box_status(", "replica_status(", "print_status(", "Survey::obstacl
              "version_warnings(", "clock_warnings(", "text_of(DiskHealth", "text_of(RequestError",
              "ServiceBox::condition(", "Discovery::finish_round(", "Discovery::review(",
              "LocalGatewaySettings::overlay(", "FailureStreaks::text(", "missing_route(",
-             "time_warnings(", "status_notes(", "complaint_about("]
+             "time_warnings(", "status_notes(", "CodeMonitor::warnings(", "complaint_about("]
 # Their other sentences: remedies, headings, and what `ovid status` never prints.
 NOT_KEYS = ["`ovid restore`", "Start the missing boxes", "time synchronization",
             "restart its box", "rejects the key\"", "the disk is healthy",

@@ -124,8 +124,10 @@ class Boxes(unittest.TestCase):
         worker = call("/Probe/a/noted?wait=60")[1]
         service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
         os.kill(worker, signal.SIGKILL)
-        [warning] = wait_until(lambda: service.status()["warnings"], "the warning")
-        self.assertRegex(warning, "the task worker of it has found other code .* restart the box")
+        wait_until(lambda: len(service.status()["warnings"]) == 2, "the warnings")
+        of_worker, of_files = service.status()["warnings"]
+        self.assertRegex(of_worker, "the task worker of it has found other code .* restart the box")
+        self.assertIn("the files of it differ from the running code", of_files)
         call("/Probe/b/start", {"expression": "[VERSION, request['attempt']]"})
         service.install()
         self.assertEqual(call("/Probe/b/noted?wait=60"), (200, [1, 1]))

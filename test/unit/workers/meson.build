@@ -1,3 +1,4 @@
+unit_app += files('code_monitor_test.cpp')
 unit_entities += files(
   'handler_worker_test.cpp',
   'lifecycle_test.cpp',

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <map>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -15,6 +17,7 @@
 #include "cluster/layout/controller.hpp"
 #include "cluster/layout/planner.hpp"
 #include "cluster/layout/upgrade.hpp"
+#include "config/registry.hpp"
 #include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -79,6 +82,32 @@ rpc::Errors outdated_boxes(const Survey& survey, const cluster::Change& change) 
             "box {}: {}", box,
             base::on_one_line(cluster::program_too_old(report.release, survey.layout.level))));
   return objections;
+}
+
+/// Warns of each agent whose boxes run other code than this command has loaded.
+void warn_of_other_code(const Survey& survey, const cluster::Spec& target,
+                        const AgentKinds& kinds) {
+  std::map<std::string, std::set<std::string>> boxes;  // by agent
+  for (const auto& [group, plan] : survey.layout.groups) {
+    const auto agent = target.agents.find(plan.agent);
+    const auto running = survey.layout.spec.agents.find(plan.agent);
+    if (agent == target.agents.end() || running == survey.layout.spec.agents.end() ||
+        agent->second.type != running->second.type)
+      continue;
+    const AgentKind& kind = kind_of(kinds, agent->second.type);
+    for (const auto& [number, report] : survey.reports)
+      if (const auto* replica = cluster::status_of(survey.reports, number, group);
+          replica && replica->epoch > 0 && kind.code_hash != 0 &&
+          (replica->code.hash != kind.code_hash || replica->code.version != kind.version))
+        boxes[plan.agent].insert(report.box);
+  }
+  for (const auto& [agent, names] : boxes)
+    print_error(
+        fmt::format("warning: the code of {} here differs from what runs on {} {}; `ovid apply` "
+                    "does not change "
+                    "code, so install it there and restart {}\n",
+                    agent, names.size() == 1 ? "box" : "boxes", fmt::join(names, ", "),
+                    names.size() == 1 ? "the box" : "the boxes"));
 }
 
 /// Throws if a box cannot put the applied file into effect.
@@ -147,6 +176,7 @@ int run_apply(const OperatorOptions& options) {
       print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
   const cluster::Spec target = spec_of(service, options.kinds);
   Survey survey = grid.await<Survey>(find_grid);
+  warn_of_other_code(survey, target, options.kinds);
   // The box that leads the controller asks the same of its own program.
   if (const std::string why = file_objection(parse_applied({target.file}), survey.layout.level);
       options.dry_run && !why.empty())

@@ -1,0 +1,112 @@
+#include "workers/code_monitor.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <fstream>
+#include <iterator>
+#include <string_view>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "config/kind_loader.hpp"
+#include "core/base/counted.hpp"
+#include "core/base/text_hash.hpp"
+#include "drivers/net/now.hpp"
+#include "os/releases.hpp"
+#include "workers/code_files.hpp"
+
+namespace ovid::workers {
+namespace {
+
+constexpr std::size_t kComparedBytesPerTurn = std::size_t{1} << 20;
+constexpr std::chrono::milliseconds kComparisonPause{5};
+
+}  // namespace
+
+FileComparison::FileComparison(const std::string& contents) : size_(contents.size()) {
+  for (std::size_t at = 0; at < contents.size(); at += kBlockBytes)
+    hashes_.push_back(base::text_hash(std::string_view(contents).substr(at, kBlockBytes)));
+}
+
+bool FileComparison::advance(const std::string& path, std::size_t& budget) {
+  const auto stamp = app::stamp_of_file(path);
+  if (!stamp || stamp != stamp_) {
+    stamp_ = stamp && stamp->is_recent() ? std::nullopt : stamp;
+    equal_blocks_ = 0;
+    differs_ = !stamp || stamp->size != size_;
+  }
+  for (std::string block; !differs_ && equal_blocks_ < hashes_.size(); ++equal_blocks_) {
+    if (budget == 0) return false;
+    std::ifstream file(path, std::ios::binary);
+    if (!file) return true;  // The box may merely have run out of descriptors.
+    const std::size_t offset = equal_blocks_ * kBlockBytes;
+    block.assign(std::min<std::uint64_t>(kBlockBytes, size_ - offset), '\0');
+    file.seekg(static_cast<std::streamoff>(offset)).read(block.data(), std::ssize(block));
+    budget -= std::min(budget, block.size());
+    differs_ = base::text_hash(block) != hashes_[equal_blocks_];
+  }
+  return true;
+}
+
+CodeMonitor::CodeMonitor(const app::AgentKinds& kinds, const std::string& service_file)
+    : kinds_(kinds), service_file_([&] {
+        std::error_code ignored;
+        return std::filesystem::absolute(service_file, ignored).lexically_normal();
+      }()) {}
+
+std::string CodeMonitor::place_of(const std::filesystem::path& file) const {
+  const std::filesystem::path directory = service_file_.parent_path();
+  std::error_code ignored;
+  const auto in_releases =
+      file.lexically_relative(canonical(directory / app::kReleasesDirectory, ignored));
+  if (!in_releases.empty() && *in_releases.begin() != "..")
+    return in_releases.lexically_relative(*in_releases.begin());
+  const auto beside = file.lexically_relative(directory);
+  return beside.empty() || *beside.begin() == ".." ? file : beside;
+}
+
+void CodeMonitor::follow(const cluster::Spec& spec, const std::string& box) {
+  types_.clear();
+  for (const auto& [name, agent] : spec.agents) {
+    if (!app::loader_of(kinds_, agent.type) || std::ranges::count(agent.boxes, box) == 0) continue;
+    types_[name] = agent.type;
+    auto& files = files_[agent.type];
+    if (!files.empty()) continue;
+    for (const auto& [path, contents] : code_files_of(kinds_, agent.type))
+      files.try_emplace(place_of(path), contents);
+  }
+  compare();
+}
+
+void CodeMonitor::compare() {
+  continue_at_ = base::kNever;
+  if (types_.empty() || service_file_.empty()) return;
+  const std::filesystem::path directory = app::code_directory(service_file_);
+  std::size_t budget = kComparedBytesPerTurn;
+  for (const auto& [agent, type] : types_)
+    for (auto& [place, file] : files_.at(type))
+      if (!file.advance(directory / place, budget)) continue_at_ = net::now() + kComparisonPause;
+}
+
+void CodeMonitor::read(const Turn& turn) {
+  if (turn.now >= continue_at_) compare();
+}
+
+std::vector<std::string> CodeMonitor::warnings() const {
+  std::vector<std::string> lines;
+  for (const auto& [agent, type] : types_) {
+    std::vector<std::string> changed;
+    for (const auto& [place, file] : files_.at(type))
+      if (file.differs()) changed.push_back(place);
+    if (changed.empty()) continue;
+    if (changed.size() > 1)
+      changed.front() += " and " + base::counted(changed.size() - 1, "other file");
+    lines.push_back(fmt::format(
+        "the files of {} differ from the running code ({}); restart the box to run them", agent,
+        changed.front()));
+  }
+  return lines;
+}
+
+}  // namespace ovid::workers
