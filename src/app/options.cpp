@@ -82,7 +82,7 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
               declare_examples, as_typed<ExamplesOptions>),
       command("grid",
               {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
-               "--terminal --restart", "examples/store.toml"},
+               "--watch --build --fresh --terminal --restart", "examples/store.toml"},
               declare_grid_command, as_typed<GridOptions>),
       command("run",
               {"FILE BOX [options]", "run one box of a configuration",

@@ -1,5 +1,8 @@
 #include "server/log/log.hpp"
 
+#include <algorithm>
+#include <variant>
+
 #include <unistd.h>
 
 namespace ovid::app {
@@ -8,7 +11,10 @@ Log::Log(base::NodeId self, const Options& options)
     : self_(self), options_(options), writer_(STDERR_FILENO, options.format, self) {}
 
 void Log::read(const observe::Event& event) {
-  if (observe::severity_of(event) < options_.severity || !observe::is_worth_a_line(event)) return;
+  const base::Severity lowest = std::holds_alternative<observe::AgentNote>(event)
+                                    ? std::min(options_.severity, options_.agents)
+                                    : options_.severity;
+  if (observe::severity_of(event) < lowest || !observe::is_worth_a_line(event)) return;
   write(event);
 }
 

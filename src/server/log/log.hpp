@@ -17,6 +17,7 @@ class Log final : public observe::Reader {
   struct Options {
     base::Severity severity = base::Severity::Info;  ///< the lowest that is logged
     LogFormat format = LogFormat::Text;
+    base::Severity agents = base::Severity::Error;  ///< What agents log may also be this low.
   };
 
   /// Starts a thread, or throws CannotStart.

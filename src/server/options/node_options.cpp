@@ -253,6 +253,8 @@ void declare_running(CLI::App& node, RawNode& raw) {
   add(node, "--log-level", "trace|debug|info|warning|error",
       take_choice(raw.log.severity, kSeverities), "minimum severity logged to standard error")
       .shown_default("info");
+  add(node, "--log-agents", "LEVEL", take_choice(raw.log.agents, kSeverities),
+      "also show what agents and handlers log from this severity, below --log-level");
   add(node, "--log-format", "text|json", take_choice(raw.log.format, kLogFormats),
       "plain text, or one JSON object per line (or OVID_LOG_FORMAT)")
       .shown_default("text");

@@ -5,8 +5,8 @@ if python_package.length() > 0
     'PYTHONPATH': meson.project_build_root() / 'src/python',
   }
   package_runner = ['-B', files('run.py')]
-  foreach name : ['boxes', 'checks', 'codec', 'containment', 'draining', 'durable', 'entity_api',
-      'entity_client', 'entity_sim', 'environment', 'failing_methods',
+  foreach name : ['boxes', 'checks', 'codec', 'containment', 'developing', 'draining', 'durable',
+      'entity_api', 'entity_client', 'entity_sim', 'environment', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
       'status_page',

@@ -21,6 +21,7 @@ using Output = BoxProcess::Output;
 
 constexpr std::uint64_t kSignals = ~std::uint64_t{0};
 constexpr std::uint64_t kMembersDue = kSignals - 1;
+constexpr std::uint64_t kWatcherMessage = kSignals - 2;
 constexpr timespec kMembersInterval{0, 200'000'000};
 /// A removed box lingers, so it may exit just after it has been added again.
 constexpr std::chrono::seconds kLingeringMax{5};
@@ -67,6 +68,18 @@ void BoxProcesses::follow(std::function<std::optional<Plans>()> changed) {
   const itimerspec period{kMembersInterval, kMembersInterval};
   if (timerfd_settime(timer_.number(), 0, &period, nullptr) != 0) disk::fail("create a timer");
   epoll_.watch(timer_.number(), kMembersDue);
+}
+
+void BoxProcesses::submit_to(const WatcherLink& watcher) {
+  watcher_ = &watcher;
+  epoll_.watch(watcher.descriptor(), kWatcherMessage);
+}
+
+void BoxProcesses::hear_watcher() {
+  while (const auto message = watcher_->receive()) {
+    kills_ = kills_ || message == WatchMessage::Kill;
+    over_ = over_ || kills_ || !is_ending_;
+  }
 }
 
 void BoxProcesses::update_members() {
@@ -132,6 +145,8 @@ bool BoxProcesses::look() {
   for (const std::uint64_t tag : ready) {
     if (tag == kSignals) {
       over_ = over_ || signals_.end_node(stream_);
+    } else if (tag == kWatcherMessage) {
+      hear_watcher();
     } else if (tag == kMembersDue) {
       std::uint64_t expirations = 0;
       if (::read(timer_.number(), &expirations, sizeof expirations) > 0) update_members();
@@ -172,6 +187,7 @@ void BoxProcesses::bury(std::size_t box) {
     over_ = true;  // its person has left
   } else {
     report(fmt::format("{} exited: {}{}\n", ended.name, how, again ? "; restarting" : ""));
+    if (watcher_ && ended.member) watcher_->send(WatchMessage::BoxExited);
   }
   if (again) start(box);
   const bool matters = status.value_or(0) != 0 && !edits_ && !again;
@@ -249,7 +265,7 @@ bool BoxProcesses::has_running() const {
 }
 
 void BoxProcesses::signal_all(Clock::duration patience) {
-  for (const Box& each : boxes_) each.process.send_signal(SIGTERM);
+  for (const Box& each : boxes_) each.process.send_signal(kills_ ? SIGKILL : SIGTERM);
   const Clock::time_point end = Clock::now() + patience;
   for (Box& each : boxes_)
     if (each.process.ends_within(end - Clock::now())) each.process.reap();
@@ -271,7 +287,8 @@ void BoxProcesses::await_draining() {
 }
 
 void BoxProcesses::end_all() {
-  if (drain_.count() > 0) {
+  is_ending_ = true;
+  if (drain_.count() > 0 && !kills_) {
     signal_all(kUsualEnding);
     if (has_running()) await_draining();
   }

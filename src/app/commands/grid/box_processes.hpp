@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "app/commands/grid/box_process.hpp"
+#include "app/commands/grid/watched_grid.hpp"
 #include "cli/console.hpp"
 #include "core/observe/stream.hpp"
 #include "drivers/net/epoll.hpp"
@@ -42,6 +43,8 @@ class BoxProcesses {
   /// Polls `changed` for the boxes of a service, and starts those that are added. A box that was
   /// removed exits by itself.
   void follow(std::function<std::optional<Plans>()> changed);
+  /// Lets the watcher end the boxes, and tells it if one exits. The link is borrowed.
+  void submit_to(const WatcherLink& watcher);
 
   /// Starts all, and serves the person until a signal ends it or the box at the terminal has ended.
   /// If standard input is no terminal, also until a box cannot start. False if a box has failed,
@@ -67,6 +70,7 @@ class BoxProcesses {
   /// With further options, if there are any.
   void start(std::size_t box, const std::vector<std::string>& more = {});
   bool look();
+  void hear_watcher();
   void update_members();
   void report(const std::string& text);
   void read(std::size_t box, BoxProcess::Output output);
@@ -88,10 +92,13 @@ class BoxProcesses {
   net::Epoll epoll_;
   std::unique_ptr<Console> console_;
   std::function<std::optional<Plans>()> changed_;
+  const WatcherLink* watcher_ = nullptr;
   disk::Descriptor timer_;
   std::chrono::seconds drain_{};  // the longest of any plan so far
   bool edits_ = false;            // it is a terminal
   bool over_ = false;
+  bool is_ending_ = false;
+  bool kills_ = false;  // The boxes get no time to end.
   bool failed_ = false;
 };
 

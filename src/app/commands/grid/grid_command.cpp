@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <stdexcept>
 #include <variant>
 
 #include <fcntl.h>
@@ -11,14 +12,19 @@
 #include <unistd.h>
 
 #include "app/commands/grid/box_processes.hpp"
+#include "app/commands/grid/grid_data.hpp"
 #include "app/commands/grid/launch_plan.hpp"
+#include "app/commands/grid/watched_grid.hpp"
+#include "app/commands/grid/watcher.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/text_hash.hpp"
 #include "os/signals.hpp"
 #include "server/options/box_options.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
+#include "workers/code_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -56,10 +62,38 @@ void ignore_terminal_in_background() {
   dup2(nothing.number(), STDIN_FILENO);
 }
 
+/// Returns false, after saying why, if the grid cannot start from empty data.
+bool delete_data(const GridOptions& options, const config::Configuration& grid,
+                 LaunchPlan& plan) try {
+  if (!grid.is_service()) throw base::CannotStart("it needs a service file");
+  if (plan.has_remote_boxes())
+    throw base::CannotStart(
+        "the boxes of other machines would keep their data; nothing was deleted");
+  const std::vector<std::string> deleted = delete_box_data(data_root_of(options), grid);
+  print_error(deleted.empty() ? fmt::format("ovid: {} has no data to delete\n", grid.name)
+                              : fmt::format("ovid: deleted {}\n", fmt::join(deleted, ", ")));
+  return true;
+} catch (const std::runtime_error& error) {
+  print_error(fmt::format("ovid: --fresh: {}\n", error.what()));
+  return false;
+}
+
+FileHashes hashes_of_code(const config::Configuration& grid, const AgentKinds& kinds) {
+  FileHashes hashes;
+  for (const auto& [id, agent] : grid.agents)
+    for (const auto& [path, contents] : workers::code_files_of(kinds, agent.type))
+      hashes[path] = base::text_hash(contents);
+  return hashes;
+}
+
 }  // namespace
 
 void declare_grid_command(CLI::App& grid, GridOptions& options) {
   add_text(grid, "file", "FILE", options.file, "configuration file").required();
+  add_flag(grid, "--watch", options.watch, "restart the boxes when the code or FILE changes");
+  add_text(grid, "--build", "COMMAND", options.build,
+           "with --watch: run this shell command first, and again when a source file changes");
+  add_flag(grid, "--fresh", options.fresh, "delete the data of the service before starting");
   add_text(grid, "--terminal", "BOX", options.terminal,
            "box that receives standard input (default: the first with an interactive agent)");
   add_integer(grid, "--masters", options.master_port, 0, kMasterPortMax,
@@ -70,6 +104,11 @@ void declare_grid_command(CLI::App& grid, GridOptions& options) {
 }
 
 int run_grid(const GridOptions& options) {
+  if (options.watch) return watch_grid(options);
+  if (!options.build.empty()) {
+    print_error("ovid: --build needs --watch\n");
+    return 2;
+  }
   auto file = read_configuration(options.file, options.kinds);
   if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
   const auto& grid = std::get<config::Configuration>(file);
@@ -84,22 +123,29 @@ int run_grid(const GridOptions& options) {
   }
   if (const auto objections = security_objections(grid, options.file); !objections.empty())
     throw base::CannotStart(fmt::format("{}", fmt::join(objections, "\n")));
+  const std::optional<WatcherLink> watcher = WatcherLink::inherit();
   Signals signals;  // before the resolver's threads, which inherit the signal mask
   LaunchPlan plan(options, grid);
+  if (options.fresh && !delete_data(options, grid, plan)) return 2;
+  const WatchMessage order =
+      watcher ? watcher->offer(hashes_of_code(grid, options.kinds)) : WatchMessage::Start;
+  if (order == WatchMessage::Kill) return 0;
+  const bool is_spread = watcher && grid.is_service() && plan.has_remote_boxes();
+  if (is_spread) watcher->send(WatchMessage::HasRemoteBoxes);
   const BoxProcesses::Plans plans = plan.initial();
   if (plans.empty()) throw base::CannotStart(options.file + " has no box on this machine");
   if (const int status = check_masters(options, plans); status != 0) return status;
   std::optional<std::size_t> terminal;
   for (std::size_t i = 0; i < plans.size() && !terminal; ++i)
     if (plans[i].reads && (!wanted || grid.boxes[*wanted].name == plans[i].name)) terminal = i;
-  if (!grid.is_service())
-    return BoxProcesses(plans, terminal, options.restart, signals).run() ? 0 : 1;
-  if (!terminal) {
-    announce(grid, plans);
-    ignore_terminal_in_background();
+  if (grid.is_service() && order == WatchMessage::Start) {
+    if (!terminal) announce(grid, plans);
+    print_error(plan.introduction(plans, watcher && !is_spread));
   }
+  if (grid.is_service() && !terminal) ignore_terminal_in_background();
   BoxProcesses boxes(plans, terminal, options.restart, signals);
-  boxes.follow([&plan] { return plan.changed(); });
+  if (grid.is_service()) boxes.follow([&plan] { return plan.changed(); });
+  if (watcher) boxes.submit_to(*watcher);
   return boxes.run() ? 0 : 1;
 }
 

@@ -14,6 +14,9 @@ struct GridOptions {
   std::string terminal;  ///< the box that gets what is typed; empty: the first whose agent wants it
   int master_port = 0;   ///< of the first box; the others have the next ones; 0: none
   bool restart = false;
+  bool watch = false;
+  std::string build;  ///< a shell command for `watch`; may be empty
+  bool fresh = false;
   std::vector<std::string> run_options;  ///< for each `ovid run`
   AgentKinds kinds{};
 };

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "app/commands/grid/grid_data.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/planner.hpp"
+#include "config/box_reader.hpp"
 #include "config/registry.hpp"
 #include "kinds/drain_time.hpp"
 #include "kinds/service_spec.hpp"
@@ -16,23 +19,27 @@
 #include "server/node/box_directory.hpp"
 #include "server/options/box_options.hpp"
 #include "server/options/configuration_file.hpp"
+#include "server/service/gateway_settings.hpp"
 
 namespace ovid::app {
 namespace {
 
 bool configures_log(const std::string& typed) {
   const std::string option = usual_spelling(typed);
-  return option.starts_with("--log") || option == "--debug";
+  return (option.starts_with("--log") && !option.starts_with("--log-agents")) ||
+         option == "--debug";
 }
 
-std::string data_root_of(const std::vector<std::string>& run_options) {
-  std::string root = RawBox().data;
-  for (std::size_t i = 0; i < run_options.size(); ++i) {
-    const std::string& option = run_options[i];
-    if (option == "--data" && i + 1 < run_options.size()) root = run_options[i + 1];
-    if (option.starts_with("--data=")) root = option.substr(option.find('=') + 1);
-  }
-  return root;
+/// A wildcard address becomes the loopback address of its family.
+std::string gateway_url(const config::Gateway& gateway, config::Endpoint address) {
+  if (config::is_wildcard(address))
+    address.host = address.host.find(':') == std::string::npos ? "127.0.0.1" : "::1";
+  const bool is_zmq = gateway.protocol == "zmq";
+  return fmt::format("{}{}://{}",
+                     is_zmq                       ? "tcp"
+                     : gateway.protocol == "http" ? "http"
+                                                  : "redis",
+                     gateway.tls_cert_file.empty() ? "" : "s", config::address_text(address));
 }
 
 /// The places of the boxes that host an agent whose kind has this property.
@@ -56,7 +63,7 @@ std::set<std::size_t> boxes_with(bool AgentKind::*property, const config::Config
 LaunchPlan::LaunchPlan(const GridOptions& options, const config::Configuration& file)
     : options_(options), file_(file) {
   if (file.is_service())
-    directory_ = data_root_of(options.run_options) + "/" + file.name;
+    directory_ = data_root_of(options).string() + "/" + file.name;
   else
     is_quiet_ = true;
   for (const config::Box& box : file.boxes) ranks_.push_back(box.name);
@@ -65,6 +72,8 @@ LaunchPlan::LaunchPlan(const GridOptions& options, const config::Configuration& 
 BoxProcesses::Plans LaunchPlan::initial() {
   auto grid = read_applied();
   if (!grid) return plans_of(file_);
+  has_data_ = true;
+  if (grid->gateways != file_.gateways) applied_gateways_ = grid->gateways;
   applied_.clear();  // so that changed() tells which of these boxes are leaving
   for (const config::Box& box : file_.boxes) {
     if (std::ranges::count(grid->boxes, box.name, &config::Box::name) > 0) continue;
@@ -77,6 +86,34 @@ BoxProcesses::Plans LaunchPlan::initial() {
                       box.name, file_.name));
   }
   return plans_of(*grid);
+}
+
+bool LaunchPlan::has_remote_boxes() {
+  auto applied = read_applied();
+  applied_.clear();
+  const auto is_spread = [this](const config::Configuration& grid) {
+    return hosts_.local_boxes(grid).size() < grid.boxes.size();
+  };
+  return is_spread(file_) || (applied && is_spread(*applied));
+}
+
+std::string LaunchPlan::introduction(const BoxProcesses::Plans& plans, bool applies_file) const {
+  std::map<std::string, std::string> urls;  // by gateway
+  for (const BoxProcesses::Plan& box : plans) {
+    std::vector<config::Gateway> gateways = file_.gateways;
+    if (applied_gateways_ && !applies_file) {
+      gateways = *applied_gateways_;
+      LocalGatewaySettings(box.name, directory_ + "/" + box.name, false).overlay(gateways, file_);
+    }
+    for (const config::Gateway& gateway : gateways)
+      if (const auto address = gateway.listen.find(box.name); address != gateway.listen.end())
+        urls[gateway.name] += " " + gateway_url(gateway, address->second);
+  }
+  std::string text;
+  for (const auto& [name, list] : urls) text += fmt::format("ovid: gateway {}:{}\n", name, list);
+  if (has_data_)
+    text += fmt::format("ovid: using the data in {}; --fresh would delete it\n", directory_);
+  return text;
 }
 
 std::optional<BoxProcesses::Plans> LaunchPlan::changed() {
@@ -124,8 +161,15 @@ BoxProcesses::Plans LaunchPlan::plans_of(const config::Configuration& grid) {
 std::vector<std::string> LaunchPlan::command_of(const BoxProcesses::Plan& box, bool quiet) const {
   std::vector<std::string> command{"ovid", "run", options_.file, box.name};
   const auto& given = options_.run_options;
-  if (std::ranges::none_of(given, configures_log))
+  if (std::ranges::none_of(given, configures_log)) {
     command.insert(command.end(), {"--log-level", quiet ? "error" : "warning"});
+    const auto is_loaded_code = [this](const auto& agent) {
+      return kind_of(options_.kinds, agent.second).code_hash != 0;
+    };
+    const auto is_given = [](const std::string& each) { return each.starts_with("--log-agents"); };
+    if (std::ranges::any_of(file_.agents, is_loaded_code) && std::ranges::none_of(given, is_given))
+      command.insert(command.end(), {"--log-agents", "info"});
+  }
   if (box.master_port > 0)
     command.insert(command.end(), {"--master", std::to_string(box.master_port)});
   command.insert(command.end(), given.begin(), given.end());

@@ -1,0 +1,116 @@
+#include "app/commands/grid/source_changes.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstddef>
+#include <deque>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include <fcntl.h>
+
+#include "core/base/text_hash.hpp"
+#include "drivers/disk/descriptor.hpp"
+#include "os/files.hpp"
+#include "os/releases.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// A scan visits at most this many entries of directories, those near the root first.
+constexpr std::size_t kScannedEntriesMax = 20'000;
+
+bool is_source_name(const std::filesystem::path& name) {
+  constexpr std::array<std::string_view, 20> kExtensions{
+      ".py",  ".go",  ".mod",   ".sum", ".js",   ".mjs", ".cjs", ".jsx", ".ts",  ".mts",
+      ".cts", ".tsx", ".proto", ".rs",  ".java", ".c",   ".cc",  ".cpp", ".hpp", ".h"};
+  return std::ranges::count(kExtensions, name.extension().native()) > 0 || name == "package.json" ||
+         name == "tsconfig.json";
+}
+
+/// Returns whether a directory belongs to libraries or tools.
+bool is_foreign_directory(const std::filesystem::path& path) {
+  constexpr std::array<std::string_view, 5> kNames{"node_modules", "__pycache__", "site-packages",
+                                                   "ovid-data", kReleasesDirectory};
+  std::error_code ignored;
+  return std::ranges::count(kNames, path.filename().native()) > 0 ||
+         exists(path / "pyvenv.cfg", ignored) || exists(path / "conda-meta", ignored);
+}
+
+/// The kernel grants no read lease on a file that any process has open for writing.
+bool is_being_written(const std::string& path) {
+  const disk::Descriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  return file && fcntl(file.number(), F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
+}
+
+std::optional<std::uint64_t> hash_of_file(const std::string& path) {
+  std::string bytes;
+  if (!stamp_of_file(path) || !read_file(path, bytes).empty()) return std::nullopt;
+  return base::text_hash(bytes);
+}
+
+}  // namespace
+
+SourceChanges::SourceChanges(std::filesystem::path root, std::filesystem::path data)
+    : root_(std::move(root)), data_(std::move(data)) {
+  poll(false);
+}
+
+void SourceChanges::set_program(std::set<std::string> paths, const FileHashes& loaded) {
+  program_ = std::move(paths);
+  for (const std::string& path : program_) {
+    if (known_.contains(path)) continue;
+    const auto given = loaded.find(path);
+    known_[path] = given == loaded.end() ? Known{stamp_of_file(path), hash_of_file(path)}
+                                         : Known{std::nullopt, given->second};
+  }
+}
+
+SourceChanges::Stamps SourceChanges::scan() const {
+  Stamps stamps;
+  for (const std::string& path : program_) stamps[path];
+  for (const auto& [path, known] : known_)
+    if (is_source_name(std::filesystem::path(path).filename())) stamps[path];
+  std::size_t entries = 0;
+  for (std::deque directories{root_}; !directories.empty(); directories.pop_front()) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator each(directories.front(), error), end;
+         !error && each != end && ++entries <= kScannedEntriesMax; each.increment(error)) {
+      const std::filesystem::path& path = each->path();
+      std::error_code ignored;
+      if (path.filename().native().starts_with('.')) continue;
+      if (!each->is_directory(ignored)) {
+        if (is_source_name(path.filename())) stamps[path];
+      } else if (!each->is_symlink(ignored) && path != data_ && !is_foreign_directory(path)) {
+        directories.push_back(path);
+      }
+    }
+  }
+  for (auto& [path, stamp] : stamps) stamp = stamp_of_file(path);
+  return stamps;
+}
+
+std::vector<SourceChanges::Change> SourceChanges::poll(bool debounces) {
+  const Stamps before = std::exchange(previous_, scan());
+  std::vector<Change> changes;
+  for (const auto& [path, stamp] : previous_) {
+    Known& known = known_[path];
+    if (known.stamp == stamp && (stamp || !known.hash)) continue;
+    const auto earlier = before.find(path);
+    if (debounces && (earlier == before.end() || earlier->second != stamp)) continue;
+    if (is_in_program(path) && is_being_written(path)) continue;
+    const Known old = std::exchange(known, {stamp, hash_of_file(path)});
+    if (old.hash != known.hash)
+      changes.push_back({path, old.hash ? Change::Kind::Modified : Change::Kind::Added});
+    else if (old.stamp)
+      changes.push_back({path, Change::Kind::Touched});
+  }
+  std::erase_if(known_, [this](const auto& each) {
+    return !previous_.contains(each.first) || (!each.second.hash && !is_in_program(each.first));
+  });
+  return changes;
+}
+
+}  // namespace ovid::app

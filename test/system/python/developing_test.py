@@ -1,0 +1,242 @@
+"""`ovid grid` while the code is being edited, and the warnings about code that does not run."""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import urllib.request
+
+import pytest
+from support import ROOT, TIMEOUT, wait_until
+from support.service import Service
+
+APPLICATION = '''
+import os
+import pathlib
+import time
+
+import ovid
+from parts.wording import WORD
+
+
+@ovid.task(timeout=600)
+def linger(task: ovid.Task) -> None:
+    for name in "notes.log", "result.json", "generated.py":
+        pathlib.Path(name).write_text("1")
+    print("lingering")
+    time.sleep(600)
+
+
+class Counter(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def add(self) -> str:
+        self.count += 1
+        self.log(f"counted {self.count}")
+        return f"{WORD} {self.count}{os.environ.get('MARK', '')}"
+
+    @ovid.public
+    def start(self) -> None:
+        self.run(linger)
+'''
+
+
+class Project(Service):
+    def __init__(self, kind="python:app", boxes="a"):
+        super().__init__({
+            "name": "dev",
+            "boxes": {box: f"127.0.0.1:{port}" for port, box in enumerate(boxes, 5401)},
+            "agents": {"it": {"type": kind, "replicas": len(boxes)}},
+            "gateways": {"web": {"protocol": "http", "to": "it",
+                                 "listen": {"a": "127.0.0.1:8401"}}}})
+        self.save_as("app.py", APPLICATION)
+        self.say("one")
+
+    def save_as(self, name, text):
+        """Replaces the file by a rename, as many editors do."""
+        path = self.directory / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        (self.directory / ".draft").write_text(text)
+        (self.directory / ".draft").replace(path)
+
+    def say(self, word):
+        self.save_as("parts/wording.py", f"WORD = {word!r}\n")
+
+    def launch(self, *options):
+        self.spawn("grid", "grid", self.file, *options)
+
+    def expect(self, text, action, *arguments):
+        """Returns what the grid has printed from the action until the text appeared."""
+        start = len(self.log("grid")) if (self.directory / "grid.stderr").exists() else 0
+        action(*arguments)
+        wait_until(lambda: text in self.log("grid")[start:], text)
+        return self.log("grid")[start:]
+
+    def reload(self, action, *arguments):
+        return self.expect("ovid: ready", action, *arguments)
+
+    def add(self):
+        return json.loads(self.call("it", "Counter/k/add"))
+
+    def warnings(self):
+        return "\n".join(self.status()["warnings"])
+
+    def box_process(self):
+        pid = self.processes["grid"].pid
+        for _ in "watcher", "grid":
+            children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+            pid = int(children[0])
+        return pid
+
+
+def test_grid_prints_urls_and_the_log_of_handlers_and_fresh_deletes_only_unused_data():
+    with Project() as project:
+        settings = project.settings()
+        settings["security"] = "none"
+        settings["gateways"]["web"]["listen"]["a"] = "0.0.0.0:8401"
+        project.configure(settings)
+        project.launch()
+        project.wait_healthy()
+        assert "gateway web: http://127.0.0.1:8401\n" in project.log("grid")
+        with urllib.request.urlopen("http://127.0.0.1:8401/Counter/k/add", b"", TIMEOUT) as reply:
+            assert json.load(reply) == "one 1"
+        wait_until(lambda: "Counter/k: counted 1" in project.log("grid"), "the handler's line")
+        assert project.log("grid").count(" info: ") == 1
+
+        refused = project.run("grid", project.file, "--fresh")
+        assert refused.returncode == 2 and "is in use by process" in refused.stderr
+        assert project.add() == "one 2"
+        project.stop("grid")
+        others = [project.directory / "ovid-data" / each for each in ("dev/notes/x", "other/a/x")]
+        for other in others:
+            other.parent.mkdir(parents=True)
+            other.touch()
+        project.expect("deleted ovid-data/dev/a\n", project.launch, "--fresh", "--", "--log-level",
+                       "warning")
+        project.wait_healthy()
+        assert project.add() == "one 1" and all(other.exists() for other in others)
+        project.stop("grid")
+        assert project.log("grid").count("counted 1") == 1
+
+
+def test_watch_keeps_the_data_and_survives_errors():
+    with Project(boxes="abc") as project:
+        project.save_as("parts/wording.py", "\nWORD = (\n")
+        assert "wording.py" in project.expect("waiting", project.launch, "--watch", "--fresh")
+        project.reload(project.say, "one")
+        assert project.add() == "one 1"
+
+        project.expect("lingering", project.call, "it", "Counter/k/start")
+        project.say("one")
+        project.save_as("parts/new.py", "\nWORD = 1 / 0\n")
+        printed = project.expect("previous code keeps running", project.save_as,
+                                 "parts/wording.py", "from parts.new import WORD\n")
+        assert "new.py:2" in printed and "restarting" not in project.log("grid")
+        assert project.add() == "one 2"
+        project.reload(project.save_as, "parts/new.py", "WORD = 'two'\n")
+        assert project.add() == "two 3"
+
+        project.expect("next change", os.kill, project.box_process(), signal.SIGKILL)
+        project.reload((project.directory / "app.py").touch)
+        assert project.add() == "two 4"
+        project.processes["grid"].send_signal(signal.SIGINT)
+        wait_until(lambda: "a second Ctrl-C" in project.log("grid")
+                   or project.processes["grid"].poll() is not None, "the drain")
+        project.processes["grid"].send_signal(signal.SIGINT)
+        assert project.processes["grid"].wait(TIMEOUT) == 0
+
+
+def test_watch_applies_the_service_file_and_explains_data_that_is_in_the_way():
+    with Project() as project:
+        project.reload(project.launch, "--watch")
+        assert project.add() == "one 1"
+        settings = {**project.settings(), "environment": {"MARK": "!"}}
+        settings["gateways"]["web"]["listen"]["a"] = "127.0.0.1:8402"
+        printed = project.reload(project.configure, settings)
+        assert "http://127.0.0.1:8402" in printed and "applied revision 2" in printed
+        assert project.add() == "one 2!"
+
+        renamed = {**settings, "agents": {"other": settings["agents"]["it"]}, "gateways": {}}
+        assert "--delete-data" in project.reload(project.configure, renamed)
+        project.reload(project.configure, settings)
+        raised = APPLICATION.replace("count: int = 0", "count: list[int]") + "code_version = 2\n"
+        assert "--fresh" in project.expect("does not fit the code", project.save_as, "app.py",
+                                           raised)
+        assert "--fresh" in project.expect("version to 2 again", project.save_as, "app.py",
+                                           APPLICATION)
+        project.reload(project.save_as, "app.py", APPLICATION + "code_version = 2\n")
+        assert project.add() == "one 3!"
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+def test_watch_builds_first_and_waits_for_a_program_that_is_being_written():
+    source = """import * as ovid from "./ovid.mjs";
+class Counter extends ovid.Entity {
+  static api = { add: ovid.public().returns(ovid.string) };
+  count = 0;
+  add() { this.log("counting"); return `one ${++this.count}`; }
+}
+ovid.serve(import.meta.url, { entities: { Counter } });
+"""
+    with Project("worker:app.mjs") as project:
+        shutil.copy(ROOT / "src/js/ovid.mjs", project.directory)
+        project.save_as("src/app.ts", source)
+        project.reload(project.launch, "--watch", "--build",
+                       "! grep -n wrong src/app.ts && cp src/app.ts app.mjs")
+        project.expect("counting", project.add)
+        assert "1:wrong" in project.expect("keeps running", project.save_as, "src/app.ts", "wrong")
+        project.reload(project.save_as, "src/app.ts", source.replace("one", "two"))
+        assert project.add() == "two 2" and project.log("grid").count("ovid: running !") == 3
+        project.stop("grid")
+
+        project.reload(project.launch, "--watch")
+        with open(project.directory / "app.mjs", "w") as program:
+            program.write(source[:60])
+            program.flush()
+            subprocess.run(["node", "-e", "setTimeout(() => {}, 500)"], check=True)
+            program.write(source[60:].replace("one", "three"))
+            project.reload(program.close)
+        assert project.add() == "three 3" and "Error" not in project.log("grid")
+
+
+def test_status_and_apply_say_when_the_files_are_not_what_runs():
+    with Project() as project:
+        project.start_all()
+        project.say("one")
+        assert project.warnings() == "" and project.run("apply", project.file).stderr == ""
+        project.say("two")
+        assert "differ from the running code (parts/wording.py); restart" in project.warnings()
+        applied = project.run("apply", project.file)
+        assert project.healthy() and applied.returncode == 0 and "wording.py" in applied.stderr
+
+        shutil.copytree(project.directory, project.directory / "workstation",
+                        ignore=shutil.ignore_patterns("ovid-data", "workstation"))
+        project.say("one")
+        assert project.warnings() == ""
+        applied = project.run("apply", f"workstation/{project.file}")
+        assert applied.returncode == 0 and "differs from what runs on box a" in applied.stderr
+
+
+def test_a_box_compares_its_code_with_the_current_release():
+    def install(release, word):
+        project.save_as(f"ovid-releases/{release}/app.py", APPLICATION)
+        project.save_as(f"ovid-releases/{release}/parts/wording.py", f"WORD = {word!r}\n")
+        (releases / "next").symlink_to(release)
+        (releases / "next").replace(releases / "current")
+
+    with Project() as project:
+        releases = project.directory / "ovid-releases"
+        releases.mkdir()
+        project.start_all()
+        install("1", "two")
+        assert "wording.py" in project.warnings()
+        install("2", "one")
+        assert project.warnings() == ""
+        project.stop("a")
+        project.start_all()
+        install("3", "one")
+        assert project.warnings() == ""
+        install("4", "two")
+        assert "(parts/wording.py)" in project.warnings()
