@@ -105,6 +105,8 @@ struct Settings {
   std::string release{};       ///< of Ovid, for `ovid status`
   Levels levels = kLevels;     ///< fewer make a simulated box act as an earlier release
   MakeRelay make_relay{};      ///< for the shards of keyed agents
+  /// Each change of a leader gets an informational note, which reads like one of the agent.
+  bool notes_leaders = true;
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

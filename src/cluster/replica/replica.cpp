@@ -352,8 +352,9 @@ void Replica::review() {
     reporter_.record_divergence(run->applier, *other);
   if (reporter_.record_leader() && log_.is_stored()) {
     ++metrics_.leader_changes;
-    run->applier.note(base::Severity::Info,
-                      "the leader is on box " + box_.latest.box_name(*reporter_.last_leader()));
+    if (box_.settings.notes_leaders)
+      run->applier.note(base::Severity::Info,
+                        "the leader is on box " + box_.latest.box_name(*reporter_.last_leader()));
   }
   log_.review(run->position());
   run_election(*run);

@@ -103,7 +103,8 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .trace = trace,
        .program = program_hash(),
        .release = ovid_version(),
-       .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers)});
+       .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers),
+       .notes_leaders = options.log.severity <= base::Severity::Info});
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
