@@ -161,7 +161,7 @@ def test_watch_applies_the_service_file_and_explains_data_that_is_in_the_way():
         renamed = {**settings, "agents": {"other": settings["agents"]["it"]}, "gateways": {}}
         assert "--delete-data" in project.reload(project.configure, renamed)
         project.reload(project.configure, settings)
-        raised = APPLICATION.replace("count: int = 0", "count: list[int]") + "code_version = 2\n"
+        raised = APPLICATION.replace("count: int = 0", "count: str = ''") + "code_version = 2\n"
         assert "--fresh" in project.expect("does not fit the code", project.save_as, "app.py",
                                            raised)
         assert "--fresh" in project.expect("version to 2 again", project.save_as, "app.py",

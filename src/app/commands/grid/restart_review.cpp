@@ -24,6 +24,7 @@
 namespace ovid::app {
 namespace {
 
+constexpr std::chrono::milliseconds kEditNoticeTime{300};
 constexpr std::chrono::seconds kUsualRestartMax{10};
 constexpr std::chrono::seconds kReviewTimeMax{120};
 /// The state of a larger application is not decoded after each save.
@@ -52,6 +53,10 @@ CommandOutcome run_on_service(const RestartReview& review, const std::string& co
     if (!review.goes_on()) throw ReviewAbandoned();
   } while (!child.wait_for({}));
   CommandOutcome outcome{child.wait().status == 0};
+  // The cause of a failure may be an edit that the watcher has not noticed yet.
+  const auto noticed_at = std::chrono::steady_clock::now() + kEditNoticeTime;
+  while (!outcome.has_succeeded && std::chrono::steady_clock::now() < noticed_at)
+    if (!review.goes_on()) throw ReviewAbandoned();
   read_file(fmt::format("/proc/self/fd/{}", output.number()), outcome.output);
   read_file(fmt::format("/proc/self/fd/{}", errors.number()), outcome.errors);
   return outcome;

@@ -92,7 +92,7 @@ int Watcher::run() {
   for (reload(); !exit_status_;) {
     if (!pending_.empty())
       reload();
-    else if (needs_review_)
+    else if (needs_review_ && !is_broken_)  // The review's commands load the files too.
       review();
     else
       tick(true);
