@@ -11,6 +11,9 @@
 namespace ovid::config {
 namespace {
 
+constexpr const char* kGoProgramAdvice =
+    R"("worker:./app" after `go build -trimpath -buildvcs=false -o app`)";
+
 /// Removes one of the words, in any case, and the colons or blanks that must follow it.
 bool take_type_prefix(std::string_view& text, std::initializer_list<std::string_view> words) {
   const std::size_t end = text.find_first_of(": ");
@@ -50,18 +53,48 @@ bool names_python_class(std::string_view text) {
          text.find("::") == std::string_view::npos;
 }
 
+/// Returns what to write in place of a type that names the code of an application in Go, JavaScript
+/// or TypeScript, or an empty string if `file` is no such code.
+std::string worker_advice(std::string_view file) {
+  const std::size_t dot = std::min(file.rfind('.'), file.size());
+  const std::string_view extension = file.substr(dot);
+  std::string_view stem = file.substr(0, dot);
+  stem.remove_prefix(stem.rfind('/') + 1);
+  if (extension == ".go") return kGoProgramAdvice;
+  if (extension == ".ts" || extension == ".mts" || extension == ".cts")
+    return fmt::format(R"(the file that `npx tsc` writes, such as "worker:dist/{}{}js")",
+                       base::shown(stem), extension.substr(0, extension.size() - 2));
+  if (extension == ".js" || extension == ".mjs" || extension == ".cjs")
+    return fmt::format(R"("worker:{}" for entities)", base::shown(file));
+  return {};
+}
+
 }  // namespace
 
 std::string type_advice(std::string_view type) {
   const auto quoted = [type](const std::string& meant) {
     return meant == type ? "" : fmt::format("\"{}\"", base::shown(meant));
   };
-  if (type.starts_with("worker:")) return "";
+  // In a command, such as "worker:node app.mjs", the file is the last word.
+  const std::string_view file = type.substr(type.find_last_of(": ") + 1);
+  const auto for_entities = [&quoted](std::string_view source) {
+    return quoted(as_python_type(source.substr(0, source.size() - 3))) + " for entities";
+  };
+  const std::string as_worker = worker_advice(file);
+  const bool is_script = file.ends_with("js");
+  if (type.starts_with("worker:") || type.starts_with("exec:")) {
+    if (file.ends_with(".py")) return for_entities(file);
+    if (type.starts_with("exec:")) return is_script ? as_worker : "";
+    if (file == "." || file.ends_with('/'))
+      return fmt::format(R"({}, or a script such as "worker:app.mjs")", kGoProgramAdvice);
+    // A script is a valid program, so its error has another cause.
+    return is_script && type.find(' ') == std::string_view::npos ? "" : as_worker;
+  }
+  if (!as_worker.empty()) return as_worker;
   std::string_view rest = type;
-  if (take_type_prefix(rest, {"worker", "go", "js", "node"}))
+  if (take_type_prefix(rest, {"worker", "go", "golang", "js", "javascript", "node", "ts"}))
     return quoted("worker:" + std::string(rest));
-  if (take_type_prefix(rest, {"exec"}))
-    return type.substr(0, type.size() - rest.size()) == "exec:" ? "" : quoted(as_exec_type(rest));
+  if (take_type_prefix(rest, {"exec"})) return quoted(as_exec_type(rest));
   if (!take_type_prefix(rest, {"python", "python3", "py"})) {
     // In "pyhton:mine.Node" the first word is a misspelt prefix, whereas in "mine:Node" it is a
     // module.
@@ -71,12 +104,13 @@ std::string type_advice(std::string_view type) {
       rest.remove_prefix(end + 1);
   }
   if (rest.ends_with(".py"))
-    return fmt::format("{} for a subclass of ovid.Agent, {} for entities, or {} for a program",
-                       quoted(as_python_type(rest)),
-                       quoted(as_python_type(rest.substr(0, rest.size() - 3))),
+    return fmt::format("{} for a subclass of ovid.Agent, {}, or {} for a program",
+                       quoted(as_python_type(rest)), for_entities(rest),
                        quoted(as_exec_type(rest)));
   if (rest != type || names_python_class(rest)) return quoted(as_python_type(rest));
-  return rest.find('/') == std::string_view::npos ? "" : quoted(as_exec_type(rest));
+  if (rest.find('/') == std::string_view::npos) return "";
+  return fmt::format("{} for a Maelstrom program, or {} for entities", quoted(as_exec_type(rest)),
+                     quoted("worker:" + std::string(rest)));
 }
 
 }  // namespace ovid::config

@@ -1,5 +1,5 @@
 #pragma once
-// Guesses which "python:" or "exec:" type a misspelled one stands for.
+// Guesses which "python:", "worker:" or "exec:" type a misspelled one stands for.
 
 #include <string>
 #include <string_view>

@@ -22,6 +22,7 @@
 #include "core/base/words.hpp"
 #include "os/child_process.hpp"
 #include "os/parent_death.hpp"
+#include "os/source_files.hpp"
 
 namespace ovid::exec {
 namespace {
@@ -107,11 +108,15 @@ bool needs_shell(const std::string& path) {
 
 std::string obstacle_to_running(const std::string& path) {
   std::error_code error;
+  if (std::filesystem::is_directory(path, error))
+    return "is a directory; name a compiled program, or the main script";
   if (!std::filesystem::is_regular_file(path, error))
     return error ? "cannot be opened: " + error.message() : "is not a file";
   if (access(path.c_str(), X_OK) != 0) {
-    for (const char* source : {".go", ".rs", ".java", ".c", ".cpp"})
-      if (path.ends_with(source)) return "is source code; compile it, and name the executable";
+    if (app::is_compiled_source(path) && needs_shell(path))
+      return "is source code; compile it, and name the result";
+    if (app::is_source_file(path) && needs_shell(path))
+      return "is not executable; name its interpreter in a #! line, and run chmod +x on it";
     return "is not executable; run chmod +x on it";
   }
   const std::string line = first_line_of(path).value_or("");

@@ -18,6 +18,8 @@
 #include "drivers/net/now.hpp"
 #include "entities/kind.hpp"
 #include "exec/child.hpp"
+#include "os/files.hpp"
+#include "os/source_files.hpp"
 #include "workers/direct_worker.hpp"
 #include "workers/program_files.hpp"
 #include "workers/worker_messages.hpp"
@@ -61,6 +63,24 @@ std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
   }
 }
 
+std::string missing_program_advice(const std::filesystem::path& path) {
+  std::error_code ignored;
+  if (path.filename().native().find(' ') != std::string::npos)
+    return "; the type names one file, without an interpreter or arguments";
+  if (is_node_script(path))
+    return exists(path.parent_path() / "tsconfig.json", ignored) ||
+                   exists(path.parent_path().parent_path() / "tsconfig.json", ignored)
+               ? "; build it first, with `npx tsc`"
+               : "";
+  if (app::is_source_file(path.native())) return "";
+  for (const char* extension : {".mjs", ".js", ".cjs"})
+    if (exists(std::filesystem::path(path) += extension, ignored))
+      return fmt::format("; add the extension {}", extension);
+  if (!exists(path.parent_path() / "go.mod", ignored)) return "; build it first";
+  return "; build it first, with `go build -trimpath -buildvcs=false -o " +
+         path.filename().string() + "`";
+}
+
 /// Throws base::CannotStart.
 std::vector<std::string> worker_command_for(const std::string& name,
                                             const std::filesystem::path& path) {
@@ -70,9 +90,11 @@ std::vector<std::string> worker_command_for(const std::string& name,
   std::error_code error;
   const bool is_script = is_node_script(path);
   if (!exists(path, error) && !error)
-    refuse(fmt::format("is missing: there is no {}{}", path.string(),
-                       is_script ? "" : "; build it first"));
-  if (!is_script) {
+    refuse(
+        fmt::format("is missing: there is no {}{}", path.string(), missing_program_advice(path)));
+  if (!is_script || is_directory(path, error)) {
+    if (app::is_source_file(path.native()) && exec::needs_shell(path))
+      refuse("is source code, not an executable");
     if (const std::string why = exec::obstacle_to_running(path); !why.empty()) refuse(why);
     return {path};
   }

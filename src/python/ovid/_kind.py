@@ -58,6 +58,8 @@ def import_module(name: str, wanted: str, directory: str) -> types.ModuleType:
 
 def names_agent(path: str, directory: str) -> bool:
     """Whether a dotted name is that of an agent class, or else of no module."""
+    if "/" in path or path.endswith(".py") and os.path.isfile(os.path.join(directory, path)):
+        raise LoadError(f"{path} is the name of a file, not of a module")
     if "" in path.split("."):
         raise LoadError("it does not name a module, or a module and a class")
     parent, _, last = path.rpartition(".")

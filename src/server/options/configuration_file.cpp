@@ -18,6 +18,7 @@
 #include "os/environment.hpp"
 #include "os/files.hpp"
 #include "os/host_address.hpp"
+#include "server/options/file_advice.hpp"
 
 namespace ovid::app {
 namespace {
@@ -78,7 +79,9 @@ std::variant<config::Configuration, Unusable> read_either_format(
     bool check_types, bool finds_aliases = true) {
   std::string bytes;
   if (const std::string error = read_file(path, bytes, kFileBytesMax); !error.empty()) {
-    print_error(fmt::format("ovid: cannot read {}: {}\n", path, error));
+    const std::string advice = file_advice(path, bytes);
+    print_error(advice.empty() ? fmt::format("ovid: cannot read {}: {}\n", path, error)
+                               : "ovid: " + advice + "\n");
     return Unusable{2};
   }
   const std::string text = as_utf8(bytes);
@@ -94,11 +97,8 @@ std::variant<config::Configuration, Unusable> read_either_format(
     return std::move(*configuration);
   for (const AgentKind& kind : kinds)
     if (kind.loader) kind.loader->hand_over_if_needed();
-  if (path.ends_with(".py") || path.ends_with(".cpp") || path.ends_with(".hpp")) {
-    print_error(
-        fmt::format("ovid: {} is source code; expected the service file that names its agents, "
-                    "such as {}.toml\n",
-                    path, path.substr(0, path.rfind('.'))));
+  if (const std::string advice = file_advice(path, bytes); !advice.empty()) {
+    print_error("ovid: " + advice + "\n");
     return Unusable{1};
   }
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))

@@ -3,5 +3,6 @@ server_options_files = files(
   'box_options.cpp',
   'configuration_file.cpp',
   'feed_places.cpp',
+  'file_advice.cpp',
   'node_options.cpp',
 )

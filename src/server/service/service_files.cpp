@@ -10,17 +10,22 @@
 #include "core/base/cannot_start.hpp"
 #include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
+#include "server/options/file_advice.hpp"
 
 namespace ovid::app {
 
 config::Configuration load_service(const std::string& path) {
   constexpr std::size_t kServiceFileBytesMax = std::size_t{64} << 20;
   std::string text;
-  if (const std::string error = read_file(path, text, kServiceFileBytesMax); !error.empty())
-    throw base::CannotStart(fmt::format("cannot read {}: {}", path, error));
+  const std::string error = read_file(path, text, kServiceFileBytesMax);
+  const std::string advice = file_advice(path, text);
+  if (!error.empty())
+    throw base::CannotStart(advice.empty() ? fmt::format("cannot read {}: {}", path, error)
+                                           : advice);
   text = as_utf8(text);
   ParsedFile parsed = parse_service(text);
   if (auto* service = std::get_if<config::Configuration>(&parsed)) return std::move(*service);
+  if (!advice.empty()) throw base::CannotStart(advice);
   if (path.ends_with(".json") || text.starts_with('{'))
     throw base::CannotStart(path + " is a JSON configuration; expected a service file (TOML)");
   std::vector<std::string> errors;
