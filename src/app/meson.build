@@ -3,4 +3,5 @@ app_files = files(
   'features_command.cpp',
   'options.cpp',
   'program.cpp',
+  'python_command.cpp',
 )

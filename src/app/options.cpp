@@ -72,11 +72,11 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
     return box_options_of(run, raw, surroundings);
   };
   return {
-      command(
-          "new",
-          {"NAME [--go|--js|--python|--cpp]", "create a project with an application and its test",
-           "--go --js --python --cpp", "shop"},
-          declare_new, new_options_of),
+      command("new",
+              {"NAME [--go|--js|--ts|--python|--cpp] | --update [DIR]",
+               "create a project with an application and its test",
+               "--go --js --ts --python --cpp --update", "shop"},
+              declare_new, new_options_of),
       command("examples",
               {"[DIR]", "copy the manual's examples into a new directory", "", "samples"},
               declare_examples, as_typed<ExamplesOptions>),
@@ -214,6 +214,13 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
                "--serve",
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
+      command<PythonOptions>(
+          "test",
+          {"[arguments of pytest]", "run tests in Python with pytest", "", "-q -k transfer"},
+          [](CLI::App&, PythonOptions&) {}, as_typed<PythonOptions>),
+      command<PythonOptions>(
+          "python", {"[arguments of Python]", "run the Python that can import ovid", "", "load.py"},
+          [](CLI::App&, PythonOptions&) {}, as_typed<PythonOptions>),
       command(
           "maelstrom",
           {"test --bin FILE [options]", "run Maelstrom's tests on a program in any language",
@@ -310,6 +317,11 @@ std::vector<std::string> arguments_of(int argc, const char* const* argv) {
   return arguments;
 }
 
+/// Every command answers these options, even one that passes all others on.
+bool is_question(std::string_view option) {
+  return option == "--help" || option == "--help-all" || option == "--version";
+}
+
 /// Names the option that the first unknown one resembles, if there is any.
 std::string option_suggestion(const CLI::App& command) {
   std::vector<std::string> names;
@@ -331,6 +343,9 @@ Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings
   }
   if (word == "bench" && argv[argc - 1] != std::string_view("--version"))
     return BenchOptions{std::vector<std::string>(argv + 2, argv + argc)};
+  if ((word == "test" || word == "python") && !(argc == 3 && is_question(argv[2])))
+    return PythonOptions{word == "test", std::vector<std::string>(argv + 2, argv + argc),
+                         surroundings.kinds};
   CLI::App app("", surroundings.program);
   app.require_subcommand(1);
   add_help(app, kProgramHelp, std::string("ovid ") + ovid_version());

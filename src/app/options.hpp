@@ -26,6 +26,7 @@
 #include "app/commands/operate/operator_commands.hpp"
 #include "app/commands/sim/replay_command.hpp"
 #include "app/commands/sim/sim_command.hpp"
+#include "app/python_command.hpp"
 #include "cli/answer.hpp"
 #include "cli/surroundings.hpp"
 #include "server/options/box_options.hpp"
@@ -38,7 +39,8 @@ using Parsed =
                  ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
                  MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
                  LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, ProbeOptions,
-                 ExploreOptions, MaelstromOptions, TransactionsOptions, ExamplesOptions, Answer>;
+                 ExploreOptions, MaelstromOptions, TransactionsOptions, ExamplesOptions,
+                 PythonOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);

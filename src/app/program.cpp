@@ -223,6 +223,7 @@ struct Serve {
     return 2;  // a usage error, because the name is from the command line
   }
   int operator()(const BenchOptions& options) const { run_bench(options); }
+  int operator()(const PythonOptions& options) const { run_python(options); }
   int operator()(const OperatorOptions& options) const { return ended(run_operator(options)); }
   int operator()(const SimOptions& options) const { return ended(run_sim(options)); }
   int operator()(const ExploreOptions& options) const { return ended(run_explore(options)); }

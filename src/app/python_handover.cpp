@@ -11,7 +11,6 @@
 #include "config/kind_loader.hpp"
 #include "core/base/cannot_start.hpp"
 #include "os/child_process.hpp"
-#include "os/invocation.hpp"
 
 namespace ovid::app {
 namespace {
@@ -61,17 +60,19 @@ class PythonHandover final : public KindLoader {
     if (is_needed_) hand_over();
   }
 
-  std::string shell_command() const override {
-    return fmt::format("PYTHONPATH={} {}", shell_word(package_), program_word(python_));
-  }
-
-  [[noreturn]] void hand_over() const {
+  [[noreturn]] void exec_interpreter(const std::vector<std::string>& arguments) const override {
     const char* const others = std::getenv("PYTHONPATH");
     setenv("PYTHONPATH", (others && *others ? package_ + ":" + others : package_).c_str(), 1);
     setenv("PYTHONHASHSEED", "0", 1);  // The package would otherwise restart once more to set it.
-    std::vector<std::string> command{python_, "-P", "-m", "ovid"};
-    command.insert(command.end(), arguments_.begin(), arguments_.end());
+    std::vector<std::string> command{python_};
+    command.insert(command.end(), arguments.begin(), arguments.end());
     exec_program(python_, std::move(command));
+  }
+
+  [[noreturn]] void hand_over() const {
+    std::vector<std::string> arguments{"-P", "-m", "ovid"};
+    arguments.insert(arguments.end(), arguments_.begin(), arguments_.end());
+    exec_interpreter(arguments);
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "ovid/app/agent_kinds.hpp"
 
@@ -35,8 +36,9 @@ class KindLoader {
   /// Called when a command cannot use its file, before it has had any effect. If load() failed only
   /// because another program has the kind, that program replaces this process.
   virtual void hand_over_if_needed() {}
-  /// The shell command that starts the language's interpreter with Ovid's package, if there is one.
-  virtual std::string shell_command() const { return {}; }
+  /// Replaces this process with the language's interpreter, if there is one, in an environment in
+  /// which it can import Ovid's package.
+  virtual void exec_interpreter(const std::vector<std::string>& /*arguments*/) const {}
 };
 
 /// Null if this type is not loaded on demand.

@@ -184,7 +184,7 @@ class ImageDecoder {
     if (has_arguments_ && application_.arguments_error({.json = "[]"}).empty())
       report.warnings.emplace_back(
           "the arguments of timers, sends and tasks were not checked, because the program cannot "
-          "do that; update its copy of Ovid's library");
+          "do that; renew its copy of Ovid's library with `ovid new --update`");
     return report;
   }
 

@@ -22,7 +22,7 @@
 #include "entities/kind.hpp"
 #include "explore/application/worker_checks.hpp"
 #include "maelstrom/exec_kind.hpp"
-#include "os/invocation.hpp"
+#include "os/child_process.hpp"
 #include "os/releases.hpp"
 #include "workers/code_files.hpp"
 
@@ -131,12 +131,10 @@ class Loader final : public app::Interpreter,
     return runtime_->attr("loaded_files")(py::bytes(type)).cast<workers::CodeFiles>();
   }
 
-  std::string shell_command() const override {
-    const Gil gil;
-    const py::module_ launch = py::module_::import("ovid._launch");
-    const auto package = launch.attr("search_path")().cast<std::string>();
-    return (package.empty() ? "" : "PYTHONPATH=" + app::shell_word(package) + " ") +
-           app::program_word(command().front());
+  void exec_interpreter(const std::vector<std::string>& arguments) const override {
+    std::vector<std::string> words{command().front()};
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    app::exec_program(words.front(), words);
   }
 
   std::vector<std::string> command() const override {

@@ -112,11 +112,10 @@ void WorkerProcess::greeted(nlohmann::json& hello) {
   hello.erase("error");
   hello_ = std::move(hello);
   if (const int protocol = hello_.at("protocol"); protocol != kWorkerProtocol)
-    return kill(
-        {Lifecycle::Cause::OtherCode,
-         fmt::format("speaks protocol {}, not {}; {}", protocol, kWorkerProtocol,
-                     setup_.code ? "restart the box"
-                                 : "give it the library of this release, from `ovid new`")});
+    return kill({Lifecycle::Cause::OtherCode,
+                 fmt::format("speaks protocol {}, not {}; {}", protocol, kWorkerProtocol,
+                             setup_.code ? "restart the box"
+                                         : "renew its library with `ovid new --update`")});
   const Code found = code();
   if (found.version == 0 || hello_["code_version"] != found.version)
     return reject(fmt::format("has the code version {}; expected an integer from 1",

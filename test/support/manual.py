@@ -16,7 +16,7 @@ from support.cluster import Lines
 # zsh is interactive, because only then does it expand `!` and pass comments on as arguments.
 STARTS = {"bash": ["bash"], "zsh": ["zsh", "--no-rcs", "--interactive", "--no-zle", "-s"]}
 SHELLS = [name for name in STARTS if name == "bash" or shutil.which(name)]
-SLOW = re.compile(r"^(meson|ninja) | (pytest|sim|explore|draw|maelstrom) ")
+SLOW = re.compile(r"^(meson|ninja) | (test|sim|explore|draw|maelstrom) ")
 PATIENCE = 600  # seconds, for a command on a busy machine
 
 

@@ -37,7 +37,7 @@ func runOvid(t *testing.T, args ...string) {
 	if program == "" {
 		program = "ovid"
 	}
-	build := exec.Command("go", "build", "-trimpath", "-o", "starter")
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "starter")
 	for _, command := range []*exec.Cmd{build, exec.Command(program, args...)} {
 		if output, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", command, err, output)

@@ -57,11 +57,6 @@ def _native_program() -> Path | None:
     return packages.parents[2] / "bin/ovid" if packages.match("lib/ovid/python") else None
 
 
-def search_path() -> bytes:
-    """Returns the PYTHONPATH that this package needs, or nothing if pip has installed it."""
-    return bytes(Path(__file__).resolve().parents[1]) if _native_program() else b""
-
-
 def program() -> bytes:
     """Returns the shortest path of the `ovid` command that runs this package."""
     schemes = (sysconfig.get_default_scheme(), sysconfig.get_preferred_scheme("user"))

@@ -36,6 +36,7 @@ package_files = [
   '_needs.py',
   '_own_modules.py',
   '_peer.py',
+  '_pytest.py',
   '_replicas.py',
   '_results.py',
   '_run.py',

@@ -1,4 +1,4 @@
-"""The JavaScript library and its starter."""
+"""The JavaScript library and its starters."""
 import os
 import shutil
 import subprocess
@@ -32,6 +32,23 @@ def test_a_new_project_passes_its_tests(project):
         assert not (project / name).is_symlink()
         assert (project / name).read_text() == (ROOT / "src/js" / name).read_text()
     assert "crashes and partitions" in run(project, "node", "--test")
+
+
+def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
+    """The linters' compiler and types stand in for `npm install`."""
+    types = ROOT / "build-tools/npm/node_modules/@types"
+    if not (shutil.which("npm") and shutil.which("tsc") and types.is_dir()):
+        pytest.skip("needs npm, tsc and the packages of .ci/package.json")
+    assert "npm test" in run(tmp_path, support.OVID, "new", "bank", "--ts")
+    project = tmp_path / "bank"
+    assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
+    (project / "node_modules").mkdir()
+    (project / "node_modules/@types").symlink_to(types)
+    assert "pass 3" in run(project, "npm", "--no-update-notifier", "test")
+    run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
+    shutil.rmtree(project)
+    assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js 18 needs its "type".
+    run(tmp_path, support.OVID, "check", "out/a/etc/service.toml")
 
 
 @pytest.mark.parametrize("mistake, message", [

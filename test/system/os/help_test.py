@@ -52,8 +52,7 @@ class Help(Sandbox):
                 ("s.toml", store.replace('"kvs"', "kvs"), "straight double quotes"),
                 ("s.toml", store.replace('"kvs"', "\u201ckvs\u201d"), "straight double quotes"),
                 ("s.toml", store.replace('"127.0.0.1:5102"', "127.0.0.1:5102"), "double quotes"),
-                ("s.toml", store.replace('"kvs"', '"pyhton:mine.Node"'), '"python:mine.Node"'),
-                ("mine.py", "import ovid\nvotes = 1\n", "such as mine.toml")):
+                ("s.toml", store.replace('"kvs"', '"pyhton:mine.Node"'), '"python:mine.Node"')):
             (self.directory / name).write_text(text)
             self.assertIn(advice, self.ovid("check", name, status=1))
 

@@ -1,7 +1,9 @@
 """The Go library and its starter."""
 import json
+import filecmp
 import os
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -92,6 +94,19 @@ def test_a_new_project_passes_its_tests(project):
     assert {each.name: each.read_text() for each in (project / "ovid").iterdir()} == {
         each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
     assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 3
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+def test_the_printed_build_depends_on_neither_the_commit_nor_the_directory(tmp_path):
+    [build] = re.findall("--build '(.*)'", check(tmp_path, support.OVID, "new", "log", "--go"))
+    for file in tmp_path / "log/log.toml", ROOT / "docs/reference/go.md":
+        assert build in file.read_text().replace("bank", "log")
+    check(tmp_path / "log", *build.split())
+    check(tmp_path / "log", "sh", "-ec", "git init; git add -A; git -c user.name=a "
+          "-c user.email=a@example.com commit -m first; git clone . ../clone")
+    assert not (tmp_path / "clone/log").exists()
+    check(tmp_path / "clone", *build.split())
+    assert filecmp.cmp(tmp_path / "log/log", tmp_path / "clone/log", shallow=False)
 
 
 def test_the_invariant_of_a_new_project_finds_a_bug(project):

@@ -76,7 +76,13 @@ def test_the_commands_for_a_new_project_can_be_pasted(shell):
     output = shell("build/ovid new shop --python")
     run = printed("then run it", output)
     assert "test_shop.py::" in shell(printed("test it", output) + " --collect-only -q")
-    assert "no errors" in shell("cd shop && " + run.replace(" grid ", " check "))
+    assert "no errors" in shell("cd shop && " + re.sub(" grid (.*) --watch", r" check \1", run))
+
+
+def test_test_says_how_to_install_pytest(shell):
+    shell(f"{sys.executable} -m venv --without-pip venv")
+    assert re.search(r"pytest is not installed .*`'.*/my project/venv/bin/python[\d.]+' -m pip",
+                     shell(". venv/bin/activate; build/ovid test", status=1))
 
 
 def test_a_stream_is_not_read_twice(shell):
@@ -99,17 +105,20 @@ def test_a_program_without_the_package_says_so(shell):
     shutil.copy(BUILD / "ovid", shell.directory)
     assert re.search(r"(?m)^python +no ", shell("./ovid features"))
     assert "cannot run Python" in shell("./ovid check examples/python/election.toml", status=1)
+    assert "has no Python package" in shell("./ovid test", status=1)
 
 
 def test_the_examples_are_those_of_the_repository_and_overwrite_nothing(shell):
     def contents(root):
-        """Follows the links to the Go library, and leaves out its test and the built programs."""
+        """Follows the links to the Go library, and leaves out its test and what builds leave."""
         paths = (pathlib.Path(directory, name)
                  for directory, _, names in os.walk(root, followlinks=True) for name in names)
         return {path.relative_to(root): (path.read_bytes(), os.access(path, os.X_OK))
                 for path in paths
-                if not any(map(path.match, ("ovid/*_test.go", "go/shop", "go/starter")))
-                and not {"__pycache__", "ovid-data", "build"} & set(path.relative_to(root).parts)}
+                if not any(map(path.match, ("ovid/*_test.go", "go/shop", "go/starter",
+                                            "package-lock.json")))
+                and not {"__pycache__", "ovid-data", "build", "dist", "node_modules"}
+                & set(path.relative_to(root).parts)}
 
     assert contents(shell.directory / "examples") == contents(ROOT / "examples"), \
         "list new examples in src/app/commands/new/meson.build"

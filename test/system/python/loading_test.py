@@ -8,6 +8,8 @@ import pytest
     ("nowhere.Agent", {}, "no module nowhere in "),
     ("Missing", {}, "no subclass of ovid.Agent named Missing"),
     ("subjects.py", {}, 'expected "python:subjects.<class>"'),
+    ("subjects.py", {}, "subjects.py is the name of a file, not of a module"),
+    ("lab/subjects.Dice", {}, 'not of a module; expected "python:lab.subjects.Dice"'),
     ("subjects.py:Dice", {}, 'expected "python:subjects.Dice"'),
     ("Asynchronous", {}, "on_message uses async"),
     ("Impatient", {}, "use on_start instead of __init__"),
@@ -48,7 +50,8 @@ def test_new_uses_the_name_and_overwrites_nothing(service):
     assert "already exists" in service.run("new", "my_tickets", "--cpp").stderr
     for arguments in (["x", "--python", "--cpp"], ["../x", "--cpp"], ["queue", "--python"],
                       ["queue"], ["test", "--cpp"], ["x", "--go", "--js"], ["ovid", "--go"],
-                      ["ovid", "--js"], ["x_test", "--js"]):
+                      ["ovid", "--js"], ["x_test", "--js"], ["x", "--js", "--ts"], [],
+                      ["--update", "--go"]):
         assert service.run("new", *arguments).returncode == 2
 
 

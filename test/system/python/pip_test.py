@@ -33,8 +33,8 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
                     "ovid examples; ovid check examples/python/election.toml\n"
                     "ovid new in_go --go; ovid new in_js --js\n"
                     "test -s in_go/ovid/app.go; test -s in_js/ovid.mjs\n"
-                    "ovid new app; (cd app; python -m pytest)\n"
-                    "ovid new shop --python; cd shop; python -m pytest")
+                    "ovid new app; (cd app; ovid test)\n"
+                    "ovid new shop --python; cd shop; ovid test")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid_agents-*.dist-info"))
     assert ".symtab" not in shell(tmp_path, "readelf -S venv/lib/*/site-packages/ovid/_native*.so")

@@ -13,7 +13,7 @@ TEA = {"item": "tea", "cents": 450}
 # The status, the path, and for a POST its arguments and perhaps its idempotency key.
 REQUESTS = [
     (200, "/Stock/tea/add", {"count": 1}),
-    (202, "/Order/1/result"),
+    (425, "/Order/1/result"),
     (200, "/Order/1/place", TEA, "first"),
     (200, "/Order/1/result?wait=30"),
     (200, "/Order/1/place", TEA, "first"),
@@ -32,7 +32,7 @@ REQUESTS = [
     (404, "/Order/4/charged", {"ok": True}),
     (404, "/Basket/4/place", TEA),
     (405, "/Order/4/place"),
-    (202, "/Order/4/result"),
+    (425, "/Order/4/result"),
 ]
 
 

@@ -1,4 +1,5 @@
 """Follows each Python tutorial in one shell."""
+import os
 import re
 import shutil
 
@@ -14,6 +15,19 @@ BLOCK = re.compile(r"(?:(Create|Replace|Append to)?\s`([\w.]+)`:\n\n)?```(\w*)\n
 def http():
     if not shutil.which("curl") or not has_feature("http"):
         pytest.skip("needs curl and the feature http")
+
+
+@pytest.fixture(autouse=True)
+def installation(request, tmp_path_factory, monkeypatch):
+    """Gives PATH the `ovid` of the build, or that of the virtual environment, but no usable Python.
+    """
+    decoys = tmp_path_factory.mktemp("decoys")
+    for name in "python", "python3", "pytest":
+        (decoys / name).symlink_to(shutil.which("false"))
+    build = [os.environ["OVID_BUILD"]] if getattr(request, "param", "build") == "build" else []
+    monkeypatch.setenv("PATH", ":".join([*build, str(decoys), os.environ["PATH"]]))
+    monkeypatch.delenv("PYTHONPATH")
+    monkeypatch.delenv("VIRTUAL_ENV", raising=False)
 
 
 def edit(project, diff):
@@ -45,45 +59,43 @@ def follow(page, directory, project, shell_name="bash"):
 
 @pytest.mark.usefixtures("http")
 @pytest.mark.parametrize("shell", SHELLS)
-def test_the_shop_tutorial_is_true_and_ends_with_the_example(tmp_path, monkeypatch, shell):
-    monkeypatch.delenv("PYTHONPATH")
+def test_the_shop_tutorial_is_true_and_ends_with_the_example(tmp_path, shell):
     follow("shop-tutorial.md", tmp_path, tmp_path / "shop", shell)
     for name in "bank.py", "shop.py", "shop.toml", "test_shop.py":
         assert (tmp_path / "shop" / name).read_text() == (ROOT / "examples/shop" / name).read_text()
 
 
-def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path, monkeypatch):
-    monkeypatch.delenv("PYTHONPATH")
+@pytest.mark.parametrize("installation", ["build", "wheel"], indirect=True)
+def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path):
     with Shell("bash", tmp_path) as shell:
-        shell.run("ovid new my_starter && cd my_starter")
-        shell.run("python -m pytest -q", "...\n3 passed in ...\n")
+        shell.run("ovid new my_starter", "...\ntest it: cd my_starter && ovid test\n...\n")
+        shell.run("cd my_starter && ovid test", "...\n... 3 passed in ...\n")
+        shell.run("ovid python -c 'import ovid, my_starter, sys; print(sys.argv)' --help 'a b'",
+                  "['-c', '--help', 'a b']\n")
         edit(tmp_path / "my_starter", "-        self.cents -= cents\n")
-        shell.run("! python -m pytest -q", "...\n3 failed in ...\n")
+        shell.run("! ovid test -q", "...\n3 failed in ...\n")
 
 
 @pytest.mark.usefixtures("http")
-def test_a_new_application_answers_the_call_that_new_prints(tmp_path, monkeypatch):
-    monkeypatch.delenv("PYTHONPATH")
+def test_a_new_application_answers_the_call_that_new_prints(tmp_path):
     with Shell("bash", tmp_path) as shell:
-        [call] = re.findall("call it: (.*)", shell.run("ovid new bank && cd bank"))
-        shell.run("for box in a b c; do ovid run bank.toml $box --no-input & boxes+=($!); done")
+        printed = dict(re.findall(r"(run|call) it: (.*)", shell.run("ovid new bank && cd bank")))
+        shell.run(printed["run"] + " >&2 & grid=$!")
         shell.run("ovid status bank.toml --wait 60")
-        shell.run(call, "null\n")
+        shell.run(printed["call"], "null\n")
         shell.run("curl localhost:8082/Account/alice/balance", "500\n")
-        shell.run('kill "${boxes[@]}"; wait')
+        shell.run("kill $grid; wait")
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
-def test_the_agent_tutorial_is_true(tmp_path, monkeypatch, shell):
-    monkeypatch.delenv("PYTHONPATH")
+def test_the_agent_tutorial_is_true(tmp_path, shell):
     follow("python-tutorial.md", tmp_path, tmp_path / "tickets", shell)
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
-def test_the_register_tutorial_is_true(tmp_path, monkeypatch, shell):
-    monkeypatch.delenv("PYTHONPATH")
+def test_the_register_tutorial_is_true(tmp_path, shell):
     output = follow("register-tutorial.md", tmp_path, tmp_path, shell)
     if shell == "bash":
         assert 3 <= len(re.findall(r"\d\. caller\d+ -> ", output)) <= 5

@@ -20,6 +20,7 @@ int run_examples(const ExamplesOptions& options);
 struct ExampleFile {
   std::string_view path;  ///< relative to examples/
   std::string_view text;
+  bool is_library;  ///< It is a copy of a file of the Go or JavaScript library.
 };
 
 /// embed.py generates this function.

@@ -54,6 +54,11 @@ foreach name : [
   'starter/starter.py',
   'starter/starter.toml',
   'starter/test_starter.py',
+  'starter/ts/package.json',
+  'starter/ts/src/starter.test.ts',
+  'starter/ts/src/starter.ts',
+  'starter/ts/starter.toml',
+  'starter/ts/tsconfig.json',
   'store.toml',
   'tickets/dispenser.hpp',
   'tickets/dispenser_test.cpp',
@@ -77,7 +82,7 @@ foreach name : [
   example_files += files('../../..' / name)
 endforeach
 app_commands_new_files = [
-  files('examples_command.cpp', 'new_command.cpp'),
+  files('examples_command.cpp', 'library_copy.cpp', 'new_command.cpp'),
   custom_target(input: example_files, output: 'examples.cpp',
     command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT@',
       meson.project_source_root(), '@INPUT@']),

@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/new/library_copy.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
-#include "config/kind_loader.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
 
@@ -25,13 +25,18 @@ constexpr std::string_view kReservedInGo = " aux con nul ovid prn vendor ";
 /// The library, and a file that `node --test` would run.
 constexpr std::string_view kReservedInJavaScript = " ovid test ";
 
-/// A project among the examples, whose name is replaced by that of the new one.
+constexpr std::string_view kIgnoredInPython = "__pycache__/\n.pytest_cache/\n.venv/\n";
+
+/// A project among the examples, whose name is replaced by that of the new one, also in the
+/// commands and in the patterns for git.
 struct ProjectTemplate {
   std::string_view directory;
   std::string_view name;
   std::string_view toolchain;
   std::string_view reserved_names;  ///< with a space before and after each
-  bool has_subdirectories = false;  ///< Otherwise, they are other projects.
+  std::string_view ignored;         ///< the lines of .gitignore that depend on the language
+  std::string_view build{};         ///< the command for `ovid grid --build`
+  bool has_subdirectories = true;   ///< Otherwise, they are other projects.
 
   std::string renamed(std::string_view text, const std::string& new_name) const {
     std::string result(text);
@@ -43,42 +48,92 @@ struct ProjectTemplate {
 };
 
 ProjectTemplate template_for(const NewOptions& options) {
-  if (options.cpp) return {"tickets/", "tickets", "Meson", kReservedTargets};
-  if (options.go) return {"starter/go/", "starter", "Go", kReservedInGo, true};
-  if (options.js) return {"starter/js/", "starter", "JavaScript", kReservedInJavaScript};
-  if (options.python) return {"python/tickets/", "tickets", "Python", reserved_module_names()};
-  return {"starter/", "starter", "Python", reserved_module_names()};
+  if (options.cpp) return {"tickets/", "tickets", "Meson", kReservedTargets, "/build/\n"};
+  if (options.go)
+    return {"starter/go/", "starter",    "Go",
+            kReservedInGo, "/starter\n", "go build -trimpath -buildvcs=false -o starter"};
+  if (options.js)
+    return {"starter/js/", "starter", "JavaScript", kReservedInJavaScript, "node_modules/\n"};
+  if (options.ts)
+    return {
+        "starter/ts/", "starter", "TypeScript", kReservedInJavaScript, "/dist/\nnode_modules/\n",
+        "npx tsc"};
+  if (options.python)
+    return {"python/tickets/", "tickets", "Python", reserved_module_names(), kIgnoredInPython};
+  return {"starter/", "starter", "Python", reserved_module_names(), kIgnoredInPython, {}, false};
 }
 
 /// Returns the shell command that builds and tests the new project.
 std::string project_test_command(const NewOptions& options) {
   if (options.cpp) return "meson setup build && ninja -C build all test";
-  if (options.go || options.js) {
-    // The tests run $OVID, or else the ovid of PATH.
-    const std::string program = own_program_anywhere();
-    return (program == "ovid" ? "" : "OVID=" + program + " ") +
-           (options.go ? "go test" : "node --test");
+  const std::string program = own_program_anywhere();
+  // These tests run $OVID, or else the ovid of PATH.
+  const std::string variable = program == "ovid" ? "" : "OVID=" + program + " ";
+  if (options.go) return variable + "go test";
+  if (options.js) return variable + "node --test";
+  if (options.ts) return "npm install && " + variable + "npm test";
+  return program + " test";
+}
+
+/// Returns the shell command that runs the new project, in its directory.
+std::string project_run_command(const NewOptions& options, const ProjectTemplate& project) {
+  const std::string& name = options.name;
+  if (options.cpp) return fmt::format("build/{0} grid {0}.toml", name);
+  return fmt::format("{} grid {}.toml --watch", own_program_anywhere(), name) +
+         (project.build.empty() ? "" : " --build '" + project.renamed(project.build, name) + "'");
+}
+
+void write_project(const std::string& name, const ProjectTemplate& project) {
+  const auto create = [&name](std::string_view relative, std::string_view text) {
+    const std::filesystem::path path = std::filesystem::path(name) / relative;
+    std::filesystem::create_directories(path.parent_path());
+    write_file(path, text);
+    print_result(fmt::format("created {}\n", path.string()));
+  };
+  create_new_directory(name);
+  LibraryFiles library;
+  for (const ExampleFile& file : example_files()) {
+    if (!file.path.starts_with(project.directory)) continue;
+    const std::string_view relative = file.path.substr(project.directory.size());
+    if (!project.has_subdirectories && relative.find('/') != std::string_view::npos) continue;
+    if (file.is_library)
+      library.emplace(relative, file.text);
+    else
+      create(project.renamed(relative, name), project.renamed(file.text, name));
   }
-  const KindLoader* const loader = loader_of(options.kinds, "python:");
-  return (loader ? loader->shell_command() : "python3") + " -m pytest";
+  for (const auto& [relative, text] : library) create(relative, text);
+  if (!library.empty()) create(kLibraryManifest, library_manifest(library));
+  create(".gitignore",
+         project.renamed(project.ignored, name) +
+             fmt::format("ovid-data/\n*.log\n\n# These contain private keys and tokens.\n"
+                         "/{0}.keys/\n/{0}-kubernetes/\n/{0}-systemd/\n",
+                         name));
 }
 
 }  // namespace
 
 void declare_new(CLI::App& command, NewOptions& options) {
-  add_text(command, "name", "NAME", options.name, "name of the service and of its new directory")
-      .required();
+  add_text(command, "name", "NAME", options.name,
+           "name of the service and of its new directory; with --update, a project's directory "
+           "(default: the current one)");
   add_flag(command, "--python", options.python, "an agent in Python, instead of an application");
   add_flag(command, "--cpp", options.cpp, "an agent in C++, built with Meson");
   add_flag(command, "--go", options.go, "an application in Go");
   add_flag(command, "--js", options.js, "an application in JavaScript");
+  add_flag(command, "--ts", options.ts, "an application in TypeScript");
+  add_flag(command, "--update", options.update,
+           "renew an existing project's copy of the Go or JavaScript library");
 }
 
 std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) {
   const std::string& name = options.name;
-  if (std::ranges::count(std::array{options.python, options.cpp, options.go, options.js}, true) > 1)
-    return "--python, --cpp, --go and --js exclude each other";
-  if (name.empty() || name.front() < 'a' || name.size() > kProjectNameBytesMax ||
+  const std::array modes{options.python, options.cpp, options.go,
+                         options.js,     options.ts,  options.update};
+  if (std::ranges::count(modes, true) > 1)
+    return "--python, --cpp, --go, --js, --ts and --update exclude each other";
+  if (options.update) return options;
+  if (name.empty()) return "name is required";
+  if (name.front() < 'a' || name.size() > kProjectNameBytesMax ||
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != std::string::npos)
     return fmt::format(
         "invalid name \"{}\"; expected up to {} lowercase letters, digits and underscores, "
@@ -92,24 +147,19 @@ std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) 
 }
 
 int run_new(const NewOptions& options) {
-  const std::string& name = options.name;
-  create_new_directory(name);
-  const ProjectTemplate project = template_for(options);
-  for (const ExampleFile& file : example_files()) {
-    if (!file.path.starts_with(project.directory)) continue;
-    const std::string_view relative = file.path.substr(project.directory.size());
-    if (!project.has_subdirectories && relative.find('/') != std::string_view::npos) continue;
-    const std::string path = name + "/" + project.renamed(relative, name);
-    std::filesystem::create_directories(std::filesystem::path(path).parent_path());
-    write_file(path, project.renamed(file.text, name));
-    print_result(fmt::format("created {}\n", path));
+  if (options.update) {
+    update_library(options.name);
+    return 0;
   }
-  print_result(fmt::format("test it: cd {0} && {1}\nthen run it: {2} grid {0}.toml\n", name,
-                           project_test_command(options),
-                           options.cpp ? "build/" + name : own_program_anywhere()));
+  const ProjectTemplate project = template_for(options);
+  write_project(options.name, project);
+  print_result(fmt::format("test it: cd {} && {}\nthen run it: {}\n", options.name,
+                           project_test_command(options), project_run_command(options, project)));
   if (!options.cpp && !options.python)
     print_result(
         "and call it: curl localhost:8081/Account/alice/deposit --json '{\"cents\": 500}'\n");
+  if (!options.cpp)
+    print_result("--watch restarts it after each edit; add --fresh to start from empty data\n");
   return 0;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// `ovid new`: writes a project of the examples under another name.
+// `ovid new`: writes a project of the examples under another name, or renews its library.
 
 #include <string>
 #include <string_view>
@@ -8,23 +8,23 @@
 
 #include "app/commands/new/examples_command.hpp"
 #include "cli/arguments.hpp"
-#include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::app {
 
 struct NewOptions {
-  std::string name;
+  std::string name;  ///< with `update`, the directory; empty for the current one
   bool python = false;
   bool cpp = false;
   bool go = false;
   bool js = false;
-  AgentKinds kinds{};
+  bool ts = false;
+  bool update = false;
 };
 
 void declare_new(CLI::App& command, NewOptions& options);
 /// The options, or what is wrong with them.
 std::variant<NewOptions, std::string> new_options_of(const NewOptions& options);
-/// Never overwrites anything. Throws base::CannotStart.
+/// Overwrites nothing but the library, and that only with `update`. Throws base::CannotStart.
 int run_new(const NewOptions& options);
 
 /// Names that a Python module cannot have, with a space before and after each. embed.py generates

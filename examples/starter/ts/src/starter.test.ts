@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { Sandbox } from "../ovid.mjs";
+import { Account } from "./starter.js";
+
+const service = fileURLToPath(new URL("../starter.toml", import.meta.url));
+
+function ovid(...args: string[]): void {
+  const run = spawnSync(process.env.OVID ?? "ovid", args, { encoding: "utf8" });
+  assert.ifError(run.error);
+  assert.equal(run.status, 0, run.stdout + run.stderr);
+}
+
+test("a transfer sends the money", () => {
+  const alice = new Sandbox(Account, "alice", { cents: 500 });
+  alice.call.transfer("bob", 200);
+  assert.equal(alice.state.cents, 300);
+  assert.deepEqual(alice.sends, [[Account, "bob", "receive", 200]]);
+});
+
+test("every order of events", () => {
+  ovid("explore", service, "--exhaustive", "--calls", "3");
+});
+
+test("crashes and partitions", () => {
+  ovid("sim", service, "--seeds", "1..5", "--seconds", "10");
+});
