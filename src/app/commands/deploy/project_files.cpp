@@ -32,12 +32,12 @@ constexpr std::array kDebrisNames{".git",   ".hg",       ".svn",      "__pycache
                                   ".cache", ".DS_Store", "ovid-data", "ovid-releases"};
 /// Nobody needs to be told that these are left out.
 constexpr std::array kDevelopmentNames{
-    "test",          "tests",      "testdata",    "__tests__",    "test_*",         "*_test.*",
-    "*.test.*",      "*.spec.*",   "conftest.py", "node_modules", "*.egg-info",     "*.go",
-    "go.mod",        "go.sum",     "*.ts",        "*.[cm]ts",     "tsconfig*.json", "README*",
-    "LICENSE*",      "CHANGELOG*", ".git*",       ".*ignore",     ".idea",          ".vscode",
-    ".editorconfig", ".coverage",  ".tox",        "*.keys",       "*.backup",       "*.deb",
-    "*.log",         "*~"};
+    "test",          "tests",      "testdata",     "__tests__",    "test_*",         "*_test.*",
+    "*.test.*",      "*.spec.*",   "conftest.py",  "node_modules", "*.egg-info",     "*.go",
+    "go.mod",        "go.sum",     "*.ts",         "*.[cm]ts",     "tsconfig*.json", "README*",
+    "LICENSE*",      "CHANGELOG*", ".git*",        ".*ignore",     ".idea",          ".vscode",
+    ".editorconfig", ".coverage",  ".tox",         "*.keys",       "*.backup",       "*.deb",
+    "*.log",         "*~",         ".ovid-library"};
 constexpr std::array kOvidSecretNames{"*.keys", "*.key_secret", "secrets.env"};
 constexpr std::array kLikelySecretNames{".env",   ".env.*",  "*.env",     ".envrc",
                                         ".netrc", ".npmrc",  ".pypirc",   ".ssh",
