@@ -37,10 +37,10 @@ class Forwarder {
   bool is_executed(std::uint64_t number) const {
     return number <= executed_ && writes_.contains(number);
   }
-  /// Returns whether the write has yet to leave this box, although the session is open.
+  /// Returns whether the write waits in this box behind writes that are in flight.
   bool is_queued(std::uint64_t number) const {
     const auto call = writes_.find(number);
-    return is_open_ && call != writes_.end() && !call->second.transmitted;
+    return is_open_ && !in_flight_.empty() && call != writes_.end() && !call->second.transmitted;
   }
   /// When the group last showed that it has a majority.
   base::Time heard_at() const { return heard_at_; }
