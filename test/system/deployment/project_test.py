@@ -113,7 +113,8 @@ def late(name):
     def test_an_included_directory_brings_no_secret_along(self):
         secrets = {"app.keys/operator.key_secret": "", "conf/.env": "", "conf/secrets.env": "",
                    "conf/tls.pem": "text\n-----BEGIN EC PRIVATE KEY-----\n"}
-        self.write({**secrets, "conf/plain": "", ".git/HEAD": ""})
+        self.write({**secrets, "conf/plain": "", ".git/HEAD": "", "app-backups/1/it.backup": "",
+                    "it.backup": ""})
         (self.home / "conf/link").symlink_to("../app.keys/operator.key_secret")
         for _ in range(2):
             said = self.deploy("kvs", include=["."])

@@ -28,16 +28,17 @@ constexpr std::size_t kIncludedFileBytesMax = std::size_t{1} << 30;
 constexpr std::size_t kBriefListNamesMax = 20;
 
 /// No release has a use for what these name, even in an included directory.
-constexpr std::array kDebrisNames{".git",   ".hg",       ".svn",      "__pycache__",  ".*_cache",
-                                  ".cache", ".DS_Store", "ovid-data", "ovid-releases"};
+constexpr std::array kDebrisNames{
+    ".git",      ".hg",       ".svn",          "__pycache__", ".*_cache",        ".cache",
+    ".DS_Store", "ovid-data", "ovid-releases", "*.backup",    "*.backup.partial"};
 /// Nobody needs to be told that these are left out.
 constexpr std::array kDevelopmentNames{
-    "test",          "tests",      "testdata",     "__tests__",    "test_*",         "*_test.*",
-    "*.test.*",      "*.spec.*",   "conftest.py",  "node_modules", "*.egg-info",     "*.go",
-    "go.mod",        "go.sum",     "*.ts",         "*.[cm]ts",     "tsconfig*.json", "README*",
-    "LICENSE*",      "CHANGELOG*", ".git*",        ".*ignore",     ".idea",          ".vscode",
-    ".editorconfig", ".coverage",  ".tox",         "*.keys",       "*.backup",       "*.deb",
-    "*.log",         "*~",         ".ovid-library"};
+    "test",          "tests",      "testdata",    "__tests__",    "test_*",         "*_test.*",
+    "*.test.*",      "*.spec.*",   "conftest.py", "node_modules", "*.egg-info",     "*.go",
+    "go.mod",        "go.sum",     "*.ts",        "*.[cm]ts",     "tsconfig*.json", "README*",
+    "LICENSE*",      "CHANGELOG*", ".git*",       ".*ignore",     ".idea",          ".vscode",
+    ".editorconfig", ".coverage",  ".tox",        "*.keys",       "*.orig",         "*.orig.[0-9]*",
+    "*.deb",         "*.log",      "*~",          ".ovid-library"};
 constexpr std::array kOvidSecretNames{"*.keys", "*.key_secret", "secrets.env"};
 constexpr std::array kLikelySecretNames{".env",   ".env.*",  "*.env",     ".envrc",
                                         ".netrc", ".npmrc",  ".pypirc",   ".ssh",
@@ -185,7 +186,8 @@ class ProjectFiles {
            (has(path / "secrets.yaml") && has(path / "service.yaml")) ||
            (!options_.output.empty() && has(path) &&
             real(path) == real(std::filesystem::absolute(options_.output))) ||
-           path.filename() == deployment_.service.name + "-systemd";
+           path.filename() == deployment_.service.name + "-systemd" ||
+           path.filename() == deployment_.service.name + "-backups";
   }
 
   void include_directory(const std::filesystem::path& path) {
@@ -233,6 +235,7 @@ class ProjectFiles {
       const auto below = deployment_.code.lower_bound(prefix);
       if (deployment_.code.contains(path) || withheld_.contains(path) ||
           has_name_among(path, kDevelopmentNames) || is_debris(path) ||
+          (name == "package-lock.json" && deployment_.service.deploy.setup.empty()) ||
           secrets_.contains(real(path)) || real(path) == service_file_)
         continue;
       if (below != deployment_.code.end() && below->first.starts_with(prefix))
