@@ -54,6 +54,8 @@ std::string with_known_version(std::string_view head) {
   return text;
 }
 
+}  // namespace
+
 /// Grows with the bytes that arrive, whereas Beast's string_body reserves all that is announced.
 struct GrowingBody {
   using value_type = std::string;
@@ -78,8 +80,6 @@ struct GrowingBody {
     std::size_t size_max_ = kBodyBytesMax;
   };
 };
-
-}  // namespace
 
 struct RequestParser::Beast {
   Beast() {

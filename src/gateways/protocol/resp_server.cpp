@@ -35,6 +35,7 @@ void RespServer::begin_turn(base::Time now) {
   if (!listener_) {
     started_ = now;
     if (isolated_at_) isolated_at_ = now;  // the first view can precede the first turn
+    if (missed_leader_at_) missed_leader_at_ = now;
     listener_ =
         calls.listen(settings.agent, [this](const cluster::Notice& notice) { receive(notice); });
   }
@@ -45,7 +46,7 @@ void RespServer::begin_turn(base::Time now) {
 }
 
 void RespServer::end_turn() {
-  if (!is_retired_) subscriptions.flush(now_);
+  is_retired_ ? subscriptions.release() : subscriptions.flush(now_);
 }
 
 void RespServer::show_members(Sentinel::View view) {

@@ -95,7 +95,6 @@ void RespSession::shut_down() {
 
 void RespSession::retire() {
   is_retired_ = true;
-  end_input_if_retired();
 }
 
 /// The input is not starved while a blocking command waits.
@@ -278,7 +277,7 @@ void RespSession::run(bool has_more_input) {
     }
   }
   input_.consume(input_.view().size() - input.size());
-  end_input_if_retired();
+  if (!has_more_input) end_input_if_retired();
 }
 
 void RespSession::call(std::string_view commands, OpenCall open, const Watched* watched) {

@@ -147,6 +147,12 @@ void Subscriptions::flush(base::Time now) {
   caller_.call(request.append(resp::kExec));
 }
 
+void Subscriptions::release() {
+  for (const std::uint64_t client : std::exchange(awaiting_, {})) awaiting_call_.push_back(client);
+  marker_.clear();
+  confirm();
+}
+
 void Subscriptions::complete(const cluster::Result& result) {
   has_open_call_ = false;
   const bool is_failure =

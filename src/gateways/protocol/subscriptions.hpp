@@ -42,6 +42,8 @@ class Subscriptions {
   bool take_marker(std::string_view notice);
   void drop_all(bool if_confirmed);
   void flush(base::Time now);
+  /// Replaces flush() in a retired server, whose clients get their replies and are then closed.
+  void release();
   base::Time deadline() const;
 
  private:

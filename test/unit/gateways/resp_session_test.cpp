@@ -316,6 +316,15 @@ TEST_F(RespSessionTest, ARetiredSessionEndsAfterItsTransaction) {
   EXPECT_TRUE(calls_.open.empty());
 }
 
+TEST_F(RespSessionTest, ARetiredSessionFinishesAPipelineThatIsStillArriving) {
+  session_.receive("PING\n");
+  session_.run(true);
+  session_.retire();
+  session_.run(true);
+  EXPECT_EQ(after_sending("PING\n"), "+PONG +PONG");
+  EXPECT_TRUE(session_.finished());
+}
+
 TEST_F(RespSessionTest, ABlockedClientCallsOnlyWhenWokenAndMissesNoWakeUp) {
   after_sending("BLPOP k 0\nPING\n");
   after_push();
