@@ -125,7 +125,7 @@ class Boxes(unittest.TestCase):
         service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
         os.kill(worker, signal.SIGKILL)
         wait_until(lambda: len(service.status()["warnings"]) == 2, "the warnings")
-        of_worker, of_files = service.status()["warnings"]
+        of_files, of_worker = sorted(service.status()["warnings"])
         self.assertRegex(of_worker, "the task worker of it has found other code .* restart the box")
         self.assertIn("the files of it differ from the running code", of_files)
         call("/Probe/b/start", {"expression": "[VERSION, request['attempt']]"})
