@@ -34,13 +34,12 @@
 
 namespace ovid::app {
 
-using Parsed =
-    std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions, DrawOptions,
-                 ReplayOptions, DoctorOptions, WatchOptions, TopOptions, RecordOptions,
-                 MetricsOptions, CheckOptions, KeysOptions, PlanOptions, GridOptions,
-                 LinearizableOptions, OperatorOptions, BenchOptions, DeployOptions, ProbeOptions,
-                 ExploreOptions, MaelstromOptions, TransactionsOptions, ExamplesOptions,
-                 PythonOptions, Answer>;
+using Parsed = std::variant<NodeOptions, NewOptions, SimOptions, DataOptions, ShowOptions,
+                            DrawOptions, ReplayOptions, DoctorOptions, WatchOptions, TopOptions,
+                            RecordOptions, MetricsOptions, CheckOptions, KeysOptions, PlanOptions,
+                            GridOptions, LinearizableOptions, OperatorOptions, BenchOptions,
+                            DeployOptions, ProbeOptions, ExploreOptions, MaelstromOptions,
+                            TransactionsOptions, ExamplesOptions, PythonOptions, Answer>;
 
 /// An error is one line that names the wrong value.
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings);
