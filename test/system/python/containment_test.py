@@ -145,4 +145,5 @@ def test_a_python_worker_that_restarts_has_the_code_of_its_box():
         with pytest.raises(ovid.HandlerFailed):
             service.pay(bank, "a", "b", 1, fault="crash")
         service.await_log('bank.py", line 14 in misbehave')
-        assert not service.status()["warnings"]
+        [warning] = service.status()["warnings"]
+    assert "differ from the running code" in warning
