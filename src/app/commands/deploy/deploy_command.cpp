@@ -40,7 +40,7 @@ using Warnings = std::set<std::string>;
 /// On a host, the file keeps its relative path, which `ovid apply` will send to the boxes again.
 void add_secret(DeployedFiles& secrets, const config::Gateway& gateway, std::string_view key,
                 const std::string& given, const std::string& file, Warnings& warnings) {
-  const bool is_password = key == "password_file";
+  const bool is_password = key == kPasswordFileKey;
   const auto path = std::filesystem::path(given).lexically_normal();
   if (path.is_absolute() || given.find("..") != std::string::npos)
     throw base::CannotStart(

@@ -2,12 +2,12 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <string_view>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "core/base/text_hash.hpp"
+#include "os/invocation.hpp"
 
 namespace ovid::app {
 namespace {
@@ -418,12 +418,6 @@ fi
 printf '\nThe rollout of %s is complete.\n' "$service"
 )sh";
 
-std::string in_single_quotes(std::string_view text) {
-  std::string quoted = "'";
-  for (const char each : text) quoted += each == '\'' ? "'\\''" : std::string(1, each);
-  return quoted + "'";
-}
-
 /// `identity` stands for whatever the release has besides its file and its code.
 std::string rollout_settings(const Deployment& deployment, const Workstation& workstation,
                              const char* access, const std::string& identity) {
@@ -434,11 +428,10 @@ std::string rollout_settings(const Deployment& deployment, const Workstation& wo
   // The script's copy has the name of the original, so that the commands in messages can be pasted.
   std::string name = file.filename();
   if (name.starts_with('-') || deployment.code.contains(name)) name = "service.toml";
-  return fmt::format(kRolloutSettings, fmt::arg("service", deployment.service.name),
-                     fmt::arg("access", access), fmt::arg("release", release),
-                     fmt::arg("project", in_single_quotes(file.parent_path().string())),
-                     fmt::arg("file", in_single_quotes(name)),
-                     fmt::arg("keys", in_single_quotes(workstation.keys)));
+  return fmt::format(
+      kRolloutSettings, fmt::arg("service", deployment.service.name), fmt::arg("access", access),
+      fmt::arg("release", release), fmt::arg("project", shell_word(file.parent_path().string())),
+      fmt::arg("file", shell_word(name)), fmt::arg("keys", shell_word(workstation.keys)));
 }
 
 }  // namespace
@@ -447,8 +440,7 @@ DeployedFiles systemd_rollout(const Deployment& deployment, const Workstation& w
   std::string hosts;
   std::string boxes;
   for (const config::Box& box : deployment.service.boxes) {
-    hosts +=
-        fmt::format("\n  {}) echo {} ;;", in_single_quotes(box.name), in_single_quotes(box.host));
+    hosts += fmt::format("\n  ({}) echo {} ;;", shell_word(box.name), shell_word(box.host));
     boxes += (boxes.empty() ? "" : " ") + box.name;
   }
   const char* const access = "ROLLOUT_SSH      the command that reaches a host (default: ssh)";
@@ -467,7 +459,7 @@ DeployedFiles kubernetes_rollout(const Deployment& deployment, const Workstation
   std::string paths;
   for (const auto& [path, contents] : code) {
     files["code/" + path] = contents;
-    paths += " \\\n    " + in_single_quotes(path);
+    paths += " \\\n    " + shell_word(path);
   }
   const char* const access = "ROLLOUT_KUBECTL  the command for the cluster (default: kubectl)";
   files["rollout.sh"] =
