@@ -6,11 +6,11 @@
 #include <stdexcept>
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 
 #include "drivers/net/connection.hpp"
 #include "drivers/net/resolver.hpp"
 #include "gateways/http/parser.hpp"
+#include "os/file_stamp.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/gateway_files.hpp"
 #include "server/security/node_keys.hpp"
@@ -68,10 +68,9 @@ std::string gateway_files_stamp(const config::Gateway& gateway, const KeyLocatio
   for (const auto& [key, path] : files_of(gateway)) {
     stamp += fmt::format("\n{} {}", key, path);
     // A pipe cannot be read a second time, so it never counts as changed.
-    if (struct stat file{};
-        stat((service_directory(location) / path).c_str(), &file) == 0 && S_ISREG(file.st_mode))
-      stamp += fmt::format(" {} {} {} {}.{}", file.st_dev, file.st_ino, file.st_size,
-                           file.st_ctim.tv_sec, file.st_ctim.tv_nsec);
+    if (const auto file = stamp_of_file(service_directory(location) / path))
+      stamp +=
+          fmt::format(" {} {} {} {}", file->device, file->inode, file->size, file->changed.count());
   }
   return stamp;
 }
