@@ -44,20 +44,14 @@ std::string reason_of_parser(std::string_view message, bool is_in_string) {
 }
 
 std::string syntax_error_in(std::string_view text, const nlohmann::json::parse_error& error) {
-  constexpr unsigned kHigh = 0xd800;
-  constexpr unsigned kLow = 0xdc00;
+  if (const std::size_t at = lone_surrogate_in(text); at < error.byte - 1)
+    return fmt::format(
+        "a lone surrogate {}; it is half of a character, such as an emoji that was cut in two",
+        place_in_json(text, at + kUnicodeEscapeBytes));
   bool is_in_string = false;
   for (std::size_t at = 0; at + 1 < error.byte && at < text.size(); ++at) {
     if (text[at] == '"') is_in_string = !is_in_string;
-    if (!is_in_string || text[at] != '\\') continue;
-    const std::string_view escape = text.substr(at++);
-    const bool is_high = begins_with_surrogate(escape, kHigh);
-    if (is_high && begins_with_surrogate(escape.substr(kUnicodeEscapeBytes), kLow))
-      at += kUnicodeEscapeBytes;
-    else if (is_high || begins_with_surrogate(escape, kLow))
-      return fmt::format(
-          "a lone surrogate {}; it is half of a character, such as an emoji that was cut in two",
-          place_in_json(text, at - 1 + kUnicodeEscapeBytes));
+    if (text[at] == '\\') ++at;
   }
   return fmt::format("syntax error {}: {}", place_in_json(text, error.byte),
                      reason_of_parser(error.what(), is_in_string));
@@ -73,6 +67,20 @@ std::size_t invalid_utf8_in(std::string_view text) {
     for (const char* unprintable : {"\xe2\x80\xa8", "\xe2\x80\xa9", "\xef\xbf\xbe", "\xef\xbf\xbf"})
       if (size == 0 && rest.starts_with(unprintable)) size = 3;
     if (size == 0) return at;
+  }
+  return std::string_view::npos;
+}
+
+std::size_t lone_surrogate_in(std::string_view json, std::size_t from) {
+  constexpr unsigned kHigh = 0xd800;
+  constexpr unsigned kLow = 0xdc00;
+  for (std::size_t at = json.find('\\', from); at != json.npos; at = json.find('\\', at + 2)) {
+    const std::string_view escape = json.substr(at);
+    const bool is_high = begins_with_surrogate(escape, kHigh);
+    if (is_high && begins_with_surrogate(escape.substr(kUnicodeEscapeBytes), kLow))
+      at += kUnicodeEscapeBytes;
+    else if (is_high || begins_with_surrogate(escape, kLow))
+      return at;
   }
   return std::string_view::npos;
 }

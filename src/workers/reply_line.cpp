@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
 #include <utility>
 
@@ -10,6 +9,7 @@
 
 #include "core/base/shown.hpp"
 #include "entities/application.hpp"
+#include "entities/json_errors.hpp"
 #include "entities/json_parts.hpp"
 
 namespace ovid::workers {
@@ -30,14 +30,6 @@ std::size_t decoded_bytes_min(std::string_view json) {
   return json.size() - std::min(json.size(), escapes * (kEscapeBytesMax - 1));
 }
 
-/// Returns the UTF-16 code unit whose escape sequence begins here, or else 0.
-unsigned escaped_unit(std::string_view json, std::size_t at) {
-  unsigned unit = 0;
-  if (at + kEscapeBytesMax <= json.size() && json.substr(at).starts_with("\\u"))
-    std::from_chars(json.data() + at + 2, json.data() + at + kEscapeBytesMax, unit, 16);
-  return unit;
-}
-
 /// Returns the JSON of a huge string's beginning, and any other value as it is.
 std::string shortened_json(std::string_view json) {
   if (json.size() <= entities::kJsonBytesMax || !json.starts_with('"')) return std::string(json);
@@ -49,14 +41,8 @@ std::string shortened_json(std::string_view json) {
 
 /// Replaces lone surrogates and invalid UTF-8.
 std::string unicode_json(std::string json) {
-  const auto is_high = [&](std::size_t at) { return (escaped_unit(json, at) & 0xfc00) == 0xd800; };
-  const auto is_low = [&](std::size_t at) { return (escaped_unit(json, at) & 0xfc00) == 0xdc00; };
-  for (std::size_t at = json.find('\\'); at != json.npos; at = json.find('\\', at + 2)) {
-    if (is_high(at) && is_low(at + kEscapeBytesMax))
-      at += kEscapeBytesMax;
-    else if (is_high(at) || is_low(at))
-      json.replace(at, kEscapeBytesMax, "\\ufffd");
-  }
+  for (std::size_t at = 0; (at = entities::lone_surrogate_in(json, at)) != json.npos;)
+    json.replace(at, kEscapeBytesMax, "\\ufffd");
   const std::string quoted =
       nlohmann::json(json).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   return nlohmann::json::parse(quoted).get<std::string>();
