@@ -11,10 +11,11 @@
 
 namespace ovid::app {
 
-/// What a loaded type's code imports, apart from its own files and its language's library.
-struct Dependencies {
-  std::set<std::string> packages{};
-  std::set<std::string> outside_files{};  ///< These are not below the configuration's directory.
+/// The code of a loaded type, as it is deployed, watched and compared with the disk.
+struct ProgramFiles {
+  /// A path is relative to the directory of the code, or absolute if the file is elsewhere.
+  std::map<std::string, std::string> contents{};
+  std::set<std::string> packages{};  ///< It imports these, apart from its language's library.
 };
 
 /// Shared by all copies of the program's kinds.
@@ -27,12 +28,8 @@ class KindLoader {
   virtual void begin_simulation() {}
   /// The result is valid while the loader lives. Throws base::CannotStart with the reason.
   virtual const AgentKind& load(const std::string& type) = 0;
-  /// The source files of a loaded type that lie below the configuration file's directory:
-  /// their contents, by relative path.
-  virtual std::map<std::string, std::string> application_files(const std::string& /*type*/) const {
-    return {};
-  }
-  virtual Dependencies dependencies(const std::string& /*type*/) const { return {}; }
+  /// Returns nothing unless the type has been loaded.
+  virtual ProgramFiles files_of(const std::string& /*type*/) const { return {}; }
   /// Called when a command cannot use its file, before it has had any effect. If load() failed only
   /// because another program has the kind, that program replaces this process.
   virtual void hand_over_if_needed() {}

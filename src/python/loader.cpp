@@ -24,7 +24,6 @@
 #include "maelstrom/exec_kind.hpp"
 #include "os/child_process.hpp"
 #include "os/releases.hpp"
-#include "workers/code_files.hpp"
 
 namespace ovid::python {
 namespace {
@@ -80,9 +79,7 @@ void copy_environment_to_python() {
   copy.attr("update")(changed);
 }
 
-class Loader final : public app::Interpreter,
-                     public PythonLanguage,
-                     public workers::CodeFileSource {
+class Loader final : public app::Interpreter, public PythonLanguage {
  public:
   explicit Loader(const py::object& runtime)
       : PythonLanguage(hold(runtime)), runtime_(hold(runtime)) {
@@ -114,21 +111,12 @@ class Loader final : public app::Interpreter,
     return kinds_.emplace(type, std::move(kind)).first->second;
   }
 
-  std::map<std::string, std::string> application_files(const std::string& type) const override {
+  app::ProgramFiles files_of(const std::string& type) const override {
+    if (!kinds_.contains(type)) return {};
     const Gil gil;
-    return runtime_->attr("needs")(type).attr("files").cast<std::map<std::string, std::string>>();
-  }
-
-  app::Dependencies dependencies(const std::string& type) const override {
-    const Gil gil;
-    const py::object needs = runtime_->attr("needs")(type);
-    return {needs.attr("packages").cast<std::set<std::string>>(),
-            needs.attr("outside_files").cast<std::set<std::string>>()};
-  }
-
-  workers::CodeFiles loaded_files(const std::string& type) const override {
-    const Gil gil;
-    return runtime_->attr("loaded_files")(py::bytes(type)).cast<workers::CodeFiles>();
+    const py::object needs = runtime_->attr("needs")(py::bytes(type));
+    return {needs.attr("files").cast<std::map<std::string, std::string>>(),
+            needs.attr("packages").cast<std::set<std::string>>()};
   }
 
   void exec_interpreter(const std::vector<std::string>& arguments) const override {

@@ -14,7 +14,6 @@
 #include "core/base/text_hash.hpp"
 #include "drivers/net/now.hpp"
 #include "os/releases.hpp"
-#include "workers/code_files.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -55,26 +54,16 @@ CodeMonitor::CodeMonitor(const app::AgentKinds& kinds, const std::string& servic
         return std::filesystem::absolute(service_file, ignored).lexically_normal();
       }()) {}
 
-std::string CodeMonitor::place_of(const std::filesystem::path& file) const {
-  const std::filesystem::path directory = service_file_.parent_path();
-  std::error_code ignored;
-  const auto in_releases =
-      file.lexically_relative(canonical(directory / app::kReleasesDirectory, ignored));
-  if (!in_releases.empty() && *in_releases.begin() != "..")
-    return in_releases.lexically_relative(*in_releases.begin());
-  const auto beside = file.lexically_relative(directory);
-  return beside.empty() || *beside.begin() == ".." ? file : beside;
-}
-
 void CodeMonitor::follow(const cluster::Spec& spec, const std::string& box) {
   types_.clear();
   for (const auto& [name, agent] : spec.agents) {
-    if (!app::loader_of(kinds_, agent.type) || std::ranges::count(agent.boxes, box) == 0) continue;
+    const app::KindLoader* const loader = app::loader_of(kinds_, agent.type);
+    if (!loader || std::ranges::count(agent.boxes, box) == 0) continue;
     types_[name] = agent.type;
     auto& files = files_[agent.type];
     if (!files.empty()) continue;
-    for (const auto& [path, contents] : code_files_of(kinds_, agent.type))
-      files.try_emplace(place_of(path), contents);
+    for (const auto& [path, contents] : loader->files_of(agent.type).contents)
+      files.try_emplace(path, contents);
   }
   compare();
 }
@@ -85,8 +74,8 @@ void CodeMonitor::compare() {
   const std::filesystem::path directory = app::code_directory(service_file_);
   std::size_t budget = kComparedBytesPerTurn;
   for (const auto& [agent, type] : types_)
-    for (auto& [place, file] : files_.at(type))
-      if (!file.advance(directory / place, budget)) continue_at_ = net::now() + kComparisonPause;
+    for (auto& [path, file] : files_.at(type))
+      if (!file.advance(directory / path, budget)) continue_at_ = net::now() + kComparisonPause;
 }
 
 void CodeMonitor::read(const Turn& turn) {
@@ -97,8 +86,8 @@ std::vector<std::string> CodeMonitor::warnings() const {
   std::vector<std::string> lines;
   for (const auto& [agent, type] : types_) {
     std::vector<std::string> changed;
-    for (const auto& [place, file] : files_.at(type))
-      if (file.differs()) changed.push_back(place);
+    for (const auto& [path, file] : files_.at(type))
+      if (file.differs()) changed.push_back(path);
     if (changed.empty()) continue;
     if (changed.size() > 1)
       changed.front() += " and " + base::counted(changed.size() - 1, "other file");

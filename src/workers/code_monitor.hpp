@@ -54,12 +54,10 @@ class CodeMonitor final : public net::Source {
  private:
   Wait wait(bool /*accepts_input*/) override { return {.deadline = continue_at_}; }
   void read(const Turn& turn) override;
-  /// Returns the path relative to the directory of the code, unless it is outside.
-  std::string place_of(const std::filesystem::path& file) const;
 
   const app::AgentKinds& kinds_;
   const std::filesystem::path service_file_;
-  std::map<std::string, std::map<std::string, FileComparison>> files_;  // by type and place
+  std::map<std::string, std::map<std::string, FileComparison>> files_;  // by type and path
   std::map<std::string, std::string> types_;                            // by agent
   base::Time continue_at_ = base::kNever;
 };

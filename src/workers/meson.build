@@ -1,6 +1,5 @@
 workers_files = files(
   'box_workers.cpp',
-  'code_files.cpp',
   'code_monitor.cpp',
   'direct_worker.cpp',
   'program_files.cpp',

@@ -1,23 +1,20 @@
 #include "workers/program_files.hpp"
 
 #include <cstddef>
+#include <map>
+#include <string>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "os/files.hpp"
-#include "workers/worker_application.hpp"
+#include "os/source_files.hpp"
 
 namespace ovid::workers {
 namespace {
 
 constexpr std::size_t kProgramFileBytesMax = std::size_t{1} << 30;
 constexpr std::size_t kGuessedEntriesMax = 20'000;
-
-struct ListedFile {
-  std::filesystem::path path;  ///< relative to the service's directory
-  std::filesystem::path source;
-};
 
 bool leaves_directory(const std::filesystem::path& path) {
   return path.empty() || path.is_absolute() || *path.begin() == "..";
@@ -29,22 +26,11 @@ nlohmann::json list_in(const nlohmann::json& hello, const char* name) {
   return found != hello.end() && found->is_array() ? *found : nlohmann::json::array();
 }
 
-std::vector<ListedFile> listed_files(const std::filesystem::path& directory,
-                                     const nlohmann::json& hello) {
-  std::vector<ListedFile> files;
-  for (nlohmann::json& each : list_in(hello, "files")) {
-    if (!each.is_object() || !each["path"].is_string()) continue;
-    const auto path = (directory / each["path"].get<std::string>()).lexically_normal();
-    files.push_back(
-        {path.lexically_relative(directory.lexically_normal()),
-         each["source"].is_string() ? each["source"].get<std::string>() : path.string()});
-  }
-  return files;
-}
-
-void add_program_file(std::map<std::string, std::string>& files, const ListedFile& file) {
-  if (std::string bytes; app::read_file(file.source, bytes, kProgramFileBytesMax).empty())
-    files.emplace(file.path, std::move(bytes));
+void add_program_file(std::map<std::string, std::string>& files, const std::filesystem::path& path,
+                      const std::filesystem::path& source) {
+  if (std::string bytes;
+      !files.contains(path) && app::read_file(source, bytes, kProgramFileBytesMax).empty())
+    files.emplace(path, std::move(bytes));
 }
 
 /// Returns the relative paths of all files that a script might import, apart from packages.
@@ -59,16 +45,16 @@ std::vector<std::filesystem::path> modules_below(const std::filesystem::path& di
        each.increment(error), ++count) {
     const std::filesystem::path& path = each->path();
     // A directory with service.toml is a copy that `ovid deploy` has made.
-    if (path.filename() == "node_modules" || path.filename().string().starts_with('.') ||
-        exists(path / "service.toml", ignored))
+    if (app::is_foreign_directory(path) || exists(path / "service.toml", ignored))
       each.disable_recursion_pending();
-    else if (is_node_script(path) || path.extension() == ".json")
+    else if (is_node_script(path) || path.extension() == ".json" || path.extension() == ".node")
       modules.push_back(path.lexically_relative(directory));
   }
   return modules;
 }
 
-/// The library of release 0.5.0 lists nothing, so each module counts whose name another one has.
+/// A project's copy of the library of 0.5.0 lists no files, and would lose the imported modules
+/// that 0.5.0 deployed. For such a project, each module counts whose name another one mentions.
 void add_mentioned_modules(std::map<std::string, std::string>& files,
                            const std::filesystem::path& directory) {
   const std::vector<std::filesystem::path> modules = modules_below(directory);
@@ -77,11 +63,15 @@ void add_mentioned_modules(std::map<std::string, std::string>& files,
   while (!unread.empty()) {
     const std::string& text = *unread.back();
     unread.pop_back();
+    const auto mentions = [&text](const std::filesystem::path& name) {
+      return text.find("/" + name.string()) != text.npos;
+    };
     for (const std::filesystem::path& module : modules) {
       const bool is_entry = module.stem() == "index" || module.filename() == "package.json";
-      const auto name = is_entry ? module.parent_path().filename() : module.stem();
-      if (files.contains(module) || text.find("/" + name.string()) == text.npos) continue;
-      add_program_file(files, {module, directory / module});
+      if (files.contains(module) ||
+          !(mentions(module.stem()) || (is_entry && mentions(module.parent_path().filename()))))
+        continue;
+      add_program_file(files, module, directory / module);
       if (files.contains(module)) unread.push_back(&files.at(module));
     }
   }
@@ -89,32 +79,31 @@ void add_mentioned_modules(std::map<std::string, std::string>& files,
 
 }  // namespace
 
-std::map<std::string, std::string> program_files(const std::filesystem::path& directory,
-                                                 const std::filesystem::path& program,
-                                                 const nlohmann::json& hello) {
-  std::map<std::string, std::string> files;
-  std::filesystem::path path = program.lexically_normal();
-  if (leaves_directory(path)) return files;
-  add_program_file(files, {path, directory / path});
-  for (const ListedFile& file : listed_files(directory, hello))
-    if (!leaves_directory(file.path)) add_program_file(files, file);
-  if (!is_node_script(program)) return files;
+app::ProgramFiles program_files(const std::filesystem::path& directory,
+                                const WorkerApplication& program) {
+  app::ProgramFiles files;
+  std::filesystem::path path = std::filesystem::path(program.name()).lexically_normal();
+  const bool is_outside = leaves_directory(path);
+  const std::filesystem::path entry = program.worker().command.back();
+  add_program_file(files.contents, is_outside ? entry : path, entry);
+  for (nlohmann::json& each : list_in(program.hello(), "files")) {
+    if (!each.is_object() || !each["path"].is_string()) continue;
+    const auto imported = (directory / each["path"].get<std::string>()).lexically_normal();
+    const auto source =
+        each["source"].is_string() ? directory / each["source"].get<std::string>() : imported;
+    const auto below = imported.lexically_relative(directory.lexically_normal());
+    add_program_file(files.contents, is_outside || leaves_directory(below) ? source : below,
+                     source);
+  }
+  for (const nlohmann::json& name : list_in(program.hello(), "packages"))
+    if (name.is_string()) files.packages.insert(name.get<std::string>());
+  if (is_outside || !is_node_script(path)) return files;
   while (!path.empty()) {
     path = path.parent_path();
-    add_program_file(files, {path / "package.json", directory / path / "package.json"});
+    add_program_file(files.contents, path / "package.json", directory / path / "package.json");
   }
-  if (!hello.contains("files")) add_mentioned_modules(files, directory);
+  if (!program.hello().contains("files")) add_mentioned_modules(files.contents, directory);
   return files;
-}
-
-app::Dependencies program_dependencies(const std::filesystem::path& directory,
-                                       const nlohmann::json& hello) {
-  app::Dependencies dependencies;
-  for (const ListedFile& file : listed_files(directory, hello))
-    if (leaves_directory(file.path)) dependencies.outside_files.insert(file.source);
-  for (const nlohmann::json& name : list_in(hello, "packages"))
-    if (name.is_string()) dependencies.packages.insert(name.get<std::string>());
-  return dependencies;
 }
 
 }  // namespace ovid::workers

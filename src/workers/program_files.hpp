@@ -3,22 +3,15 @@
 // The files and packages of a worker's program, which it lists in its reply to `hello`.
 
 #include <filesystem>
-#include <map>
-#include <string>
-
-#include <nlohmann/json.hpp>
 
 #include "config/kind_loader.hpp"
+#include "workers/worker_application.hpp"
 
 namespace ovid::workers {
 
-/// Returns the present contents of those files that are below the directory, by relative path.
-/// There are none if the program itself is elsewhere.
-std::map<std::string, std::string> program_files(const std::filesystem::path& directory,
-                                                 const std::filesystem::path& program,
-                                                 const nlohmann::json& hello);
-
-app::Dependencies program_dependencies(const std::filesystem::path& directory,
-                                       const nlohmann::json& hello);
+/// Reads the files now. All paths are absolute unless the program is named relative to `directory`
+/// and lies below it.
+app::ProgramFiles program_files(const std::filesystem::path& directory,
+                                const WorkerApplication& program);
 
 }  // namespace ovid::workers

@@ -269,14 +269,10 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   }
 }
 
-std::map<std::string, std::string> WorkerLoader::application_files(const std::string& type) const {
-  const WorkerApplication& program = *programs_.at(type);
-  return program_files(code_.directory(), program.name(), program.hello());
-}
-
-app::Dependencies WorkerLoader::dependencies(const std::string& type) const {
-  const WorkerApplication& program = *programs_.at(type);
-  return program_dependencies(code_.directory(), program.hello());
+app::ProgramFiles WorkerLoader::files_of(const std::string& type) const {
+  const auto found = programs_.find(type);
+  return found == programs_.end() ? app::ProgramFiles{}
+                                  : program_files(code_.directory(), *found->second);
 }
 
 app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {

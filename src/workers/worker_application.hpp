@@ -99,8 +99,7 @@ class WorkerLoader : public app::KindLoader {
  public:
   void search_beside(const std::string& file) override;
   const app::AgentKind& load(const std::string& type) override;
-  std::map<std::string, std::string> application_files(const std::string& type) const override;
-  app::Dependencies dependencies(const std::string& type) const override;
+  app::ProgramFiles files_of(const std::string& type) const override;
 
  protected:
   /// Called once for each new kind, in every command. May throw base::CannotStart.

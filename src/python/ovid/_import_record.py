@@ -1,19 +1,14 @@
 """Lets a worker import an application just as its box did, even after the files have changed."""
-import base64
 import contextlib
 import importlib.machinery
 import json
 import os
 import pathlib
-import re
 import sys
-import zlib
 from collections.abc import Iterator
 
 from ._own_modules import KeptLoader, OwnModules, Snapshot, take_snapshot
-from ._source import Source, pinned
-
-_TEST_FILE = re.compile(r"(^|/)(tests?/|test_|conftest\.py)|_test\.py")
+from ._source import LIBRARY_DIRECTORIES, Source, pinned
 
 
 class ImportRecord:
@@ -39,24 +34,10 @@ class ImportRecord:
             with contextlib.suppress(AttributeError, KeyError, OSError, TypeError):
                 path = pathlib.Path(vars(sys.modules[name])["__spec__"].origin)
                 if (path.suffix == ".py" and path.is_relative_to(self._directory)
-                        and "site-packages" not in path.parts
+                        and LIBRARY_DIRECTORIES.isdisjoint(path.parts)
                         and vars(sys.modules[name])["__spec__"].name == name):
                     sources[name] = Source(path, path.read_bytes())
         return sources
-
-    def reachable(self, sources: dict[str, Source]) -> list[Source]:
-        """Returns all sources that a worker gets and may import.
-
-        Code that imports by name may later want any module of the directory, except for tests.
-        """
-        found = list(self._with_imported(sources).values())
-        if any(b"import_module" in code or b"__import__" in code for _, code in found):
-            snapshot = self._snapshot or take_snapshot(self._directory)
-            found += (Source(pathlib.Path(self._directory, file),
-                             zlib.decompress(base64.b64decode(packed)))
-                      for file, packed in snapshot.files.items()
-                      if packed and not _TEST_FILE.search(file))
-        return found
 
     def pack(self, sources: dict[str, Source]) -> str:
         """Returns text for `reproduced`, with these sources and those imported by name."""

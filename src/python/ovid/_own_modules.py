@@ -23,12 +23,14 @@ from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ._source import LIBRARY_DIRECTORIES
+
 _DIRECTORIES_MAX = 2000
 _ENTRIES_MAX = 50_000
 _DIRECTORY_ENTRIES_MAX = 5000  # so that one directory of data leaves room for the others
 _BYTES_MAX = 16 * 2**20
 _FILE_BYTES_MAX = 2**20
-_FOREIGN = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
+_FOREIGN = LIBRARY_DIRECTORIES | {"node_modules", "__pycache__"}
 _SUFFIXES = (*importlib.machinery.EXTENSION_SUFFIXES, ".py", ".pyc")  # in Python's order
 
 

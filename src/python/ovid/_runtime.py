@@ -61,6 +61,7 @@ class Runtime:
         self._obstacle = ""  # to loading any code
         self._kinds: dict[str, Kind] = {}
         self._applications: dict[str, Application] = {}
+        self._needs: dict[str, Callable[[], Needs]] = {}
         self._logged: set[str] = set()
         self._steps: list[Step] | None = None
         self._rerun = False
@@ -85,7 +86,13 @@ class Runtime:
             sys.path.insert(0, self._directory)
         redirect_declarations(None)
         try:
-            loaded = load(name.removeprefix("python:"), self._directory)
+            path, earlier = name.removeprefix("python:"), set(sys.modules)
+            loaded = load(path, self._directory)
+            self._needs[name] = functools.cache(functools.partial(
+                Needs, path, loaded.sources, sys.modules.keys() - earlier, self._directory,
+                self._library_path))
+            if self._is_box:
+                self._needs[name]()  # A box asks later, when the files may have changed.
             if isinstance(loaded, Kind):
                 self._kinds[name] = loaded
             else:
@@ -105,15 +112,8 @@ class Runtime:
         self._log_once(_redacted(details))
         return f"cannot load {name}: {_redacted(summary)}"
 
-    def needs(self, name: str) -> Needs:
-        return Needs(name.removeprefix("python:"), self._directory, self._library_path)
-
-    def loaded_files(self, raw_type: bytes) -> dict[bytes, bytes]:
-        name = raw_type.decode(errors="replace")
-        sources = [*self._kinds[name].sources.values()] if name in self._kinds else []
-        if application := self._applications.get(name):
-            sources = application.import_record.reachable(application.sources)
-        return {os.fsencode(os.path.normpath(path)): code for path, code in sources}
+    def needs(self, raw_type: bytes) -> Needs:
+        return self._needs[raw_type.decode(errors="replace")]()
 
     def _log_once(self, text: str) -> None:
         if text not in self._logged:

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 VERSION_MAX = 2**32 - 1
+LIBRARY_DIRECTORIES = frozenset(("site-packages", "dist-packages"))
 
 
 class Source(NamedTuple):
@@ -52,7 +53,7 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> 
     It goes by the files, because `sys.modules` depends on what else the process has done.
     """
     root = file.parents[name.count(".") + (file.stem == "__init__")]
-    is_shared = root.name in ("site-packages", "dist-packages")
+    is_shared = root.name in LIBRARY_DIRECTORIES
     wanted = [name]
     for each in wanted:
         top, parent = each.partition(".")[0], each.rpartition(".")[0]

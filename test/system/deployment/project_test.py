@@ -81,6 +81,14 @@ class Project(unittest.TestCase):
             self.assertIn("left out: credentials.json, tool.mjs;", self.deploy("worker:app.mjs"))
             self.assert_copied(needed)
 
+    @needs_node
+    def test_an_index_beside_a_script_whose_library_lists_nothing_is_deployed(self):
+        needed = {"dist/app.mjs": SERVE % "." + 'import "./index.mjs";', "dist/index.mjs": "",
+                  "dist/ovid.mjs": LIBRARY.replace("files, packages: [...this.#packages] ", "")}
+        self.write(needed)
+        self.deploy("worker:dist/app.mjs")
+        self.assert_copied(needed)
+
     @needs_python
     def test_python_code_is_copied_with_its_late_imports(self):
         needed = {
@@ -103,6 +111,15 @@ def late(name):
         self.assertRegex(said, r"imports packages .*: absent_library\n")
         self.assertRegex(said, r"left out, .*: \S+/far.py;")
         self.assertIn("these files are left out: pack/table.csv, tool.py;", said)
+
+    @needs_python
+    def test_a_function_that_imports_any_name_gets_the_modules_of_the_directory(self):
+        needed = {"app.py": PYTHON + "def late(name): __import__(name)\n", "tax.py": "",
+                  "pack/__init__.py": "", "pack/member.py": ""}
+        self.write({**needed, "test_app.py": "", "scripts/tool.py": ""})
+        for _ in range(2):
+            self.assertIn("these files are left out: scripts/;", self.deploy("python:app"))
+            self.assert_copied(needed)
 
     @needs_python
     def test_the_module_of_an_agent_class_is_copied(self):

@@ -219,6 +219,23 @@ def test_status_and_apply_say_when_the_files_are_not_what_runs():
         assert applied.returncode == 0 and "differs from what runs on box a" in applied.stderr
 
 
+def test_a_box_compares_the_files_that_are_deployed_and_those_outside_its_directory(tmp_path):
+    with Project() as project:
+        project.environment["PYTHONPATH"] = os.pathsep.join(
+            filter(None, [str(tmp_path), os.environ.get("PYTHONPATH")]))
+        (tmp_path / "far.py").touch()
+        project.save_as("app.py", APPLICATION + "import far, pack\n")
+        for name in "pack/__init__.py", "pack/member.py", "tool.py":
+            project.save_as(name, "")
+        project.start_all()
+        project.save_as("tool.py", "EDITED = 1\n")
+        assert project.warnings() == ""
+        project.save_as("pack/member.py", "EDITED = 1\n")
+        assert "(pack/member.py)" in project.warnings()
+        (tmp_path / "far.py").write_text("EDITED = 1\n")
+        assert f"({tmp_path}/far.py and 1 other file)" in project.warnings()
+
+
 def test_a_box_compares_its_code_with_the_current_release():
     def install(release, word):
         project.save_as(f"ovid-releases/{release}/app.py", APPLICATION)

@@ -23,7 +23,6 @@
 #include "kinds/drain_time.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
-#include "os/releases.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/certificate.hpp"
 #include "server/security/credentials.hpp"
@@ -47,8 +46,7 @@ void add_secret(DeployedFiles& secrets, const config::Gateway& gateway, std::str
         fmt::format("cannot deploy {0} {1} of gateway {2}; move or link the {3} into the directory "
                     "of {4}, and set {0} to its relative path, without \"..\"",
                     key, given, gateway.name, is_password ? "password" : "file", file));
-  if (const std::string top = *path.begin(); top == "environment" || top == "service.toml" ||
-                                             top == "secrets.env" || top == kReleasesDirectory)
+  if (is_reserved_name(*path.begin()))
     throw base::CannotStart(
         fmt::format("cannot deploy {} {} of gateway {}: the name is reserved; rename the file", key,
                     given, gateway.name));

@@ -19,6 +19,7 @@
 #include "core/base/words.hpp"
 #include "os/files.hpp"
 #include "os/releases.hpp"
+#include "os/source_files.hpp"
 #include "workers/worker_application.hpp"
 
 namespace ovid::app {
@@ -113,24 +114,27 @@ class ProjectFiles {
             agent.name));
       return;
     }
-    DeployedFiles files = loader.application_files(agent.type);
-    const Dependencies dependencies = loader.dependencies(agent.type);
+    auto [files, packages] = loader.files_of(agent.type);
+    std::set<std::string> outside;
+    for (const auto& [path, contents] : files)
+      if (path.starts_with('/')) outside.insert(path);
+    for (const std::string& path : outside) files.erase(path);
     const char* const where = is_for_pods() ? "in the image" : "on each host";
     if (files.empty())
       warnings_.insert(fmt::format("the code of {} is not in the directory of {}, so install it {}",
                                    agent.name, options_.file, where));
-    else if (!dependencies.outside_files.empty())
+    else if (!outside.empty())
       warnings_.insert(fmt::format(
           "agent {} uses files that are left out, because it does not import them from the "
           "directory of {}: {}; move or link them there",
-          agent.name, options_.file, brief_list(dependencies.outside_files)));
-    if (!files.empty() && !dependencies.packages.empty())
+          agent.name, options_.file, brief_list(outside)));
+    if (!files.empty() && !packages.empty())
       warnings_.insert(fmt::format("agent {} imports packages that {}: {}", agent.name,
                                    is_for_pods() ? "the image must have"
                                    : deployment_.service.deploy.setup.empty()
                                        ? "each host must have, or `[deploy] setup` must install"
                                        : "`[deploy] setup` must install, unless each host has them",
-                                   brief_list(dependencies.packages)));
+                                   brief_list(packages)));
     if (is_for_pods() && agent.type.starts_with(workers::kWorkerPrefix) &&
         !workers::is_node_script(program) && !files.empty())
       throw base::CannotStart(fmt::format(
@@ -176,7 +180,7 @@ class ProjectFiles {
   }
 
   bool is_environment(const std::filesystem::path& path) const {
-    return !path.empty() && (has(path / "pyvenv.cfg") || has(path / "conda-meta"));
+    return !path.empty() && is_virtual_environment(root_ / path);
   }
 
   /// This includes the output of any `ovid deploy`, which has secrets.
@@ -218,8 +222,7 @@ class ProjectFiles {
 
   void add(const std::filesystem::path& path, std::string contents) {
     const std::string top = *path.begin();
-    if (top == "service.toml" || top == kReleasesDirectory ||
-        (top == "environment" && !is_for_pods()))
+    if (is_reserved_name(top) && !(top == "environment" && is_for_pods()))
       refuse(path, "the name " + top + " is reserved");
     if (access((root_ / path).c_str(), X_OK) == 0) deployment_.executables.insert(path);
     deployment_.code[path] = std::move(contents);
@@ -284,6 +287,11 @@ void add_project_files(Deployment& deployment, const DeployOptions& options,
       "the code exceeds the {} KiB of a ConfigMap, so install it in the image: Python modules in "
       "PYTHONPATH, and a program at the absolute path that its `type` must name",
       kConfigMapCodeBytesMax >> 10));
+}
+
+bool is_reserved_name(const std::string& name) {
+  return name == "service.toml" || name == "environment" || name == "secrets.env" ||
+         name == kReleasesDirectory;
 }
 
 std::string brief_list(const std::set<std::string>& names) {

@@ -14,6 +14,9 @@ namespace ovid::app {
 void add_project_files(Deployment& deployment, const DeployOptions& options,
                        std::set<std::string>& warnings);
 
+/// Returns whether a host has a file of Ovid's with this name beside the service file.
+bool is_reserved_name(const std::string& name);
+
 /// Returns these names as a list for a message, which shows only the first of very many.
 std::string brief_list(const std::set<std::string>& names);
 

@@ -18,13 +18,14 @@
 #include "app/commands/grid/watcher.hpp"
 #include "cli/arguments.hpp"
 #include "cli/results.hpp"
+#include "config/kind_loader.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/text_hash.hpp"
+#include "os/releases.hpp"
 #include "os/signals.hpp"
 #include "server/options/box_options.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
-#include "workers/code_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -78,11 +79,13 @@ bool delete_data(const GridOptions& options, const config::Configuration& grid,
   return false;
 }
 
-FileHashes hashes_of_code(const config::Configuration& grid, const AgentKinds& kinds) {
+FileHashes hashes_of_code(const config::Configuration& grid, const GridOptions& options) {
+  const std::filesystem::path directory = code_directory(options.file);
   FileHashes hashes;
   for (const auto& [id, agent] : grid.agents)
-    for (const auto& [path, contents] : workers::code_files_of(kinds, agent.type))
-      hashes[path] = base::text_hash(contents);
+    if (const KindLoader* loader = loader_of(options.kinds, agent.type))
+      for (const auto& [path, contents] : loader->files_of(agent.type).contents)
+        hashes[(directory / path).lexically_normal()] = base::text_hash(contents);
   return hashes;
 }
 
@@ -128,7 +131,7 @@ int run_grid(const GridOptions& options) {
   LaunchPlan plan(options, grid);
   if (options.fresh && !delete_data(options, grid, plan)) return 2;
   const WatchMessage order =
-      watcher ? watcher->offer(hashes_of_code(grid, options.kinds)) : WatchMessage::Start;
+      watcher ? watcher->offer(hashes_of_code(grid, options)) : WatchMessage::Start;
   if (order == WatchMessage::Kill) return 0;
   const bool is_spread = watcher && grid.is_service() && plan.has_remote_boxes();
   if (is_spread) watcher->send(WatchMessage::HasRemoteBoxes);

@@ -14,7 +14,7 @@
 #include "core/base/text_hash.hpp"
 #include "drivers/disk/descriptor.hpp"
 #include "os/files.hpp"
-#include "os/releases.hpp"
+#include "os/source_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -23,20 +23,9 @@ namespace {
 constexpr std::size_t kScannedEntriesMax = 20'000;
 
 bool is_source_name(const std::filesystem::path& name) {
-  constexpr std::array<std::string_view, 20> kExtensions{
-      ".py",  ".go",  ".mod",   ".sum", ".js",   ".mjs", ".cjs", ".jsx", ".ts",  ".mts",
-      ".cts", ".tsx", ".proto", ".rs",  ".java", ".c",   ".cc",  ".cpp", ".hpp", ".h"};
-  return std::ranges::count(kExtensions, name.extension().native()) > 0 || name == "package.json" ||
-         name == "tsconfig.json";
-}
-
-/// Returns whether a directory belongs to libraries or tools.
-bool is_foreign_directory(const std::filesystem::path& path) {
-  constexpr std::array<std::string_view, 5> kNames{"node_modules", "__pycache__", "site-packages",
-                                                   "ovid-data", kReleasesDirectory};
-  std::error_code ignored;
-  return std::ranges::count(kNames, path.filename().native()) > 0 ||
-         exists(path / "pyvenv.cfg", ignored) || exists(path / "conda-meta", ignored);
+  constexpr std::array<std::string_view, 5> kOtherInputs{".h", ".jsx", ".mod", ".proto", ".sum"};
+  return is_source_file(name.native()) || name == "package.json" || name == "tsconfig.json" ||
+         std::ranges::count(kOtherInputs, name.extension().native()) > 0;
 }
 
 /// The kernel grants no read lease on a file that any process has open for writing.
