@@ -28,19 +28,20 @@ enum class ProblemKind : std::uint8_t {
   Agent,  ///< An agent runs, but keeps failing.
   Method,
   Parked,
+  Task,  ///< The attempts of a task function fail. Only a rollout looks for this.
 };
 /// These stand for the kinds in `ovid status --json`.
-inline constexpr std::array<std::string_view, 15> kProblemKindNames{
-    "unfounded", "unreachable", "box",        "worker",  "disconnected",
-    "disk",      "outage",      "not_voting", "replica", "version",
-    "paused",    "capacity",    "agent",      "method",  "parked"};
+inline constexpr std::array<std::string_view, 16> kProblemKindNames{
+    "unfounded", "unreachable", "box",     "worker",  "disconnected", "disk",
+    "outage",    "not_voting",  "replica", "version", "paused",       "capacity",
+    "agent",     "method",      "parked",  "task"};
 
 /// The members that do not apply to the kind are empty.
 struct ProblemId {
   ProblemKind kind = ProblemKind::Unfounded;
   std::string box{};
   std::string agent{};
-  std::string part{};  ///< a shard, a method, a capacity or a worker
+  std::string part{};  ///< a shard, a method, a task function, a capacity or a worker
 
   auto operator<=>(const ProblemId&) const = default;
 };

@@ -7,12 +7,18 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/shown.hpp"
 #include "operator/applications.hpp"
 
 namespace ovid::app {
 namespace {
 
 using RolloutAction = RolloutStep::Action;
+
+/// A rollout waits for a task with this many failures. A single one is ordinary bad luck.
+constexpr std::uint32_t kSuspectTaskFailures = 2;
+/// A rollout stops for a task with this many failures, which the backoff spreads over some 6 s.
+constexpr std::uint32_t kFinalTaskFailures = 7;
 
 bool is_release(const CodeByAgent& release, const std::string& agent, AgentCode code) {
   const auto found = release.find(agent);
@@ -74,6 +80,35 @@ std::string outdated_agent(const Survey& survey, const std::string& box,
         !is_release(release, agent, {replica->code.version, replica->code.hash}))
       return agent;
   return {};
+}
+
+/// Returns a phrase about the code of a member that is up, or an empty string if it is the release.
+std::string other_code_phrase(const Survey& survey, const std::string& box,
+                              const CodeByAgent& release) {
+  const std::string agent = outdated_agent(survey, box, release);
+  for (const auto& [group, replica] : member_replicas(survey, box)) {
+    if (survey.layout.groups.at(group).agent != agent) continue;
+    const cluster::AgentVersion own = replica->code.version;
+    const cluster::AgentVersion wanted = release.at(agent).version;
+    return fmt::format("has other code of {} than this release ({})", agent,
+                       own == wanted ? fmt::format("both are version {}", own)
+                                     : fmt::format("version {} instead of {}", own, wanted));
+  }
+  return {};
+}
+
+/// Returns the box of the problem, or else one that runs its agent, preferably with the release.
+std::string witness_of(const Survey& survey, const ProblemId& id, const CodeByAgent& release) {
+  if (!id.box.empty()) return id.box;
+  std::string box;
+  for (const auto& [group, plan] : survey.layout.groups) {
+    const auto leader = cluster::leader_of(survey.reports, group);
+    if (plan.agent != id.agent || !leader) continue;
+    box = survey.layout.box_name(*leader);
+    if (survey.layout.group_name(group) == id.part) break;
+    if (id.kind != ProblemKind::Agent && outdated_agent(survey, box, release).empty()) break;
+  }
+  return box;
 }
 
 /// Returns whether the grid gets less from the box than it should.
@@ -305,6 +340,31 @@ Baseline baseline_of(const Survey& survey, Problems problems) {
   return baseline;
 }
 
+Problems failing_tasks(const std::string& agent, const std::vector<entities::Item>& tasks) {
+  std::map<std::string, const entities::Item*> worst;
+  for (const entities::Item& task : tasks) {
+    if (task.is_parked || task.failures < kSuspectTaskFailures) continue;
+    const entities::Item*& known = worst[task.method];
+    if (!known || known->failures < task.failures) known = &task;
+  }
+  Problems problems;
+  for (const auto& [name, task] : worst)
+    problems.push_back(
+        {.id = {ProblemKind::Task, {}, agent, name},
+         .text = fmt::format("task {} of {} keeps failing; its error after {} attempts: {}",
+                             base::on_one_line(name), agent, task->failures,
+                             base::on_one_line(task->error)),
+         .is_warning = true,
+         .count = task->failures});
+  return problems;
+}
+
+Problem unlisted_tasks(const std::string& agent, const std::string& error) {
+  return {.id = {ProblemKind::Task, {}, agent},
+          .text = fmt::format("the tasks of {} cannot be listed: {}", agent, error),
+          .is_warning = true};
+}
+
 RolloutPlan plan_rollout(const Survey& survey, const Problems& problems, const Release& release,
                          const std::optional<config::Configuration>& applied) {
   const cluster::Layout& layout = survey.layout;
@@ -349,14 +409,14 @@ RolloutPlan plan_rollout(const Survey& survey, const Problems& problems, const R
 
 std::vector<std::string> describe_rollout(const Survey& survey, const Baseline& baseline,
                                           const CodeByAgent& release) {
-  if (survey.layout.grid == 0)
-    return {survey.obstacle(), "Remove the cause, and run the script again."};
+  if (survey.layout.grid == 0) return {survey.obstacle()};
   std::vector<std::string> lines;
-  for (const auto& [box, number] : survey.layout.spec.boxes)
-    lines.push_back(fmt::format("box {} {}", box,
-                                !member_report(survey, box)                    ? "is down"
-                                : outdated_agent(survey, box, release).empty() ? "has the new code"
-                                                                               : "has other code"));
+  for (const auto& [box, number] : survey.layout.spec.boxes) {
+    std::string state =
+        member_report(survey, box) ? other_code_phrase(survey, box, release) : "is down";
+    if (state.empty()) state = "has the new code";
+    lines.push_back(fmt::format("box {} {}", box, state));
+  }
   std::vector<std::string> raised;
   for (const auto& [agent, code] : release) {
     if (!survey.layout.spec.agents.contains(agent)) continue;
@@ -382,23 +442,28 @@ RolloutWatch::RolloutWatch(Goal goal) : goal_(std::move(goal)) {
 RolloutWatch::Verdict RolloutWatch::review(const Survey& survey, const Problems& problems,
                                            base::Time now) {
   objections_.clear();
+  witness_.clear();
   is_final_ = false;
   for (const std::string& box : goal_.restarted) review_restarted(survey, problems, box);
   // A new problem must not keep a box from the restart that may be its repair.
-  if (goal_.stopping.empty() || !is_troubled(survey, problems, goal_.stopping))
-    review_problems(survey, problems);
-  if (const std::string why = stop_objection(survey, goal_.stopping); !why.empty()) object(why);
-  if (!objections_.empty()) {
-    quiet_since_ = base::kNever;
-    return is_final_ || now >= goal_.deadline ? Verdict::Failed : Verdict::Pending;
-  }
-  quiet_since_ = std::min(quiet_since_, now);
-  return now - quiet_since_ >= goal_.settling ? Verdict::Passed : Verdict::Pending;
+  const bool heeds_problems =
+      goal_.stopping.empty() || !is_troubled(survey, problems, goal_.stopping);
+  if (heeds_problems) review_problems(survey, problems);
+  if (const std::string why = stop_objection(survey, goal_.stopping); !why.empty()) object(why, {});
+  quiet_since_ = objections_.empty() ? std::min(quiet_since_, now) : base::kNever;
+  // Tasks do not restart the settling time, or else a busy service might never get through it.
+  if (heeds_problems) review_tasks(survey, problems);
+  const bool is_settling = quiet_since_ != base::kNever && now - quiet_since_ < goal_.settling;
+  if (is_final_) return Verdict::Failed;
+  if (is_settling) return Verdict::Pending;
+  if (objections_.empty()) return Verdict::Passed;
+  return now >= goal_.deadline ? Verdict::Failed : Verdict::Pending;
 }
 
-void RolloutWatch::object(const std::string& text, bool is_final) {
+void RolloutWatch::object(const std::string& text, const std::string& witness, bool is_final) {
   // The other objections may be those of any restart, and would distract from a final one.
   if (is_final && !std::exchange(is_final_, true)) objections_.clear();
+  if (objections_.empty()) witness_ = witness;
   if (is_final == is_final_ && std::ranges::count(objections_, text) == 0)
     objections_.push_back(text);
 }
@@ -415,15 +480,34 @@ void RolloutWatch::review_problems(const Survey& survey, const Problems& problem
   for (const Problem& each : problems) counts[each.id] += each.count;
   for (const Problem& each : problems) {
     const ProblemKind kind = each.id.kind;
-    if (counts[each.id] <= tolerated_[each.id]) continue;
+    if (kind == ProblemKind::Task || counts[each.id] <= tolerated_[each.id]) continue;
     if (!is_inherited(each, leading))
-      object(each.text, is_caused_by_code(kind) && !goal_.release.empty());
+      object(each.text, witness_of(survey, each.id, goal_.release),
+             is_caused_by_code(kind) && !goal_.release.empty());
     else if (kind == ProblemKind::Parked)
       tolerated_[each.id] = counts[each.id];
   }
   for (const auto& [agent, code] : leading)
     if (is_release(goal_.release, agent, code) && has_reported_contents(survey.health(), agent))
       counted_.insert(agent);
+}
+
+void RolloutWatch::review_tasks(const Survey& survey, const Problems& problems) {
+  const CodeByAgent leading = leading_code_by_agent(survey.health());
+  for (const Problem& each : problems) {
+    if (each.id.kind != ProblemKind::Task) continue;
+    const std::string& agent = each.id.agent;
+    const bool was_hidden =
+        had(ProblemKind::Outage, agent) || tolerated_[unlisted_tasks(agent, {}).id] > 0;
+    if (was_hidden || tolerated_[each.id] > 0) continue;
+    // On the way back, the failures may be those of the bad code, until the next attempt is due.
+    const bool was_mixed = goal_.baseline.mixed.contains(agent);
+    const auto now = leading.find(agent);
+    if (was_mixed && (now == leading.end() || !is_release(goal_.release, agent, now->second)))
+      continue;
+    object(each.text, witness_of(survey, each.id, goal_.release),
+           !was_mixed && each.count >= kFinalTaskFailures);
+  }
 }
 
 /// Returns whether a problem that exceeds the baseline is nevertheless none of the release's doing.
@@ -451,29 +535,29 @@ void RolloutWatch::review_restarted(const Survey& survey, const Problems& proble
   const cluster::Report* report = member_report(survey, box);
   if (!report) {
     const auto own = std::ranges::find(problems, box, [](const auto& each) { return each.id.box; });
-    return object(own == problems.end() ? fmt::format("box {} is not up", box) : own->text);
+    return object(own == problems.end() ? fmt::format("box {} is not up", box) : own->text, box);
   }
   const std::uint64_t incarnation = report->stamp.incarnation;
   if (survey.replies.contains(box) &&
       incarnations_.try_emplace(box, incarnation).first->second != incarnation)
-    object(fmt::format("box {} has exited and started again; see its log", box), true);
-  if (const std::string agent = outdated_agent(survey, box, goal_.release); !agent.empty())
-    object(fmt::format("box {} has other code of {} than this release", box, agent));
+    object(fmt::format("box {} has exited and started again; see its log", box), box, true);
+  if (const std::string phrase = other_code_phrase(survey, box, goal_.release); !phrase.empty())
+    object(fmt::format("box {} {}", box, phrase), box);
   for (const Problem& each : problems)
-    if (each.id.kind == ProblemKind::Worker && each.id.box == box) object(each.text);
+    if (each.id.kind == ProblemKind::Worker && each.id.box == box) object(each.text, box);
   const cluster::BoxNumber number = survey.layout.spec.boxes.at(box);
   for (const auto& [group, plan] : survey.layout.groups) {
     if (std::ranges::count(plan.boxes, number) == 0) continue;
     const std::string name = survey.layout.group_name(group);
     const auto* replica = cluster::status_of(survey.reports, number, group);
     if (replica && !replica->code.failure.empty())
-      object(fmt::format("{} on {}: {}", name, box, replica->code.failure));
+      object(fmt::format("{} on {}: {}", name, box, replica->code.failure), box);
     const auto* latest = cluster::most_advanced(survey.reports, group);
     if (!latest || !cluster::leader_of(survey.reports, group)) continue;
     const std::uint64_t mark = marks_.try_emplace(group, latest->applied).first->second;
     if (!survey.health().votes(group, number) || replica->code.is_due ||
         replica->applied < std::min(mark, latest->applied))
-      object(fmt::format("{} on {}: it has not caught up", name, box));
+      object(fmt::format("{} on {}: it has not caught up", name, box), box);
   }
 }
 

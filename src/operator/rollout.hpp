@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "entities/requests.hpp"
 #include "operator/problems.hpp"
 #include "operator/session.hpp"
 #include "ovid/config/configuration.hpp"
@@ -33,6 +34,12 @@ struct Baseline {
   std::set<std::string> mixed{};  ///< the agents of which the boxes have different code
 };
 Baseline baseline_of(const Survey& survey, Problems problems);
+
+/// Returns a problem for each task function that has failed repeatedly in one of these open tasks.
+/// Its count is the highest number of failures of one task.
+Problems failing_tasks(const std::string& agent, const std::vector<entities::Item>& tasks);
+/// Returns the problem that stands for the failing tasks of an agent if they cannot be listed.
+Problem unlisted_tasks(const std::string& agent, const std::string& error);
 
 /// What a rollout ships.
 struct Release {
@@ -91,10 +98,13 @@ class RolloutWatch {
   Verdict review(const Survey& survey, const Problems& problems, base::Time now);
   /// These are from the latest review.
   const rpc::Errors& objections() const { return objections_; }
+  /// Returns the box whose log may explain the first objection, or an empty string.
+  const std::string& witness() const { return witness_; }
 
  private:
-  void object(const std::string& text, bool is_final = false);
+  void object(const std::string& text, const std::string& witness, bool is_final = false);
   void review_problems(const Survey& survey, const Problems& problems);
+  void review_tasks(const Survey& survey, const Problems& problems);
   bool is_inherited(const Problem& problem, const CodeByAgent& leading) const;
   void review_restarted(const Survey& survey, const Problems& problems, const std::string& box);
   bool had(ProblemKind kind, const std::string& agent) const;
@@ -106,6 +116,7 @@ class RolloutWatch {
   std::map<std::string, std::uint64_t> incarnations_;  // of the restarted boxes
   std::set<std::string> counted_;  // the agents whose parked work an earlier review has seen
   rpc::Errors objections_;
+  std::string witness_;
   bool is_final_ = false;  // Waiting cannot remove one of the objections.
   base::Time quiet_since_ = base::kNever;
 };

@@ -49,10 +49,12 @@ bool FileComparison::advance(const std::string& path, std::size_t& budget) {
 }
 
 CodeMonitor::CodeMonitor(const app::AgentKinds& kinds, const std::string& service_file)
-    : kinds_(kinds), service_file_([&] {
+    : kinds_(kinds),
+      service_file_([&] {
         std::error_code ignored;
         return std::filesystem::absolute(service_file, ignored).lexically_normal();
-      }()) {}
+      }()),
+      release_(app::code_directory(service_file_)) {}
 
 void CodeMonitor::follow(const cluster::Spec& spec, const std::string& box) {
   types_.clear();
@@ -72,6 +74,7 @@ void CodeMonitor::compare() {
   continue_at_ = base::kNever;
   if (types_.empty() || service_file_.empty()) return;
   const std::filesystem::path directory = app::code_directory(service_file_);
+  is_superseded_ = directory != release_;
   std::size_t budget = kComparedBytesPerTurn;
   for (const auto& [agent, type] : types_)
     for (auto& [path, file] : files_.at(type))
@@ -88,6 +91,7 @@ std::vector<std::string> CodeMonitor::warnings() const {
     std::vector<std::string> changed;
     for (const auto& [path, file] : files_.at(type))
       if (file.differs()) changed.push_back(path);
+    if (changed.empty() && is_superseded_) changed.emplace_back("another release is installed");
     if (changed.empty()) continue;
     if (changed.size() > 1)
       changed.front() += " and " + base::counted(changed.size() - 1, "other file");

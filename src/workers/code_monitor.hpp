@@ -57,6 +57,8 @@ class CodeMonitor final : public net::Source {
 
   const app::AgentKinds& kinds_;
   const std::filesystem::path service_file_;
+  const std::filesystem::path release_;  // the directory of the code that runs
+  bool is_superseded_ = false;           // A starting box would run another release.
   std::map<std::string, std::map<std::string, FileComparison>> files_;  // by type and path
   std::map<std::string, std::string> types_;                            // by agent
   base::Time continue_at_ = base::kNever;

@@ -145,8 +145,9 @@ class EntityType:
                 raise DecodeError(f"cannot decode the stored field {self.name}.{name}: {error}; "
                                   "raise code_version, and convert it in upgrade_state") from None
         if stored:
-            raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; name it "
-                              "in stored_as, or raise code_version and remove it in upgrade_state")
+            raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; keep the "
+                              "field, name it in stored_as, or remove it in upgrade_state under a "
+                              "higher code_version")
         return entity
 
     def encode(self, entity: Entity) -> str:

@@ -122,6 +122,20 @@ class Releases(unittest.TestCase):
         self.start()
         self.assertEqual(self.get("sys.prefix"), str(shared))
 
+    def test_status_warns_of_a_release_that_changes_only_an_included_file(self):
+        self.deploy()
+        self.install()
+        self.start()
+        before = (ETC / "service.toml").stat().st_ino
+        self.install()
+        self.assertEqual((ETC / "service.toml").stat().st_ino, before)
+        self.assertNotIn("restart the box", self.service.check("status", self.service.file))
+        self.write({"data": ""})
+        self.deploy(include=["data"])
+        self.install()
+        wait_until(lambda: "(another release is installed); restart the box"
+                   in self.service.check("status", self.service.file), "the warning")
+
     def test_a_failed_install_changes_nothing_and_an_older_output_goes_back(self):
         self.deploy("old")
         self.install("old")

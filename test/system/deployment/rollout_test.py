@@ -176,7 +176,9 @@ class Troubles(Deployed):
         self.shell.run("cp shop.py shop.good")
         self.release("""sed -i 's/signed: str = ""/signed: int = 0/' shop.py""")
         self.shell.run("cp shop.good shop.py")
-        self.roll_out("The rollout has stopped: the new code cannot start from the backup...")
+        output = self.roll_out("The rollout has stopped: the new code cannot start from the...")
+        self.assertNotIn("To go back", output)
+        self.assertEqual(output.count("taken at"), 1)
         self.release("sed -i 's/:5101/:5102/' shop.toml")
         self.roll_out("The rollout has stopped: box alpha is running, but does not answer...")
         self.assertEqual(self.process_ids(), before)
@@ -185,12 +187,17 @@ class Troubles(Deployed):
         path = "/etc/ovid/shop-beta/secrets"
         with self.ordering():
             self.machines.run("beta", f"mv {path}.env {path}.old")
-            gamma = self.process_ids()[2]
+            before = self.process_ids()
             self.release("sed -i 's/sold/sent/' shop.py")
+            output = self.roll_out(f"Host beta lacks RECEIPT_KEY in {path}.env\n\n"
+                                   "The rollout has stopped: ... a secret is missing")
+            self.assertNotRegex(output, "To go back|[Bb]ackup of|Host (alpha|gamma)")
+            self.assertEqual(self.process_ids(), before)
             for _ in range(2):
-                output = self.roll_out("The rollout has stopped: box beta ...")
+                output = self.roll_out("The rollout has stopped: box beta ...",
+                                       "--yes --ignore-secrets")
                 self.assertRegex(output, "(?s)RECEIPT_KEY.*alpha has the new code.*beta is down")
-            self.assertEqual(self.process_ids()[2], gamma)
+            self.assertEqual(self.process_ids()[2], before[2])
             self.machines.run("beta", f"mv {path}.old {path}.env")
             self.roll_out("The rollout of shop is complete.")
 
@@ -207,9 +214,22 @@ class Troubles(Deployed):
             self.release("cp shop.py shop.good && sed -i 's/= signed$/= signed.text/; "
                          "s/code_version = 1/code_version = 2/' shop.py")
             self.shell.run("export ROLLOUT_SETTLE=4")
-            self.roll_out("The rollout has stopped: box beta ...\n  shop has ... parked event...")
+            self.roll_out("The rollout has stopped: box beta ...\n  shop has ... parked event...\n"
+                          "    the latest is keep of Order/...AttributeError...")
             self.release("sed 's/code_version = 1/code_version = 3/' shop.good > shop.py")
             self.roll_out("The rollout of shop is complete.")
+
+    def test_a_task_that_begins_to_fail_stops_a_release_but_not_its_repair(self):
+        with self.ordering():
+            self.release("cp shop.py shop.good && sed -i 's/SHOP_NAME/NO_NAME/' shop.py")
+            self.shell.run("export ROLLOUT_SETTLE=4")
+            output = self.roll_out("The rollout has stopped: box ...\n"
+                                   "  task sign of shop keeps failing; ...KeyError: 'NO_NAME'...")
+            self.assertRegex(output, "(?s)ends with:.*NO_NAME.*The rollout has stopped")
+            self.release("cp shop.good shop.py && sed -i 's/^SHOP_NAME/A = 1\\n&/' shop.toml")
+            self.shell.run("export ROLLOUT_SETTLE=0")
+            output = self.roll_out("The rollout of shop is complete.")
+            self.assertIn("set the variable A at the next start", output)
 
 
 def open_shell():

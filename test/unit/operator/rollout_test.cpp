@@ -64,6 +64,15 @@ class Rollout : public testing::Test {
     problems = {{{ProblemKind::Parked, {}, "shop"}, "parked", {}, true, count}};
   }
 
+  void fail_tasks(const std::map<std::string, std::uint32_t>& failures) {
+    std::vector<entities::Item> tasks;
+    for (const auto& [name, count] : failures) {
+      tasks.push_back({.method = name});
+      tasks.push_back({.method = name, .failures = count, .error = "KeyError"});
+    }
+    problems = failing_tasks("shop", tasks);
+  }
+
   RolloutPlan plan() const { return plan_rollout(grid, problems, release, applied); }
   std::string steps() const {
     constexpr std::array kNames{"idle",   "backup",  "try",   "start",
@@ -203,7 +212,8 @@ TEST_F(Rollout, WaitsUntilTheBoxRunsTheReleaseAndHasCaughtUpAndThenSettles) {
   begin();
   watch({"b"});
   EXPECT_EQ(after(0), Verdict::Pending);
-  EXPECT_EQ(watching->objections(), rpc::Errors{"box b has other code of shop than this release"});
+  EXPECT_EQ(watching->objections(),
+            rpc::Errors{"box b has other code of shop than this release (version 1 instead of 2)"});
   start("b", kNew);
   replica("b").applied = 50;
   watch({"b"});
@@ -298,6 +308,64 @@ TEST_F(Rollout, BadCodeThatTakesTheLeadDoesNotStopTheWayBack) {
   lead("b");
   watch({"b"});
   EXPECT_EQ(outcome(), Verdict::Failed);
+}
+
+TEST_F(Rollout, ATaskThatBeginsToKeepFailingStopsItAndAnOldOneDoesNot) {
+  fail_tasks({{"mail", 2}, {"sign", 1}});
+  begin();
+  start("b", kNew);
+  start("c", kNew);
+  lead("b");
+  fail_tasks({{"mail", 50}, {"sign", 1}});
+  watch({"b", "c"});
+  EXPECT_EQ(outcome(), Verdict::Passed);
+  watch({"b", "c"});
+  fail_tasks({{"mail", 50}, {"sign", 7}});
+  EXPECT_EQ(after(0), Verdict::Failed);
+  EXPECT_EQ(watching->objections(),
+            rpc::Errors{"task sign of shop keeps failing; its error after 7 attempts: KeyError"});
+  EXPECT_EQ(watching->witness(), "b");
+}
+
+TEST_F(Rollout, WaitsForATaskThatHasFailedAFewTimes) {
+  begin();
+  start("b", kNew);
+  fail_tasks({{"sign", 3}});
+  watch({"b"});
+  EXPECT_EQ(after(0), Verdict::Pending);
+  EXPECT_EQ(after(20), Verdict::Pending);
+  problems.clear();
+  EXPECT_EQ(after(1), Verdict::Passed);
+  fail_tasks({{"sign", 3}});
+  watch({"b"});
+  EXPECT_EQ(outcome(), Verdict::Failed);
+}
+
+TEST_F(Rollout, TheWayBackWaitsForTheTasksThatTheBadCodeHasFailed) {
+  release.code["shop"] = kOld;
+  start("b", {1, 99});
+  start("c", {1, 99});
+  begin();
+  start("b", kOld);
+  lead("c");
+  fail_tasks({{"sign", 9}});
+  watch({"b"});
+  EXPECT_EQ(outcome(), Verdict::Passed);
+  lead("b");
+  watch({"b"});
+  EXPECT_EQ(after(0), Verdict::Pending);
+  EXPECT_EQ(after(30), Verdict::Pending);
+  problems.clear();
+  EXPECT_EQ(after(1), Verdict::Passed);
+}
+
+TEST_F(Rollout, TasksThatTheBaselineCouldNotListAreNotNew) {
+  problems = {unlisted_tasks("shop", "timed out")};
+  begin();
+  start("b", kNew);
+  fail_tasks({{"sign", 9}});
+  watch({"b"});
+  EXPECT_EQ(outcome(), Verdict::Passed);
 }
 
 TEST_F(Rollout, ANewProblemKeepsOnlyHealthyBoxesFromRestarting) {

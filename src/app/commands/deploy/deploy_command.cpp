@@ -1,5 +1,6 @@
 #include "app/commands/deploy/deploy_command.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -154,12 +155,7 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
   const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
   Warnings warnings;
   for (const auto& [id, agent] : service.agents)
-    if (agent.type.starts_with("python:"))
-      warnings.insert(fmt::format(
-          "agent {} needs the Python for which `ovid` was built{}", agent.name,
-          kubernetes ? " in the image"
-                     : " on each host, outside /home and /root, which the unit cannot see"));
-    else if (agent.type.starts_with(workers::kWorkerPrefix))
+    if (agent.type.starts_with(workers::kWorkerPrefix))
       warnings.insert(fmt::format("agent {} needs {}", agent.name,
                                   workers::is_node_script(agent.type)
                                       ? "`node` in PATH, and its npm packages"
@@ -189,6 +185,14 @@ void print_health_checks(const config::Configuration& service) {
       print_result(
           fmt::format("\nA load balancer for gateway {} should check GET /health over {}.\n",
                       gateway.name, gateway.tls_cert_file.empty() ? "HTTP" : "HTTPS"));
+}
+
+void print_python_need(const config::Configuration& service, bool kubernetes) {
+  const auto is_python = [](const auto& each) { return each.second.type.starts_with("python:"); };
+  if (std::ranges::none_of(service.agents, is_python)) return;
+  print_result(fmt::format(
+      "\n{} needs python3, in the same minor version as the machine that has built Ovid.\n",
+      kubernetes ? "The image" : "Each host"));
 }
 
 void print_secret_names(const config::Configuration& service, bool kubernetes) {
@@ -246,19 +250,18 @@ int run_deploy(const DeployOptions& options) {
   write_deployed(files, directory, options.file, warnings);
   ignore_secrets(deployment, directory, kubernetes);
   print_health_checks(service);
+  print_python_need(service, kubernetes);
   print_secret_names(service, kubernetes);
   warn_of_removed_boxes(deployment, directory);
   for (const std::string& warning : warnings)
     print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
   const std::string shown = base::on_one_line(directory);
   print_result(
-      kubernetes
-          ? fmt::format("\nNext: kubectl apply -f {}\n", shown)
-          : fmt::format(
-                "\nNext: copy {}/BOX to each box's host, and run `sudo sh BOX/install.sh` there\n",
-                shown));
-  print_result(fmt::format("Or let a script do that, and restart the boxes one by one: sh {}\n",
-                           base::on_one_line(shell_word(directory + "/rollout.sh"))));
+      fmt::format("\nNext: sh {}\n", base::on_one_line(shell_word(directory + "/rollout.sh"))));
+  print_result(kubernetes ? fmt::format("Or by hand: kubectl apply -f {}\n", shown)
+                          : fmt::format("Or by hand: copy {}/BOX to each box's host, and run `sudo "
+                                        "sh BOX/install.sh` there\n",
+                                        shown));
   return 0;
 }
 

@@ -120,7 +120,18 @@ stage() {
     done
 }
 
-commit() { for path; do mv -fT "$etc/$path.ovid-new" "$etc/$path"; done; }
+# An unchanged file stays in place, so that a running gateway does not reload it.
+commit() {
+    for path; do
+        old=$etc/$path new=$etc/$path.ovid-new
+        if cmp -s "$new" "$old" &&
+            [ "$(stat -c %f:%u:%g "$new")" = "$(stat -c %f:%u:%g "$old")" ]; then
+            rm "$new"
+        else
+            mv -fT "$new" "$old"
+        fi
+    done
+}
 
 # Keeps the three latest releases, and all that are in use.
 prune() {
@@ -183,12 +194,13 @@ trap 'exit 1' HUP INT TERM
 exec 9<&-
 
 for name in $secrets; do
-    grep -qs "^[[:space:]]*${name}[[:space:]]*=" "$etc/secrets.env" "$etc/environment" ||
+    sets_secret "$etc" "$name" ||
         say "warning: $etc/secrets.env does not set $name, without which the box cannot start"
 done
 [ ! -e "$etc/secrets.env" ] || [ -z "$(find -L "$etc/secrets.env" -perm /077)" ] ||
     say "warning: $etc/secrets.env should have mode 600"
-if systemctl is-active --quiet "$unit"; then
+# rollout.sh passes this option, because it restarts the box next.
+if [ "${1-}" != --before-restart ] && systemctl is-active --quiet "$unit"; then
     if [ -n "$release" ] && ! is_in_use "$release"; then
         echo "The box keeps its previous code until you run: systemctl restart $unit"
     else
@@ -231,6 +243,15 @@ std::string path_words(const DeployedFiles& files) {
 
 }  // namespace
 
+std::string sets_secret_function() {
+  return R"sh(
+sets_secret() {
+    grep -ahs "^[[:space:]]*$2[[:space:]]*=" "$1/environment" "$1/secrets.env" | tail -n 1 |
+        cut -d = -f 2- | grep -aqvxE "[[:space:]]*(\"\"|'')?[[:space:]]*"
+}
+)sh";
+}
+
 std::string install_script(const Deployment& deployment, const std::string& box,
                            const DeployedFiles& settings) {
   const config::Configuration& service = deployment.service;
@@ -241,7 +262,8 @@ std::string install_script(const Deployment& deployment, const std::string& box,
                      fmt::arg("settings", path_words(settings)),
                      fmt::arg("code", path_words(deployment.code)),
                      fmt::arg("executables", path_words(deployment.executables))) +
-         kInstallFunctions + kInstallSteps + drop_in_steps(deployment) + kInstallLastSteps;
+         kInstallFunctions + sets_secret_function() + kInstallSteps + drop_in_steps(deployment) +
+         kInstallLastSteps;
 }
 
 }  // namespace ovid::app

@@ -4,8 +4,10 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "app/commands/deploy/install_script.hpp"
 #include "core/base/text_hash.hpp"
 #include "os/invocation.hpp"
 
@@ -24,6 +26,7 @@ usage: sh rollout.sh [OPTION...]
   --accept-problems       resume a rollout despite the problems that have stopped it
   --allow-outage          restart a box even if a majority depends on it
   --ignore-backup-errors  go on if a backup or its dry run fails
+  --ignore-secrets        do not check that the secrets are set
 
   {access}
   ROLLOUT_WAIT     seconds for a box to catch up (default: 120)
@@ -37,6 +40,7 @@ service={service}
 release={release:016x}
 project={project}
 file={file}
+secrets='{secrets}'
 default_key={keys}
 key=${{OVID_KEY:-$default_key}}
 )sh";
@@ -52,7 +56,20 @@ run_ovid() {{
 }}
 
 boxes='{boxes}'
+
+# This command gets a host, the directory of its box, and the names of the secrets.
+# shellcheck disable=SC2016 # The host expands it.
+secrets_check={check}
 )sh";
+
+constexpr const char* kSecretsCheck = R"sh(host=$1 etc=$2 status=0
+shift 2
+for name; do
+    sets_secret "$etc" "$name" && continue
+    echo "Host $host lacks $name in $etc/secrets.env" >&2
+    status=3
+done
+exit $status)sh";
 
 constexpr const char* kSystemdFunctions = R"sh(copy_host='' copy=''
 
@@ -103,12 +120,29 @@ is_running() {
   on_host "$1" "systemctl is-active --quiet ovid@$service-$1.service"
 }
 
+# A host that cannot be checked is left to its own step, which may skip it.
+has_secrets() {
+  verdict=0
+  sed -nE 's/^(start|revive|restart) //p' "$work/plan" >"$work/planned"
+  while read -r box <&7; do
+    status=0
+    on_host "$box" "$secrets_check '$(host_of "$box")' /etc/ovid/$service-$box $secrets" 7<&- ||
+      status=$?
+    case $status in
+    0) ;;
+    3) verdict=1 ;;
+    *) echo "warning: the secrets of box $box cannot be checked" >&2 ;;
+    esac
+  done 7<"$work/planned"
+  return $verdict
+}
+
 # The copy contains the keys of the box, so it is private, and is deleted whatever happens.
 install_box() {
   copy_host=$(host_of "$1")
   copy=$(remote "$copy_host" 'mktemp -d' </dev/null | tail -n 1) && [ -n "$copy" ] &&
     tar -C "$work/boxes/$1" -cf - . | remote "$copy_host" "tar -C '$copy' -xmf -" &&
-    on_host "$1" "trap \"rm -rf '$copy'\" EXIT; sudo sh '$copy/install.sh'" &&
+    on_host "$1" "trap \"rm -rf '$copy'\" EXIT; sudo sh '$copy/install.sh' --before-restart" &&
     copy=''
 }
 
@@ -209,6 +243,20 @@ is_running() {
   kube exec "$service-$1-0" -- ovid probe /var/lib/ovid/probe.socket --live >/dev/null 2>&1
 }
 
+has_secrets() {
+  verdict=0
+  for name in $secrets; do
+    if ! value=$(kube get secret "$service-secrets" --ignore-not-found \
+      -o "jsonpath={.data.$name}"); then
+      echo "warning: the secret $name cannot be checked" >&2
+    elif [ -z "$value" ]; then
+      echo "The Secret $service-secrets lacks $name" >&2
+      verdict=1
+    fi
+  done
+  return $verdict
+}
+
 # The manifests are those of all boxes. A pod keeps its code until it is deleted.
 has_manifests=''
 install_box() {
@@ -242,39 +290,55 @@ compare() {
 # Fails if there is a new problem, or if a restarted box does not run the release.
 watch_grid() {
   for each in $restarted; do set -- "$@" --restarted "$each"; done
-  compare watch "$@" >"$work/problems"
+  compare watch "$@" >"$work/watch" && return
+  sed -n 's/^say //p' "$work/watch" >"$work/problems"
+  witness=$(sed -n 's/^log //p' "$work/watch")
+  return 1
 }
 
+# The second argument replaces the usual advice.
 stop() {
+  if [ -n "$witness" ] && [ -n "$changed" ]; then
+    printf '\nThe log of box %s ends with:\n' "$witness" >&2
+    show_log "$witness" >&2 || true
+  fi
   {
     printf '\nThe rollout has stopped: %s\n' "$1"
     sed 's/^/  /' "$work/problems"
-    printf '\nThe state of %s:\n' "$service"
-    compare report | sed 's/^/  /'
-    printf '\nTo go on, remove the cause and run this script again; see also its --help.\n'
-    printf 'Backups from before the rollout are in %s.\n' "$kept"
+    if [ -n "$changed" ]; then
+      printf '\nThe state of %s:\n' "$service"
+      compare report | sed 's/^/  /'
+      [ -z "$has_backup" ] || printf '  Backups from before the rollout are in %s.\n' "$kept"
+    else
+      printf '\nThis run has changed no box.\n'
+    fi
+    printf '\nTo go on, %s; see also its --help.\n' \
+      "${2:-remove the cause and run this script again}"
   } >&2
   exit 1
 }
 
 stop_at() {
-  printf '\nThe log of box %s ends with:\n' "$1" >&2
-  show_log "$1" >&2 || true
+  witness=${witness:-$1}
   stop "box $1 $2"
 }
 
 # The second argument is not empty if the backup may fail.
 back_up() {
   backup=$1.$now.backup
-  if ! { operator backup "$file" "$1" -o "$store/$backup" && download "$backup"; }; then
-    [ -n "$2" ] || stop "$1 cannot be backed up, and no box was changed"
+  if ! { operator backup "$file" "$1" -o "$store/$backup" >/dev/null &&
+    download "$backup"; }; then
+    [ -n "$2" ] || stop "$1 cannot be backed up"
     echo "warning: going on without a backup of $1" >&2
     return
   fi
+  has_backup=1
   echo "The backup of $1 is $kept/$backup"
   operator restore "$file" "$1" "$store/$backup" --dry-run --offline ||
     [ -n "$ignore_backup_errors" ] ||
-    stop "the new code cannot start from the backup of $1, and no box was changed"
+    stop "the new code cannot start from the backup of $1" \
+      "make the code read what is stored (keep the fields, or convert them in an upgrade),
+and run ovid deploy and this script again"
 }
 
 # The second argument is added to the message.
@@ -302,11 +366,12 @@ apply_file() {
 take_step() {
   case $1 in
   require-idle)
-    ! is_running "$2" || stop "box $2 is running, but does not answer; no box was changed"
+    ! is_running "$2" || stop "box $2 is running, but does not answer"
     ;;
   backup) back_up "$2" "$ignore_backup_errors" ;;
   try-backup) back_up "$2" 1 ;;
   start)
+    changed=1
     start_box "$2" || stop_at "$2" "cannot be installed or started"
     started="$started $2"
     ;;
@@ -317,11 +382,13 @@ take_step() {
       return
     fi
     check_stop "$2"
+    changed=1
     start_box "$2" || stop_at "$2" "cannot be installed or started"
     watch_box "$2"
     ;;
   restart)
     check_stop "$2"
+    changed=1
     install_box "$2" || stop "the installation on box $2 has failed, and it was not restarted"
     check_stop "$2" ", but its next start will use the release"
     restart_box "$2" || stop_at "$2" "does not start"
@@ -332,6 +399,7 @@ take_step() {
     record_baseline
     ;;
   apply)
+    changed=1
     apply_file
     restarted="$restarted$started"
     watch_grid --wait "$wait" --settle "$settle" ||
@@ -341,7 +409,8 @@ take_step() {
 }
 
 record_baseline() {
-  operator status "$file" --json >"$kept/$baseline" || [ -s "$kept/$baseline" ]
+  operator status "$file" --rollout baseline >"$work/baseline"
+  cp "$work/baseline" "$kept/$baseline"
   upload "$baseline"
   echo "$release" >"$unfinished"
 }
@@ -362,6 +431,7 @@ for option; do
   --accept-problems) accept_problems=1 ;;
   --allow-outage) allow_outage=1 ;;
   --ignore-backup-errors) ignore_backup_errors=1 ;;
+  --ignore-secrets) secrets='' ;;
   -h | --help) usage && exit ;;
   *) usage >&2 && exit 2 ;;
   esac
@@ -373,7 +443,7 @@ esac
 case $key in /*) ;; *) key=$PWD/$key ;; esac
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 now=$(date -u +%Y%m%dT%H%M%SZ)
-restarted='' started='' skipped=''
+restarted='' started='' skipped='' changed='' has_backup='' witness=''
 
 umask 077
 kept=${ROLLOUT_BACKUPS:-$project/$service-backups}
@@ -392,6 +462,8 @@ prepare
 operator status "$file" --rollout plan >"$work/plan"
 sed -n 's/^say //p' "$work/plan"
 [ -n "$yes" ] || confirm
+: >"$work/problems"
+[ -z "$secrets" ] || has_secrets || stop "a box would not start, because a secret is missing"
 
 # A second run must not mistake the problems that the first one has caused for old ones.
 if [ -z "$accept_problems" ] && grep -qsx "$release" "$unfinished"; then
@@ -431,6 +503,7 @@ std::string rollout_settings(const Deployment& deployment, const Workstation& wo
   return fmt::format(
       kRolloutSettings, fmt::arg("service", deployment.service.name), fmt::arg("access", access),
       fmt::arg("release", release), fmt::arg("project", shell_word(file.parent_path().string())),
+      fmt::arg("secrets", fmt::to_string(fmt::join(deployment.service.secrets, " "))),
       fmt::arg("file", shell_word(name)), fmt::arg("keys", shell_word(workstation.keys)));
 }
 
@@ -443,11 +516,14 @@ DeployedFiles systemd_rollout(const Deployment& deployment, const Workstation& w
     hosts += fmt::format("\n  ({}) echo {} ;;", shell_word(box.name), shell_word(box.host));
     boxes += (boxes.empty() ? "" : " ") + box.name;
   }
+  const std::string check =
+      "sudo sh -c " + shell_word(sets_secret_function() + kSecretsCheck) + " sh";
   const char* const access = "ROLLOUT_SSH      the command that reaches a host (default: ssh)";
   return {{"rollout.sh",
            rollout_settings(deployment, workstation, access, "") +
                fmt::format(kRolloutOverSsh, fmt::arg("hosts", hosts), fmt::arg("boxes", boxes),
-                           fmt::arg("program", workstation.program)) +
+                           fmt::arg("program", workstation.program),
+                           fmt::arg("check", shell_word(check))) +
                kSystemdFunctions + kRolloutSteps}};
 }
 

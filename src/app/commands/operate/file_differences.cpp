@@ -71,6 +71,25 @@ void compare_gateways(const config::Gateway& from, const config::Gateway& to,
                                 is_exposed(to) ? "the network" : "loopback"));
 }
 
+/// A value is never shown, because a user may have put a secret there by mistake.
+void compare_variables(const config::Configuration& from, const config::Configuration& to,
+                       std::vector<std::string>& steps) {
+  const auto add = [&steps](const char* change, const std::string& name) {
+    steps.push_back(fmt::format("{} {} at the next start of each box", change, name));
+  };
+  for (const auto& [name, value] : to.environment)
+    if (!from.environment.contains(name))
+      add("set the variable", name);
+    else if (from.environment.at(name) != value)
+      add("change the variable", name);
+  for (const auto& [name, value] : from.environment)
+    if (!to.environment.contains(name)) add("remove the variable", name);
+  for (const std::string& name : to.secrets)
+    if (std::ranges::count(from.secrets, name) == 0) add("require the secret", name);
+  for (const std::string& name : from.secrets)
+    if (std::ranges::count(to.secrets, name) == 0) add("stop requiring the secret", name);
+}
+
 }  // namespace
 
 std::vector<std::string> file_differences(const config::Configuration& from,
@@ -96,6 +115,7 @@ std::vector<std::string> file_differences(const config::Configuration& from,
   }
   for (const config::Gateway& gateway : from.gateways)
     if (!gateway_named(to, gateway.name)) steps.push_back("remove gateway " + gateway.name);
+  compare_variables(from, to, steps);
   return steps;
 }
 

@@ -14,7 +14,7 @@
 namespace ovid::app {
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
-enum class RolloutQuery : std::uint8_t { None, Plan, Watch, Report };
+enum class RolloutQuery : std::uint8_t { None, Plan, Record, Watch, Report };
 enum class EntitiesAction : std::uint8_t {
   Keys,
   Show,

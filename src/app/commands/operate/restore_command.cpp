@@ -39,7 +39,8 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
     for (const std::string& warning : report.warnings) print_error("warning: " + warning + "\n");
     failure = std::move(report.objection);
   }
-  if (!failure.empty()) throw base::CannotStart("cannot restore from this source: " + failure);
+  if (!failure.empty())
+    throw base::CannotStart("the agent cannot start from this source: " + failure);
 }
 
 /// Reads the source of each agent, and in a dry run starts the agent from it.

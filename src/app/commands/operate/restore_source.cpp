@@ -296,7 +296,7 @@ Backup read_restore_source(const OperatorOptions& options) {
   if (directories.empty() && !options.from_agent.empty())
     throw base::CannotStart(last + " is not a directory, as --from-agent requires");
   if (directories.empty() && !options.skipped_calls.empty()) throw base::CannotStart(kSkipNeedsLog);
-  if (!directories.empty()) load_target_code(options);
+  if (!directories.empty() || options.dry_run) load_target_code(options);
   Backup all = directories.empty() ? load_backup_source(last, options)
                                    : salvage_directories(directories, options);
   std::vector<cluster::Image> found = std::exchange(all.images, {});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -9,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
@@ -18,6 +20,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "kinds/service_spec.hpp"
+#include "operator/applications.hpp"
 #include "operator/changes.hpp"
 #include "os/files.hpp"
 #include "server/options/configuration_file.hpp"
@@ -28,6 +31,10 @@ namespace ovid::app {
 namespace {
 
 constexpr std::size_t kBaselineBytesMax = std::size_t{64} << 20;
+/// These limit the load that a rollout puts on an application with a large backlog.
+constexpr std::size_t kRolloutItemsMax = 10'000;
+constexpr std::chrono::seconds kTaskListingInterval{1};
+constexpr std::uint32_t kRolloutListingTimeoutMs = 3000;
 
 /// For each RolloutStep::Action, this has the word for the script and the sentence for people.
 constexpr std::array<std::pair<const char*, const char*>, 8> kRolloutActions{{
@@ -90,11 +97,91 @@ void print_rollout_lines(const char* prefix, const std::vector<std::string>& lin
     print_result(with_complete_commands(prefix + base::on_one_line(line) + "\n", options));
 }
 
+struct RolloutListing {
+  std::vector<entities::Item> items{};
+  std::optional<PageError> error{};
+};
+
+/// Lists nothing unless all shards of the application serve, and one of them has tasks or parked
+/// events. It uses the connections of `grid`, because a key on standard input can be read only
+/// once.
+RolloutListing list_for_rollout(GridClient& grid, const Survey& survey, const std::string& agent,
+                                entities::Visit::Subject subject) {
+  std::uint64_t held = 0;
+  for (const auto& [group, plan] : survey.layout.groups) {
+    if (plan.agent != agent) continue;
+    const auto status = keyed_status(survey.health(), group);
+    if (!status) return {};
+    held += subject == entities::Visit::Subject::Tasks ? status->tasks : status->parked;
+  }
+  const auto member = std::ranges::find_if(survey.replies, [&](const auto& each) {
+    return each.second.layout.grid == survey.layout.grid &&
+           survey.layout.spec.boxes.contains(each.first);
+  });
+  if (held == 0 || member == survey.replies.end()) return {};
+  const auto call = [&](const std::string& text, entities::Partition) -> cluster::Result {
+    const auto response = grid.ask(member->first, rpc::Call{agent, text, kRolloutListingTimeoutMs},
+                                   std::chrono::milliseconds(2 * kRolloutListingTimeoutMs));
+    if (response.reply) return *response.reply;
+    return {cluster::Outcome::Unknown, response.error};
+  };
+  RolloutListing listing;
+  listing.error = walk_pages(entities::Visit{.subject = subject}, call, [&](entities::Page& page) {
+    for (entities::Item& item : page.items) {
+      item.json.clear();
+      listing.items.push_back(std::move(item));
+    }
+    return listing.items.size() < kRolloutItemsMax;
+  });
+  return listing;
+}
+
+Problems task_problems(GridClient& grid, const Survey& survey) {
+  Problems problems;
+  for (const auto& [agent, spec] : survey.layout.spec.agents) {
+    const auto [tasks, error] =
+        list_for_rollout(grid, survey, agent, entities::Visit::Subject::Tasks);
+    for (const Problem& each : failing_tasks(agent, tasks)) problems.push_back(each);
+    if (error) problems.push_back(unlisted_tasks(agent, error->text));
+  }
+  return problems;
+}
+
+Problems rollout_problems(const GridClient& grid, const Survey& survey, const Problems& of_tasks,
+                          const OperatorOptions& options) {
+  Problems problems = status_report(grid, survey, options).problems;
+  problems.insert(problems.end(), of_tasks.begin(), of_tasks.end());
+  return problems;
+}
+
+/// Returns a line about the parked event or task that began last, if one can be listed.
+std::vector<std::string> latest_parked(GridClient& grid, const Survey& survey,
+                                       const std::string& agent) {
+  using Subject = entities::Visit::Subject;
+  std::optional<entities::Item> latest;
+  for (const Subject subject : {Subject::Parked, Subject::Tasks})
+    for (const entities::Item& item : list_for_rollout(grid, survey, agent, subject).items)
+      if ((subject == Subject::Parked || item.is_parked) && !item.error.empty() &&
+          (!latest || latest->unix_time < item.unix_time))
+        latest = item;
+  if (!latest) return {};
+  return {fmt::format("the latest is {} of {}: {}", latest->method,
+                      entities::path_of(latest->entity), latest->error)};
+}
+
+void print_rollout_baseline(GridClient& grid, const OperatorOptions& options) {
+  const Survey survey = grid.survey(kStatusTimeout);
+  const Problems problems = rollout_problems(grid, survey, task_problems(grid, survey), options);
+  const StatusJson json{{"name", grid.service().name},
+                        {"baseline", baseline_json(baseline_of(survey, problems))}};
+  print_result(json.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
+}
+
 /// A line that begins with `say` is for the operator, and any other is a step for the script.
 void print_rollout_plan(GridClient& grid, const Release& release, const OperatorOptions& options) {
   const Survey survey = grid.survey(kStatusTimeout);
   if (!survey.key_rejected_by.empty() && survey.layout.grid == 0) refuse_on({survey.obstacle()});
-  const Problems problems = status_report(grid, survey, options).problems;
+  const Problems problems = rollout_problems(grid, survey, task_problems(grid, survey), options);
   std::optional<config::Configuration> applied;
   std::vector<std::string> changes;
   if (survey.layout.grid != 0) {
@@ -127,16 +214,29 @@ void print_rollout_plan(GridClient& grid, const Release& release, const Operator
   print_rollout_lines("say   ", plan.irreversible, options);
 }
 
+/// Prints the objections after `say`, and the box whose log may explain them after `log`.
 int watch_rollout(GridClient& grid, const Release& release, const OperatorOptions& options) {
   RolloutWatch::Goal goal = watch_goal(grid, options);
   goal.release = release.code;
   RolloutWatch watch(std::move(goal));
+  Problems of_tasks;
+  base::Time listing_due = net::now();
   for (;; std::this_thread::sleep_for(kGridPollInterval)) {
     const Survey survey = grid.survey(kStatusTimeout);
-    const auto verdict =
-        watch.review(survey, status_report(grid, survey, options).problems, net::now());
+    if (net::now() >= listing_due) {
+      of_tasks = task_problems(grid, survey);
+      listing_due = net::now() + kTaskListingInterval;
+    }
+    const Problems problems = rollout_problems(grid, survey, of_tasks, options);
+    const auto verdict = watch.review(survey, problems, net::now());
     if (verdict == RolloutWatch::Verdict::Pending) continue;
-    print_rollout_lines("", watch.objections(), options);
+    for (const std::string& objection : watch.objections()) {
+      print_rollout_lines("say ", {objection}, options);
+      for (const Problem& each : problems)
+        if (each.id.kind == ProblemKind::Parked && each.text == objection)
+          print_rollout_lines("say   ", latest_parked(grid, survey, each.id.agent), options);
+    }
+    if (!watch.witness().empty()) print_rollout_lines("log ", {watch.witness()}, options);
     return verdict == RolloutWatch::Verdict::Passed ? 0 : 1;
   }
 }
@@ -149,7 +249,8 @@ std::string rollout_usage_error(const OperatorOptions& options) {
     return "--baseline and --rollout exclude --serve and --box";
   if (is_rollout && options.json) return "--rollout and --json are mutually exclusive";
   if (options.baseline.empty() && options.settle_seconds > 0) return "--settle needs --baseline";
-  if (options.baseline.empty() && is_rollout && options.rollout != RolloutQuery::Plan)
+  if (options.baseline.empty() &&
+      (options.rollout == RolloutQuery::Watch || options.rollout == RolloutQuery::Report))
     return "--rollout watch and --rollout report need --baseline";
   if (options.rollout != RolloutQuery::Watch &&
       (!options.restarted.empty() || !options.stopping.empty()))
@@ -184,6 +285,10 @@ RolloutWatch::Goal watch_goal(const GridClient& grid, const OperatorOptions& opt
 }
 
 int answer_rollout(GridClient& grid, const OperatorOptions& options) {
+  if (options.rollout == RolloutQuery::Record) {
+    print_rollout_baseline(grid, options);
+    return 0;
+  }
   const Release release = load_release(options);
   if (options.rollout == RolloutQuery::Watch) return watch_rollout(grid, release, options);
   if (options.rollout == RolloutQuery::Plan) {
