@@ -43,7 +43,7 @@ void Server::begin_turn(base::Time now) {
 }
 
 void Server::show_members(Sentinel::View view) {
-  is_connected_ = view.is_connected;
+  is_connected_ = leader_watch_.update(view, is_connected_, now_);
   add_reply_counter(settings_.not_yet_status());
 }
 

@@ -101,6 +101,7 @@ class Server final : public StreamServer {
   std::set<std::pair<base::Time, std::uint64_t>> ended_;     // waits that have yet to get a turn
   std::set<std::uint64_t> last_reads_;                       // the sessions that have a turn
   base::Time last_read_at_{};                                // when the latest turn was given
+  LeaderWatch leader_watch_;
   bool is_connected_ = false;
   base::Time now_{};
   std::chrono::seconds date_second_{-1};

@@ -35,7 +35,7 @@ void RespServer::begin_turn(base::Time now) {
   if (!listener_) {
     started_ = now;
     if (isolated_at_) isolated_at_ = now;  // the first view can precede the first turn
-    if (missed_leader_at_) missed_leader_at_ = now;
+    leader_watch_.restart(now);
     listener_ =
         calls.listen(settings.agent, [this](const cluster::Notice& notice) { receive(notice); });
   }
@@ -50,11 +50,7 @@ void RespServer::end_turn() {
 }
 
 void RespServer::show_members(Sentinel::View view) {
-  missed_leader_at_ =
-      view.misses_leader ? std::optional(missed_leader_at_.value_or(now_)) : std::nullopt;
-  // A majority that follows a leader elects no other, so reaching it does not end an isolation.
-  if (missed_leader_at_ && (is_isolated() || now_ >= *missed_leader_at_ + kMissedLeaderGrace))
-    view.is_connected = false;
+  view.is_connected = leader_watch_.update(view, !is_isolated(), now_);
   if (view.is_connected == is_isolated()) {
     isolated_at_ = view.is_connected ? std::nullopt : std::optional(now_);
     review_at_ = now_;

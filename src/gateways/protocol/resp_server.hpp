@@ -39,8 +39,6 @@ class RespServer final : public StreamServer {
   /// An isolated box waits this long before it fails a handshake, or closes a connection on which
   /// nothing has failed.
   static constexpr std::chrono::seconds kIsolationGrace{1};
-  /// A box that misses the leader for less time may just be the first to notice its failure.
-  static constexpr std::chrono::seconds kMissedLeaderGrace{1};
 
   /// Borrows `to_store`.
   RespServer(cluster::Calls& to_store, Settings given);
@@ -80,7 +78,7 @@ class RespServer final : public StreamServer {
 
   std::optional<base::ClientId> listener_;  // from the first turn on
   std::optional<base::Time> isolated_at_;
-  std::optional<base::Time> missed_leader_at_;
+  LeaderWatch leader_watch_;
   base::Time review_at_ = base::kNever;  // of the isolation, by all clients
   bool is_retired_ = false;  // Its registrations would overwrite those of its successor.
   base::Time started_{};

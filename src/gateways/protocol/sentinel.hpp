@@ -3,12 +3,15 @@
 // A gateway also answers as a Redis Sentinel, for one master with the name of its agent. Every
 // gateway takes writes, so the sentinels need not agree, and a wrong answer loses nothing.
 
+#include <chrono>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "kvs/resp.hpp"
+#include "ovid/base/time.hpp"
 
 namespace ovid::gateways {
 
@@ -60,6 +63,25 @@ class Sentinel {
   View view_;
   Member master_;
   std::set<std::string> down_;  // the boxes whose last event was +sdown
+};
+
+/// A majority that follows a leader elects no other, so a box that misses this leader is isolated.
+class LeaderWatch {
+ public:
+  /// A box that misses the leader for less time may just be the first to notice its failure.
+  static constexpr std::chrono::seconds kGrace{1};
+
+  /// Returns whether the box counts as connected in this view.
+  bool update(const Sentinel::View& view, bool was_connected, base::Time now) {
+    missed_at_ = view.misses_leader ? std::optional(missed_at_.value_or(now)) : std::nullopt;
+    return view.is_connected && (!missed_at_ || (was_connected && now < *missed_at_ + kGrace));
+  }
+  void restart(base::Time now) {
+    if (missed_at_) missed_at_ = now;
+  }
+
+ private:
+  std::optional<base::Time> missed_at_;
 };
 
 }  // namespace ovid::gateways

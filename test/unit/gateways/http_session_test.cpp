@@ -297,6 +297,19 @@ TEST_F(HttpSession, ATokenProtectsEverythingButHealth) {
   EXPECT_EQ(client.send(http_get("/health")), 200);
 }
 
+TEST_F(HttpSession, ABoxThatMissesTheLeaderOfItsMajorityIsNotHealthy) {
+  HttpClient client;
+  const auto health = [&](bool misses_leader) {
+    client.server.show_members({.is_connected = true, .misses_leader = misses_leader});
+    return client.send(http_get("/health"));
+  };
+  EXPECT_EQ(health(false), 200);
+  EXPECT_EQ(health(true), 200);
+  client.pass(LeaderWatch::kGrace);
+  EXPECT_EQ(health(true), 503);
+  EXPECT_EQ(health(false), 200);
+}
+
 TEST_F(HttpSession, WithoutATokenNoOtherOriginIsServed) {
   for (const auto& [headers, status] :
        {std::pair{"Host: localhost\r\nOrigin: http://localhost:3000", 403},
