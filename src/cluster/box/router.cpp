@@ -27,6 +27,33 @@ std::string unknown_agent(const Layout& layout, const std::string& agent) {
                      fmt::join(names, ", "));
 }
 
+/// Whether this box reaches a majority of the group's voters whose disks are no worse than `disk`.
+bool reaches_majority(const Context& box, GroupId group, DiskHealth disk) {
+  const ReplicaStatus* latest = most_advanced(box.up, group);
+  if (!latest && !box.latest.groups.contains(group)) return false;
+  const std::vector<BoxNumber> voters =
+      latest ? boxes_of(latest->voters) : box.latest.groups.at(group).boxes;
+  const auto reached = std::ranges::count_if(voters, [&](BoxNumber each) {
+    return box.up.contains(each) && box.up.at(each).disk <= disk;
+  });
+  return 2 * reached > std::ssize(voters);
+}
+
+/// Whether this box sees all that the group needs to commit. If so, a silent group is only slow.
+bool can_commit(const Context& box, GroupId group) {
+  return leader_of(box.up, group) && reaches_majority(box, group, DiskHealth::Slow);
+}
+
+std::string obstacle_to_commit(const Context& box, GroupId group) {
+  const std::string name = box.latest.group_name(group);
+  if (!reaches_majority(box, group, DiskHealth::Blocked))
+    return "box " + box.settings.box + " cannot reach a majority of " + name;
+  if (!reaches_majority(box, group, DiskHealth::Slow))
+    return "box " + box.settings.box + " reaches too few working disks of " + name;
+  if (!leader_of(box.up, group)) return "box " + box.settings.box + " reaches no leader of " + name;
+  return name + " is overloaded or slow";
+}
+
 std::string unavailability(const Context& box, GroupId group, const std::string& agent,
                            base::Time busy_until) {
   if (box.latest.grid == 0) return "box " + box.settings.box + " has not joined a grid yet";
@@ -38,7 +65,7 @@ std::string unavailability(const Context& box, GroupId group, const std::string&
   if (box.now() < busy_until)
     return "box " + box.settings.box + " is too busy to serve " + name +
            " in time; a script or handler may be slow";
-  std::string text = "box " + box.settings.box + " cannot reach a majority of " + name;
+  std::string text = obstacle_to_commit(box, group);
   if (box.latest.groups.contains(group))
     for (const std::string& blocked : blocked_boxes(box.up, box.latest.groups.at(group).boxes))
       text += "; the disk of box " + blocked + " is blocked";
@@ -400,7 +427,11 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
       delays_change ? std::min(client.timeout, kReplyTimeout) : client.timeout;
 
   std::string why;
-  if (call.timer.is_stuck(now, via ? via->heard_at() : client.progress_at)) {
+  const bool is_silent = call.timer.is_stuck(now, via ? via->heard_at() : client.progress_at);
+  // Giving up on a slow group would leave outcomes unknown, and make room for more writes to it.
+  const bool is_slow = is_silent && via && can_commit(box_, group);
+  if (is_slow) client.progress_at = now;  // for the calls that wait behind this one
+  if (is_silent && !is_slow) {
     if (client.calls.size() > 1) client.fail_fast.extend(now);
     client.fail_fast.mark_stuck(group);
     why = unavailability(box_, group, client.agent, busy_until_);

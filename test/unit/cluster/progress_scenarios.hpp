@@ -358,7 +358,64 @@ OVID_SCENARIO(a_call_that_waits_for_blocked_disks_names_them) {
   ProbeGrid grid(kStore);
   grid['a'].disk_hangs = grid['c'].disk_hangs = true;
   grid.call('b', "put k v");
-  contains(grid.call('b', "put k w"), "the disk of box c is blocked");
+  same(grid.call('b', "put k w"),
+       "not executed: box b reaches too few working disks of x; the disk of box a is blocked; "
+       "the disk of box c is blocked");
+}
+
+OVID_SCENARIO(a_failed_call_names_what_its_box_cannot_reach) {
+  ShardedStoreGrid grid(1);
+  grid.cut('c', 'a');
+  same(grid.call('c', "put k v"), "not executed: box c reaches no leader of x");
+  grid.cut('c', 'b');
+  same(grid.call('c', "put k v"), "not executed: box c cannot reach a majority of x");
+}
+
+/// The votes queue behind the large calls of their boxes, so nothing is decided for seconds.
+OVID_SCENARIO(a_group_that_is_only_slow_leaves_no_outcome_unknown) {
+  ShardedStoreGrid grid(1);
+  for (const char box : {'b', 'c'}) same(grid.call(box, "put k v"), "ok");
+  std::vector<TestGrid::Pending> calls;
+  for (const char box : {'b', 'c'}) grid[box].bytes_per_round = 3500;
+  for (int i = 0; i < 12; ++i, grid.run(100))
+    calls.push_back(grid.begin(i % 2 == 0 ? 'b' : 'c',
+                               "put k" + std::to_string(i) + " " + std::string(530'000, 'v'), "x",
+                               cluster::Calls::kReplyTimeout));
+  grid.run(3000);
+  for (const char box : {'b', 'c'}) grid[box].bytes_per_round = 0;
+  for (const TestGrid::Pending& call : calls) same(grid.await(call), "ok");
+}
+
+OVID_SCENARIO(a_call_to_a_slow_group_still_ends_at_its_timeout) {
+  ShardedStoreGrid grid(1);
+  same(grid.call('b', "put k v"), "ok");
+  grid['a'].bytes_per_round = 1;
+  same(grid.call('b', "put k w"), "unknown: x did not reply in time");
+}
+
+/// Box d reaches only the leader, so nothing else tells it that the group has a majority.
+OVID_SCENARIO(a_leader_reports_the_progress_of_a_slow_batch_only_while_there_is_some) {
+  for (const bool progresses : {true, false}) {
+    ProbeGrid grid(kStore, false, "");
+    grid.tuning = {};
+    grid.place("abc", 3);
+    grid.spec.boxes["d"] = 3;
+    grid.tuning.chunk_bytes = 4096;
+    grid.start("abcd");
+    grid.run(3000);
+    for (const char box : {'b', 'c'}) grid.cut('d', box);
+    same(grid.call('d', "put k v"), "ok");
+    for (const char box : {'b', 'c'}) {
+      grid[box].bytes_per_round = 30;  // Each vote takes several rounds.
+      grid[box].muted = !progresses;
+    }
+    const auto call =
+        grid.begin('d', "put k " + std::string(800'000, 'v'), "x", cluster::Calls::kReplyTimeout);
+    grid.run(4000);
+    require(call->has_value() != progresses, "only a call without progress ends early");
+    for (const char box : {'b', 'c'}) grid[box].bytes_per_round = 0;
+    same(grid.await(call), progresses ? "ok" : "unknown: box d cannot reach a majority of x");
+  }
 }
 
 /// Box b is distant, and the leader restarts too often to connect to it.

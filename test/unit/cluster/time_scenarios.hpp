@@ -149,6 +149,7 @@ OVID_SCENARIO(a_box_that_was_busy_does_not_blame_its_peers) {
   const auto call = grid.begin('b', "add");
   grid.run(10);
   grid['b'].time += std::chrono::seconds(3);
+  for (const char peer : {'a', 'c'}) grid.cut('b', peer);  // The stall has ended its sessions.
   contains(grid.await(call), "box b is too busy");
 }
 
