@@ -2,7 +2,8 @@
 
 // When the router gives up a call: if it is stuck, which means that nothing has made progress for
 // kProgressTimeout, or if it is overdue, because the agent has not replied within the client's
-// timeout. Once a call of a pipeline is stuck, those behind it fail at once.
+// timeout. Once a call of a pipeline is stuck, those behind it fail at once. The router spares a
+// stuck write while its box reaches the leader and a majority, since that group is only slow.
 
 #include <algorithm>
 #include <chrono>

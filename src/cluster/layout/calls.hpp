@@ -64,7 +64,8 @@ class Calls {
   static constexpr base::Duration kReplyTimeout = std::chrono::seconds(10);
 
   virtual ~Calls() = default;
-  /// A call fails after 2.5 s without progress, or if the agent does not reply within `timeout`.
+  /// A call fails if the agent does not reply within `timeout`, or after 2.5 s without progress if
+  /// the box does not reach the leader and a majority.
   virtual base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) = 0;
   /// Like connect(), for a relay. The calls wait in the box, without a timeout, while their shard
   /// has enough such work. The clients of one queue take turns.
