@@ -28,20 +28,24 @@ std::string unknown_agent(const Layout& layout, const std::string& agent) {
 }
 
 /// Whether this box reaches a majority of the group's voters whose disks are no worse than `disk`.
-bool reaches_majority(const Context& box, GroupId group, DiskHealth disk) {
+/// With `needs_leader`, only those count that lead or are connected to a leader.
+bool reaches_majority(const Context& box, GroupId group, DiskHealth disk,
+                      bool needs_leader = false) {
   const ReplicaStatus* latest = most_advanced(box.up, group);
   if (!latest && !box.latest.groups.contains(group)) return false;
   const std::vector<BoxNumber> voters =
       latest ? boxes_of(latest->voters) : box.latest.groups.at(group).boxes;
   const auto reached = std::ranges::count_if(voters, [&](BoxNumber each) {
-    return box.up.contains(each) && box.up.at(each).disk <= disk;
+    const ReplicaStatus* const replica = status_of(box.up, each, group);
+    return box.up.contains(each) && box.up.at(each).disk <= disk &&
+           (!needs_leader || (replica != nullptr && (replica->leads || replica->follows)));
   });
   return 2 * reached > std::ssize(voters);
 }
 
 /// Whether this box sees all that the group needs to commit. If so, a silent group is only slow.
 bool can_commit(const Context& box, GroupId group) {
-  return leader_of(box.up, group) && reaches_majority(box, group, DiskHealth::Slow);
+  return leader_of(box.up, group) && reaches_majority(box, group, DiskHealth::Slow, true);
 }
 
 std::string obstacle_to_commit(const Context& box, GroupId group) {
@@ -431,11 +435,14 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
   // Giving up on a slow group would leave outcomes unknown, and make room for more writes to it.
   const bool is_slow = is_silent && via && can_commit(box_, group);
   if (is_slow) client.progress_at = now;  // for the calls that wait behind this one
-  if (is_silent && !is_slow) {
+  const bool is_overdue = call.timer.is_overdue(now, timeout);
+  if (is_silent && (!is_slow || is_overdue)) {
     if (client.calls.size() > 1) client.fail_fast.extend(now);
     client.fail_fast.mark_stuck(group);
+  }
+  if (is_silent && !is_slow) {
     why = unavailability(box_, group, client.agent, busy_until_);
-  } else if (call.timer.is_overdue(now, timeout)) {
+  } else if (is_overdue) {
     why = client.agent + (via && via->is_executed(call.forwarded()->number)
                               ? " got the request, but did not reply in time"
                               : " did not reply in time");
