@@ -503,8 +503,8 @@ void RolloutWatch::review_tasks(const Survey& survey, const Problems& problems) 
     // On the way back, the failures may be those of the bad code, until the next attempt is due.
     const bool was_mixed = goal_.baseline.mixed.contains(agent);
     const auto now = leading.find(agent);
-    if (was_mixed && (now == leading.end() || !is_release(goal_.release, agent, now->second)))
-      continue;
+    // While the old code leads, they are no reason to withhold what may be their repair.
+    if (now == leading.end() ? was_mixed : !is_release(goal_.release, agent, now->second)) continue;
     object(each.text, witness_of(survey, each.id, goal_.release),
            !was_mixed && each.count >= kFinalTaskFailures);
   }

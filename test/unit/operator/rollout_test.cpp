@@ -330,6 +330,10 @@ TEST_F(Rollout, ATaskThatBeginsToKeepFailingStopsItAndAnOldOneDoesNot) {
 TEST_F(Rollout, WaitsForATaskThatHasFailedAFewTimes) {
   begin();
   start("b", kNew);
+  fail_tasks({{"sign", 9}});
+  watch({"b"});
+  EXPECT_EQ(outcome(), Verdict::Passed) << "the old code still leads";
+  lead("b");
   fail_tasks({{"sign", 3}});
   watch({"b"});
   EXPECT_EQ(after(0), Verdict::Pending);
