@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -75,6 +76,8 @@ struct Schema {
     std::optional<std::uint32_t> attempts{};
     /// It also gives up this long after the step that has started it.
     std::optional<base::Duration> give_up_after{};
+    /// Tests run its own body against fakes of outside services, and not a fake of the task.
+    bool uses_fakes = false;
 
     bool may_give_up() const { return attempts || give_up_after; }
   };
@@ -89,6 +92,8 @@ struct Schema {
 
   std::vector<Type> types{};
   std::vector<Task> tasks{};
+  /// These are the numbers that occur in the application's code. Only tests use them.
+  std::vector<double> constants{};
 };
 
 struct StoredState {
@@ -261,6 +266,29 @@ struct TaskResult {
   auto operator<=>(const TaskResult&) const = default;
 };
 
+/// The states of the fakes of outside services as JSON, by name. An absent one has its defaults.
+using FakeStates = std::map<std::string, std::string>;
+
+/// One call that the body of a task has made to the fake of an outside service.
+struct OutsideCall {
+  std::string fake;
+  std::string request;  ///< for people, such as `charge(450, "a-1")`
+  std::string reply;    ///< for people: the result, or what the fake has raised
+  std::string state;    ///< of the fake after the call, even if it has raised
+
+  bool operator==(const OutsideCall&) const = default;
+};
+
+/// A whole attempt against fakes. An attempt that is cut off makes only the first of its calls.
+struct AttemptRun {
+  TaskResult result{};
+  std::vector<OutsideCall> calls{};
+  /// If this is not empty, the test fails with it: the body has opened a socket, for example.
+  std::string mistake{};
+
+  bool operator==(const AttemptRun&) const = default;
+};
+
 /// How a box starts the processes that run an application's handlers and tasks.
 struct WorkerProgram {
   std::vector<std::string> command{};
@@ -287,6 +315,11 @@ class Application {
   virtual std::string arguments_error(const StoredArguments& /*arguments*/) { return {}; }
   /// Stands in for the task in simulations and searches. It fails if the task has no fake.
   virtual TaskResult fake(const TaskAttempt& attempt, Environment& environment) = 0;
+  /// Runs the body of a task that has `uses_fakes`. Only the fakes use the environment.
+  virtual AttemptRun run_with_fakes(const TaskAttempt& /*attempt*/, const FakeStates& /*fakes*/,
+                                    Environment& /*environment*/) {
+    return {.mistake = "the application has no fakes of outside services"};
+  }
   virtual WorkerProgram worker() const { return {}; }
 };
 

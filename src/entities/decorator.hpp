@@ -24,6 +24,10 @@ class Decorator : public Application {
   TaskResult fake(const TaskAttempt& attempt, Environment& environment) final {
     return decorated_->fake(attempt, environment);
   }
+  AttemptRun run_with_fakes(const TaskAttempt& attempt, const FakeStates& fakes,
+                            Environment& environment) final {
+    return decorated_->run_with_fakes(attempt, fakes, environment);
+  }
   WorkerProgram worker() const final { return decorated_->worker(); }
 
  protected:

@@ -7,6 +7,7 @@ entities_files = files(
   'call_meter.cpp',
   'check/application_state.cpp',
   'check/determinism.cpp',
+  'check/handler_coverage.cpp',
   'handler_runs.cpp',
   'host.cpp',
   'images.cpp',

@@ -143,6 +143,12 @@ std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& h
   return std::move(trace.events);
 }
 
+std::vector<AgentEvent> trace_outside_calls(const std::string& /*entity*/,
+                                            std::span<const OutsideCall> /*calls*/,
+                                            FakeStates /*fakes*/) {
+  return {};
+}
+
 std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step) {
   if (step.observations.empty()) return trace_call(step);
   std::vector<AgentEvent> events;

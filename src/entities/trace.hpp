@@ -3,6 +3,7 @@
 // Shows the steps of an application in traces and diagrams. Each entity has a lifeline, each
 // handler is a step, and each send is an arrow. Shards, relays and records do not appear.
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,12 @@ std::vector<observe::AgentEvent> trace_handler(const Schema& schema, const Obser
 
 /// Returns a step for each handler that a shard's step has run, or for a call that has run none.
 std::vector<observe::AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step);
+
+/// Returns a step on the lifeline of a fake for each call, with an arrow from `entity` and back.
+/// `fakes` has the states before the first call.
+std::vector<observe::AgentEvent> trace_outside_calls(const std::string& entity,
+                                                     std::span<const OutsideCall> calls,
+                                                     FakeStates fakes);
 
 /// Returns the names and values of an entity's fields. Both borrow from the state.
 std::vector<JsonPart> fields_in(std::string_view state);

@@ -150,6 +150,31 @@ app::TerminalWorkload default_workload(const std::shared_ptr<Application>& appli
   return workload;
 }
 
+app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
+                                      const app::RandomBelow& random) {
+  return default_workload(application, random);
+}
+
+std::string varied_values_text(const Schema& /*schema*/) {
+  return {};
+}
+
+std::vector<Call> default_queries(const Schema& schema) {
+  std::vector<Call> calls;
+  for (const TypedMethod& query : methods_with(schema, Schema::Access::Query))
+    for (const std::string_view key : kWorkloadKeys)
+      calls.push_back(call_of(query, key, [](std::uint64_t) { return std::uint64_t{0}; }));
+  return calls;
+}
+
+std::vector<std::uint32_t> searched_jumps(const Schema& /*schema*/) {
+  return {1, 400 * 86400};
+}
+
+std::vector<std::uint32_t> walked_jumps(const Schema& schema) {
+  return searched_jumps(schema);
+}
+
 base::Finding refused_calls_warning() {
   return base::warning("refused-calls",
                        "the application refused every call; write a workload that it accepts");

@@ -5,9 +5,12 @@
 // strings are those keys, so that an argument often names another entity.
 
 #include <array>
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/finding.hpp"
 #include "entities/call.hpp"
@@ -25,6 +28,20 @@ std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& rand
 /// kind_of() makes it the default of AgentKind::calls.
 app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
                                        const app::RandomBelow& random);
+
+/// Returns the calls of one random walk. They also have a third key, -1, and the constants of the
+/// code with their neighbours.
+app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
+                                      const app::RandomBelow& random);
+/// Says which keys and numbers that workload draws, for a summary.
+std::string varied_values_text(const Schema& schema);
+/// Returns every query with each key that either workload draws, and one set of arguments.
+std::vector<Call> default_queries(const Schema& schema);
+
+/// These return the seconds by which the clock may jump between two steps, in ascending order: a
+/// few for a search, and more for walks.
+std::vector<std::uint32_t> searched_jumps(const Schema& schema);
+std::vector<std::uint32_t> walked_jumps(const Schema& schema);
 
 /// The simulator and the search both warn if no call of a workload has taken effect.
 base::Finding refused_calls_warning();

@@ -110,8 +110,8 @@ class Language {
   /// Returns the agent's comparable state, or nullopt if it has none or is of another language.
   virtual std::optional<std::string> state_of(const agent::Agent& agent) = 0;
   /// Registers an agent's state under the next id, counting from 0. The process may be null; it
-  /// stays alive and unchanged if has_checks(). A check that reads the calls of an application sets
-  /// Model::compares_calls.
+  /// stays alive and unchanged if has_checks(). A check that reads an application calls
+  /// Model::note_reading.
   virtual void add_state(const Process* process) = 0;
   /// Runs the invariants on these states, one for each agent. `call` is the step if it has received
   /// or answered a call, and otherwise null.

@@ -106,6 +106,11 @@ void Model::note_sometimes(const std::string& name, bool holds) const {
   held |= holds;
 }
 
+bool Model::note_reading(const entities::Reading& reading) const {
+  return reading.kind != entities::ApplicationState::Kind::Call ||
+         std::exchange(compares_calls, true);
+}
+
 Index Model::add_channel(Index from, Index to) {
   if (const Index known = channel_between(from, to); known != kNone) return known;
   agents[from].channels.push_back(static_cast<Index>(channels.size()));

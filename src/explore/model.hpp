@@ -16,6 +16,7 @@
 
 #include "cluster/layout/settings.hpp"
 #include "core/base/finding.hpp"
+#include "entities/check/application_state.hpp"
 #include "explore/language.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "sim/campaign.hpp"
@@ -40,6 +41,16 @@ struct Target {
   Index channel = 0;
   std::uint16_t port = 0;
 };
+
+/// The code that an application ran before an upgrade.
+struct Release {
+  std::shared_ptr<entities::Application> application{};
+  std::uint32_t version = 0;
+  /// This is empty unless that code has a workload of its own.
+  std::function<app::TerminalWorkload(const app::WorkloadContext&)> calls{};
+};
+/// By the name of the agent.
+using Releases = std::map<std::string, Release>;
 
 struct Actor {
   std::string name;
@@ -94,6 +105,10 @@ class Model {
   /// Forgets which `sometimes` checks have held, but not their examples.
   void watch_sometimes() const;
   void note_sometimes(const std::string& name, bool holds) const;
+  /// A check announces what it reads of an application during a search. If the result is false, the
+  /// state lacks those items, and the search will start again: the check's verdict does not count,
+  /// and its failure must not end the command.
+  bool note_reading(const entities::Reading& reading) const;
 
   const config::Configuration grid;
   const sim::Delivery network;

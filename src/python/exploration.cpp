@@ -84,7 +84,7 @@ void PythonLanguage::begin_search(const explore::Model& model) {
   for (std::size_t agent = 0; agent < model.agents.size(); ++agent) {
     if (!model.agents[agent].handlers || explore::checks_of(*model.agents[agent].kind)) continue;
     const auto read = [this, &model, agent](int kind, std::string_view type) {
-      model.compares_calls |= kind == static_cast<int>(entities::ApplicationState::Kind::Call);
+      model.note_reading({static_cast<entities::ApplicationState::Kind>(kind), std::string(type)});
       return items_of(*applications_.at(shown_.at(agent)), kind, type);
     };
     bound_->attr("add_application")(*search_, model.agents[agent].kind->type.name,

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "entities/call.hpp"
 #include "entities/json_parts.hpp"
 
 namespace ovid::entities {
@@ -14,13 +15,19 @@ constexpr base::Duration kEntityDelayMin = std::chrono::milliseconds(1);
 
 bool precedes(const ApplicationState::Item& one, const ApplicationState::Item& other) {
   using Kind = ApplicationState::Kind;
-  if (one.kind == Kind::Task || one.kind == Kind::Timer)
+  if (one.kind != Kind::Message && one.kind != Kind::Call)
     return ApplicationState::Item::fields(one) < ApplicationState::Item::fields(other);
   return std::tie(one.kind, one.entity, one.sender) <
          std::tie(other.kind, other.entity, other.sender);
 }
 
 }  // namespace
+
+bool Reading::covers(const ApplicationState::Item& item) const {
+  return item.kind == kind && (type.empty() || item.entity.type == type) &&
+         (method.empty() || item.name == method) &&
+         (!is_refused || *is_refused == (parse_reply(item.reply).value().status != Status::Ok));
+}
 
 bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item& other) {
   return one.kind == ApplicationState::Kind::Message && other.kind == one.kind &&
@@ -29,6 +36,14 @@ bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item
 
 ApplicationState::ApplicationState(std::vector<Item> items) {
   for (Item& each : items) add(std::move(each));
+}
+
+ApplicationState ApplicationState::sharing(std::vector<std::shared_ptr<const Item>> items) {
+  ApplicationState state;
+  state.items_ = std::move(items);
+  std::ranges::stable_sort(
+      state.items_, [](const auto& one, const auto& other) { return precedes(*one, *other); });
+  return state;
 }
 
 void ApplicationState::add(Item item) {
@@ -43,6 +58,10 @@ void ApplicationState::remove_first(const auto& matches) {
   const auto found =
       std::find_if(items_.begin(), end, [&](const auto& each) { return matches(*each); });
   if (found != end) items_.erase(found);
+}
+
+void ApplicationState::remove(const Item& item) {
+  remove_first([&](const Item& each) { return &each == &item; });
 }
 
 void ApplicationState::remove_timer(const EntityId& entity, const std::string& method,
@@ -82,8 +101,16 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
   if (outcome.deletes) return remove_entity(event.entity);
   const Item* const before = state_of(event.entity);
   if (before && before->json == outcome.state && before->version == version) return;
-  remove_first([&](const Item& each) { return &each == before; });
+  if (before) remove(*before);
   add({.entity = event.entity, .json = outcome.state, .version = version});
+}
+
+void ApplicationState::apply(std::span<const OutsideCall> calls) {
+  for (const OutsideCall& call : calls) {
+    remove_first(
+        [&](const Item& each) { return each.kind == Kind::Fake && each.entity.type == call.fake; });
+    add({.kind = Kind::Fake, .entity = {call.fake, {}}, .json = call.state});
+  }
 }
 
 void ApplicationState::add_effects(const Observation& handled) {
@@ -129,9 +156,12 @@ void ApplicationState::remove_entity(const EntityId& entity) {
                          .entity = entity,
                          .name = task->name,
                          .json = task->json,
+                         .count = task->count,
+                         .ordinal = task->ordinal,
                          .sequence = task->sequence});
   std::erase_if(items_, [&](const auto& each) {
-    return each->kind != Kind::Message && each->kind != Kind::Call && each->entity == entity;
+    return (each->kind == Kind::Entity || each->kind == Kind::Task || each->kind == Kind::Timer) &&
+           each->entity == entity;
   });
   for (Item& each : orphans) add(std::move(each));
 }
@@ -147,6 +177,12 @@ const ApplicationState::Item* ApplicationState::state_of(const EntityId& entity)
   const auto found =
       std::ranges::partition_point(states, [&](const auto& each) { return each->entity < entity; });
   return found != states.end() && (*found)->entity == entity ? found->get() : nullptr;
+}
+
+FakeStates ApplicationState::fake_states() const {
+  FakeStates states;
+  for (const auto& each : items(Kind::Fake)) states.emplace(each->entity.type, each->json);
+  return states;
 }
 
 std::uint32_t ApplicationState::longest_queue() const {

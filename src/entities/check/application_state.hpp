@@ -21,7 +21,18 @@ namespace ovid::entities {
 class ApplicationState {
  public:
   /// The items are sorted in this order.
-  enum class Kind : std::uint8_t { Entity, Message, Task, Timer, Call };
+  enum class Kind : std::uint8_t {
+    Entity,
+    Message,
+    Task,
+    Timer,
+    Fake,  ///< the state of the fake of an outside service, whose name is the type of `entity`
+    // Only the explorer has the next two, and checks do not see them.
+    LateAttempt,  ///< a task that has ended or was cancelled, and of which an attempt may still
+                  ///< come
+    Counter,
+    Call,
+  };
 
   /// All names are stored names.
   struct Item {
@@ -36,6 +47,10 @@ class ApplicationState {
     std::string reply{};  ///< to a call, as text_of() writes it
     std::string idempotency_key{};
     std::uint32_t version = 0;  ///< of an entity's state
+    /// This is the value of a counter, or the attempts that a task has made against fakes.
+    std::uint32_t count = 0;
+    /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
+    std::uint32_t ordinal = 0;
 
     // The remaining members depend on the schedule, and are not compared.
     std::uint64_t sequence = 0;
@@ -46,7 +61,8 @@ class ApplicationState {
 
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
-                      self.otherwise, self.reply, self.idempotency_key, self.version);
+                      self.otherwise, self.reply, self.idempotency_key, self.version, self.count,
+                      self.ordinal);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
@@ -54,10 +70,17 @@ class ApplicationState {
   ApplicationState() = default;
   /// The messages of each pair of entities must be oldest first.
   explicit ApplicationState(std::vector<Item> items);
+  /// The same, but it shares the items.
+  static ApplicationState sharing(std::vector<std::shared_ptr<const Item>> items);
 
   /// Performs an observed step. A handler that has not returned changes nothing, except that the
   /// refusal of a call is recorded. Timers get the sequence numbers after those of the tasks.
   void apply(const Observation& observation, std::uint32_t version);
+  /// Gives each fake the state that the last of these calls to it has left.
+  void apply(std::span<const OutsideCall> calls);
+  void add(Item item);
+  /// Removes one of items().
+  void remove(const Item& item);
 
   /// The order is by kind and entity. The messages of one pair of entities, and the calls of one
   /// entity, are oldest first. Nothing else in the order depends on the schedule.
@@ -65,11 +88,11 @@ class ApplicationState {
   Items items(Kind kind) const;
   /// Returns null if the entity has no state.
   const Item* state_of(const EntityId& entity) const;
+  FakeStates fake_states() const;
   /// Returns the most messages that one entity has in flight to another.
   std::uint32_t longest_queue() const;
 
  private:
-  void add(Item item);
   void remove_first(const auto& matches);
   void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);
@@ -77,6 +100,17 @@ class ApplicationState {
   void remove_entity(const EntityId& entity);
 
   std::vector<std::shared_ptr<const Item>> items_;
+};
+
+/// A part of a state that a check has read. An empty `type` or `method` stands for all.
+struct Reading {
+  ApplicationState::Kind kind = ApplicationState::Kind::Entity;
+  std::string type{};
+  std::string method{};
+  std::optional<bool> is_refused{};  ///< of calls
+
+  bool covers(const ApplicationState::Item& item) const;
+  auto operator<=>(const Reading&) const = default;
 };
 
 /// Returns whether both items are messages, from one entity to one other.

@@ -39,9 +39,13 @@ struct AgentCheck {
   bool is_final() const { return kind == CheckKind::AtEnd || kind == CheckKind::Eventually; }
 
   /// A condition may be false, but must not fail.
-  ApplicationChecks::Verdict evaluate(const entities::ApplicationState& state) const {
+  ApplicationChecks::Verdict evaluate(const entities::ApplicationState& state,
+                                      const Model* searched = nullptr) const {
     ApplicationChecks::Verdict verdict = code->evaluate(index, state);
-    if (kind != CheckKind::Invariant && !is_final() && !verdict.error.empty())
+    bool counts = true;
+    for (const entities::Reading& each : verdict.readings)
+      counts &= !searched || searched->note_reading(each);
+    if (counts && kind != CheckKind::Invariant && !is_final() && !verdict.error.empty())
       code->give_up(fmt::format("{} must return a truth value: {}\n{}", label, verdict.error,
                                 verdict.traceback));
     return verdict;
@@ -301,9 +305,7 @@ class ApplicationLanguage final : public Language {
   ApplicationChecks::Verdict evaluate(const AgentCheck& check,
                                       std::span<const std::uint32_t> states) const {
     const entities::ApplicationState* const state = states_.at(states[check.agent]);
-    ApplicationChecks::Verdict verdict = state ? check.evaluate(*state) : check.evaluate({});
-    model_.compares_calls |= verdict.has_read_calls;
-    return verdict;
+    return state ? check.evaluate(*state, &model_) : check.evaluate({}, &model_);
   }
 
   const Model& model_;

@@ -27,8 +27,8 @@ class ApplicationChecks {
   };
   struct Verdict {
     bool holds = false;
-    bool goal_holds = false;  ///< Q of "P leads to Q"
-    bool has_read_calls = false;
+    bool goal_holds = false;                    ///< Q of "P leads to Q"
+    std::vector<entities::Reading> readings{};  ///< all that the verdict depends on
     std::string error{};
     std::string traceback{};
   };

@@ -223,7 +223,7 @@ void ApplicationProcess::trace_handler(const entities::Observation& step) const 
 std::vector<const ApplicationProcess::Item*> ApplicationProcess::moves() const {
   std::vector<const Item*> found;
   for (const auto& each : state_.items()) {
-    if (each->kind == entities::ApplicationState::Kind::Call) break;
+    if (each->kind >= entities::ApplicationState::Kind::Fake) break;
     if (each->kind != entities::ApplicationState::Kind::Entity &&
         (found.empty() || !share_queue(*found.back(), *each)))
       found.push_back(each.get());

@@ -32,8 +32,8 @@ namespace {
 constexpr std::array<std::string_view, 6> kCheckKindNames{"invariant", "at_end",     "eventually",
                                                           "sometimes", "constraint", "leads_to"};
 /// By entities::ApplicationState::Kind.
-constexpr std::array<const char*, 5> kWorldLists{"entities", "messages", "tasks", "timers",
-                                                 "calls"};
+constexpr std::array<const char*, 8> kWorldLists{"entities", "messages", "tasks", "timers",
+                                                 "fakes",    "",         "",      "calls"};
 constexpr std::size_t kVerdictsBytesMax = std::size_t{32} << 20;
 /// So many requests for calls are repeated, to see whether the workload is deterministic.
 constexpr int kRepeatedWorkloadRounds = 8;
@@ -166,9 +166,12 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       read_[check].at(list) |= has_read(list);
     if (read_[check] != shown) return std::nullopt;
     const auto error = reply_field<std::string>(reply, "error");
+    std::vector<entities::Reading> readings;
+    for (std::size_t list = 0; list < kWorldLists.size(); ++list)
+      if (has_read(list)) readings.push_back({static_cast<List>(list)});
     return Verdict{.holds = error.empty() && reply_field<bool>(reply, "holds"),
                    .goal_holds = reply_field<bool>(reply, "goal_holds"),
-                   .has_read_calls = has_read(static_cast<std::size_t>(List::Call)),
+                   .readings = std::move(readings),
                    .error = error,
                    .traceback = reply_field<std::string>(reply, "traceback")};
   } catch (const nlohmann::json::exception& error) {

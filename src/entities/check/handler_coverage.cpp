@@ -1,0 +1,77 @@
+#include "entities/check/handler_coverage.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+using Ends = HandlerCoverage::Ends;
+
+constexpr std::size_t kObjectionBytesMax = 80;
+
+void note_end(Ends& ends, bool has_succeeded, const std::string& objection) {
+  ends.has_succeeded |= has_succeeded;
+  if (!ends.has_succeeded && ends.objection.empty())
+    ends.objection = base::truncated(objection, kObjectionBytesMax);
+}
+
+}  // namespace
+
+void HandlerCoverage::note(const Event& event, const Outcome& outcome) {
+  using End = Outcome::End;
+  if (outcome.end == End::Invalid) return;
+  note_end(handlers[event.entity.type + "." + event.method], outcome.end != End::Refused,
+           outcome.text);
+}
+
+void HandlerCoverage::note(const std::string& task, const TaskResult& result) {
+  note_end(tasks[task], result.is_final() && result.end != TaskResult::End::Refused, result.text);
+}
+
+void HandlerCoverage::add(const HandlerCoverage& other) {
+  for (const auto& [name, ends] : other.handlers)
+    note_end(handlers[name], ends.has_succeeded, ends.objection);
+  for (const auto& [name, ends] : other.tasks)
+    note_end(tasks[name], ends.has_succeeded, ends.objection);
+}
+
+std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
+  std::vector<std::string> never_ran, refused, failed;
+  const auto classify = [&](const std::map<std::string, Ends>& all, const std::string& stored,
+                            std::string name, std::vector<std::string>& unsuccessful) {
+    if (const auto found = all.find(stored); found == all.end())
+      never_ran.push_back(std::move(name));
+    else if (const Ends& ends = found->second; !ends.has_succeeded)
+      unsuccessful.push_back(ends.objection.empty()
+                                 ? name
+                                 : fmt::format("{} ({})", name, base::on_one_line(ends.objection)));
+  };
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      classify(handlers, type.stored_name + "." + method.stored_name, type.name + "." + method.name,
+               refused);
+  for (const Schema::Task& task : schema.tasks)
+    classify(tasks, task.stored_name, "task " + task.name, failed);
+  std::vector<std::string> lines;
+  for (const auto& [heading, names] :
+       {std::pair("never ran", never_ran), std::pair("always refused", refused),
+        std::pair("never returned", failed)})
+    if (!names.empty()) lines.push_back(fmt::format("{}: {}", heading, fmt::join(names, ", ")));
+  return lines;
+}
+
+std::string unchecked_tasks_line(const Schema& schema) {
+  std::vector<std::string> names;
+  for (const Schema::Task& task : schema.tasks)
+    if (!task.uses_fakes) names.push_back(task.name);
+  if (names.empty()) return {};
+  return fmt::format("not checked: the bodies of tasks that use no fake outside service ({})\n",
+                     fmt::join(names, ", "));
+}
+
+}  // namespace ovid::entities
