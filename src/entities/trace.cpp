@@ -20,6 +20,24 @@ std::string reply_text(const Reply& reply) {
   return reply.status == Status::Ok ? reply.text : text_of(reply);
 }
 
+/// Adds an event for each field of an entity or a fake that differs between two states.
+void add_changed_fields(std::vector<AgentEvent>& events, const std::string& lifeline,
+                        std::string_view before, std::string_view state) {
+  const auto add = [&](std::string_view field, std::string_view value) {
+    events.push_back({Traced::Change, lifeline, std::string(field), std::string(value)});
+  };
+  if (!state.starts_with('{')) {
+    if (state != before) add("state", state);
+    return;
+  }
+  std::map<std::string_view, std::string_view> former;
+  for (const auto& [field, value] : json_parts(before)) former.emplace(field, value);
+  for (const auto& [field, value] : json_parts(state))
+    if (const auto known = former.extract(field); !known || known.mapped() != value)
+      add(field, value);
+  for (const auto& [field, value] : former) add(field, "(removed)");
+}
+
 /// Collects the events of one handler.
 class HandlerTrace {
  public:
@@ -44,18 +62,8 @@ class HandlerTrace {
   }
 
   void add_changes(std::string_view before) {
-    const std::string& state = handled_.outcome.state;
     if (handled_.outcome.deletes) return add(Traced::Note, "deletes", "itself");
-    if (!state.starts_with('{')) {
-      if (state != before) add(Traced::Change, "state", state);
-      return;
-    }
-    std::map<std::string_view, std::string_view> former;
-    for (const auto& [field, value] : json_parts(before)) former.emplace(field, value);
-    for (const auto& [field, value] : json_parts(state))
-      if (const auto known = former.extract(field); !known || known.mapped() != value)
-        add(Traced::Change, std::string(field), std::string(value));
-    for (const auto& [field, value] : former) add(Traced::Change, std::string(field), "(removed)");
+    add_changed_fields(events, name(entity_), before, handled_.outcome.state);
   }
 
   void add_effects() {
@@ -143,10 +151,17 @@ std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& h
   return std::move(trace.events);
 }
 
-std::vector<AgentEvent> trace_outside_calls(const std::string& /*entity*/,
-                                            std::span<const OutsideCall> /*calls*/,
-                                            FakeStates /*fakes*/) {
-  return {};
+std::vector<AgentEvent> trace_outside_calls(const std::string& entity,
+                                            std::span<const OutsideCall> calls, FakeStates fakes) {
+  // A call takes no time, so its two messages are delivered without having been sent.
+  const std::uint64_t id = base::text_hash("a call of a fake");
+  std::vector<AgentEvent> events;
+  for (const OutsideCall& call : calls) {
+    events.push_back({Traced::Deliver, call.fake, entity, call.request, id});
+    add_changed_fields(events, call.fake, std::exchange(fakes[call.fake], call.state), call.state);
+    events.push_back({Traced::Deliver, entity, call.fake, call.reply, id});
+  }
+  return events;
 }
 
 std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedStep& step) {
