@@ -25,7 +25,7 @@ class Decorator : public Application {
     return decorated_->fake(attempt, environment);
   }
   AttemptRun run_with_fakes(const TaskAttempt& attempt, const FakeStates& fakes,
-                            Environment& environment) final {
+                            Environment& environment) override {
     return decorated_->run_with_fakes(attempt, fakes, environment);
   }
   WorkerProgram worker() const final { return decorated_->worker(); }

@@ -232,13 +232,31 @@ std::string WorkerApplication::arguments_error(const entities::StoredArguments& 
 
 entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attempt,
                                              entities::Environment& environment) {
-  return fake_in(Child::First, attempt, environment);
+  const auto choose = [&](std::uint32_t count) { return environment.choose(count); };
+  return task_result_in(ask(task_request("fake", attempt), choose));
 }
 
-entities::TaskResult WorkerApplication::fake_in(Child child, const entities::TaskAttempt& attempt,
-                                                entities::Environment& environment) {
-  const auto choose = [&](std::uint32_t count) { return environment.choose(count); };
-  return task_result_in(ask(task_request("fake", attempt), choose, child));
+entities::AttemptRun WorkerApplication::run_with_fakes(const entities::TaskAttempt& attempt,
+                                                       const entities::FakeStates& fakes,
+                                                       entities::Environment& environment) {
+  return attempt_in(Child::First, attempt, fakes, environment);
+}
+
+entities::AttemptRun WorkerApplication::attempt_in(Child child,
+                                                   const entities::TaskAttempt& attempt,
+                                                   const entities::FakeStates& fakes,
+                                                   entities::Environment& environment) {
+  nlohmann::json request = attempt_request(attempt, fakes, environment.peek_time());
+  if (child == Child::Second) request["repeats"] = true;
+  const nlohmann::json reply = ask(
+      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
+  if (has_used_time(reply)) environment.now();
+  if (reply.contains("id")) return attempt_run_in(reply);
+  // The worker has not replied, so the calls that the body has made are unknown.
+  return {.mistake = error_text_in(reply) +
+                     (is_node_script(name_) ? ""
+                                            : "; in a test, SIGSYS (signal 31) means that the "
+                                              "body has opened a socket or started a process")};
 }
 
 void WorkerLoader::search_beside(const std::string& file) {

@@ -58,12 +58,13 @@ class WorkerApplication final : public entities::Application {
   nlohmann::json ask(nlohmann::json request,
                      const std::function<std::uint32_t(std::uint32_t)>& choose,
                      Child child = Child::First);
-  /// These two are what handle() and fake() do with the first child.
+  /// These two are what handle() and run_with_fakes() do with the first child.
   entities::Outcome handle_in(Child child, const entities::Event& event,
                               const entities::StoredState* state,
                               entities::Environment& environment);
-  entities::TaskResult fake_in(Child child, const entities::TaskAttempt& attempt,
-                               entities::Environment& environment);
+  entities::AttemptRun attempt_in(Child child, const entities::TaskAttempt& attempt,
+                                  const entities::FakeStates& fakes,
+                                  entities::Environment& environment);
 
   /// The next request to this child starts a new process.
   void end_child(Child child);
@@ -77,6 +78,9 @@ class WorkerApplication final : public entities::Application {
   std::string arguments_error(const entities::StoredArguments& arguments) override;
   entities::TaskResult fake(const entities::TaskAttempt& attempt,
                             entities::Environment& environment) override;
+  entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
+                                      const entities::FakeStates& fakes,
+                                      entities::Environment& environment) override;
   entities::WorkerProgram worker() const override { return program_; }
 
  private:

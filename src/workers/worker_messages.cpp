@@ -231,6 +231,16 @@ entities::TaskResult end_of_attempt(const nlohmann::json& reply, bool is_checked
   return failure;
 }
 
+/// Only tests use the constants, so a wrong one is left out, and does not prevent a start.
+std::vector<double> described_constants(const nlohmann::json& hello) {
+  constexpr std::size_t kDescribedConstantsMax = 200;
+  std::set<double> constants;
+  for (const nlohmann::json& each : reply_field(hello, "constants"))
+    if (each.is_number() && constants.size() < kDescribedConstantsMax)
+      constants.insert(each.get<double>());
+  return {constants.begin(), constants.end()};
+}
+
 }  // namespace
 
 entities::Schema schema_in(const nlohmann::json& hello) {
@@ -252,7 +262,9 @@ entities::Schema schema_in(const nlohmann::json& hello) {
       throw std::runtime_error(
           fmt::format("the timeout and the concurrency of task {} must be positive", task.name));
     describe_limits(task, each);
+    task.uses_fakes = !reply_field(each, "uses").is_null();
   }
+  schema.constants = described_constants(hello);
   return schema;
 }
 
@@ -326,6 +338,30 @@ entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked
     return {has_returned ? End::Unstorable : End::Failed,
             fmt::format("the worker's reply is malformed: {}", error.what())};
   }
+}
+
+nlohmann::json attempt_request(const entities::TaskAttempt& attempt,
+                               const entities::FakeStates& fakes, agent::StepTime time) {
+  nlohmann::json request = task_request("attempt", attempt);
+  request["fakes"] = fakes;
+  request["now"] = protocol_seconds(time.elapsed);
+  request["unix_time"] = protocol_seconds(time.unix_time);
+  return request;
+}
+
+entities::AttemptRun attempt_run_in(const nlohmann::json& reply) try {
+  entities::AttemptRun run{.result = task_result_in(reply),
+                           .mistake = reply_text(reply, "mistake")};
+  for (const nlohmann::json& each : reply_field(reply, "calls")) {
+    entities::OutsideCall call{reply_text(each, "fake"), reply_text(each, "request"),
+                               reply_text(each, "reply"), reply_json(each, "state", "")};
+    if (call.fake.empty() || call.state.empty())
+      return {.mistake = "the worker's reply has a call without a fake or a state"};
+    run.calls.push_back(std::move(call));
+  }
+  return run;
+} catch (const nlohmann::json::exception& error) {
+  return {.mistake = fmt::format("the worker's reply is malformed: {}", error.what())};
 }
 
 }  // namespace ovid::workers

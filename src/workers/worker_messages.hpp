@@ -28,10 +28,15 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
                              bool is_checked = false);
 bool has_used_time(const nlohmann::json& reply);
 
-/// `type` is "task" or "fake".
+/// `type` is "task", "fake" or "attempt".
 nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt);
 /// Applies entities::checked_result(). A malformed reply is a failure of the attempt, or an
 /// unstorable result if it has one. Only `postponed` becomes End::Interrupted.
 entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked = false);
+
+nlohmann::json attempt_request(const entities::TaskAttempt& attempt,
+                               const entities::FakeStates& fakes, agent::StepTime time);
+/// A malformed reply is a mistake, because the calls of the attempt are then unknown.
+entities::AttemptRun attempt_run_in(const nlohmann::json& reply);
 
 }  // namespace ovid::workers

@@ -40,6 +40,31 @@ std::string step_shape(const entities::Event& event, std::string_view state,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }
 
+/// Returns an empty string if the runs agree. The texts of errors may contain addresses.
+std::string difference_of_attempts(const entities::AttemptRun& first,
+                                   const entities::AttemptRun& second) {
+  if (!second.mistake.empty()) return "only one run has failed: " + second.mistake;
+  for (std::size_t i = 0; i < std::min(first.calls.size(), second.calls.size()); ++i) {
+    const entities::OutsideCall& one = first.calls[i];
+    const entities::OutsideCall& other = second.calls[i];
+    if (one.fake != other.fake || one.request != other.request)
+      return fmt::format("one run has called {}.{}, and another {}.{}", one.fake, one.request,
+                         other.fake, other.request);
+    if (one.state != other.state)
+      return fmt::format("{}.{} has left {} in one run, and {} in another", one.fake, one.request,
+                         one.state, other.state);
+  }
+  if (first.calls.size() != second.calls.size())
+    return fmt::format("two runs have made {} and {} calls", first.calls.size(),
+                       second.calls.size());
+  if (first.result.end == second.result.end &&
+      (first.result.end == entities::TaskResult::End::Failed ||
+       first.result.text == second.result.text))
+    return {};
+  return fmt::format("one run has ended with {}, and another with {}", first.result.text,
+                     second.result.text);
+}
+
 }  // namespace
 
 entities::Outcome RepeatedSteps::handle(const entities::Event& event,
@@ -50,7 +75,8 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     outcomes_.clear();
     outcomes_bytes_ = 0;
   }
-  std::string inputs = cluster::encode(event) + (state ? state->json : std::string());
+  std::string inputs = cluster::encode(event);
+  if (state) inputs += fmt::format("{} {}", state->version, state->json);
   // A report runs its failing step many times, and a handler that hangs takes 10 s each time.
   if (const auto known = outcomes_.find(inputs);
       known != outcomes_.end() && known->second.end == End::Failed)
@@ -69,19 +95,46 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     return outcome;
   }
   outcomes_bytes_ += known->first.size() + cluster::encode(outcome).size() + sizeof(*known);
-  if (outcome.end != End::Failed)
-    examine_new({event, state ? std::optional(*state) : std::nullopt, std::move(answers), outcome});
+  if (outcome.end == End::Failed) return outcome;
+  examine_new(step_shape(event, state ? state->json : "", outcome),
+              [this, event, stored = state ? std::optional(*state) : std::nullopt, answers,
+               outcome]() mutable {
+                answers.rewind();
+                compare(event, outcome,
+                        code_.handle_in(workers::WorkerApplication::Child::Second, event,
+                                        stored ? &*stored : nullptr, answers));
+              });
   return outcome;
 }
 
-void RepeatedSteps::examine_new(Step step) {
-  const std::uint64_t number =
-      ++steps_by_shape_[step_shape(step.event, step.state ? step.state->json : "", step.outcome)];
+entities::AttemptRun RepeatedSteps::run_with_fakes(const entities::TaskAttempt& attempt,
+                                                   const entities::FakeStates& fakes,
+                                                   entities::Environment& environment) {
+  entities::RecordingEnvironment answers(environment);
+  entities::AttemptRun run = code_.run_with_fakes(attempt, fakes, answers);
+  answers.detach();
+  if (!run.mistake.empty()) return run;
+  examine_new(fmt::format("{} {} {}", attempt.name, static_cast<int>(run.result.end),
+                          run.calls.size() % kShapeSizes),
+              [this, attempt, fakes, answers, run]() mutable {
+                answers.rewind();
+                const std::string difference = difference_of_attempts(
+                    run, code_.attempt_in(workers::WorkerApplication::Child::Second, attempt, fakes,
+                                          answers));
+                if (!difference.empty())
+                  report(fmt::format("the task {} is not deterministic in a test: {}",
+                                     code_.schema().shown_task(attempt.name), difference));
+              });
+  return run;
+}
+
+void RepeatedSteps::examine_new(const std::string& shape, Repetition repeat) {
+  const std::uint64_t number = ++steps_by_shape_[shape];
   std::uint64_t repetitions = number % kLateRepetitionOdds == 0 ? 1 : 0;
   if (number <= kRepeatedStepsOfShape) repetitions = kRepetitionsMax / number;
-  for (; repetitions > 0; --repetitions) repeat(step);
+  for (; repetitions > 0; --repetitions) repeat();
   if (number > kSampledStepsOfShape) return;
-  sample_.push_back(std::move(step));
+  sample_.push_back(std::move(repeat));
   sample_due_ =
       std::chrono::ceil<std::chrono::seconds>(std::chrono::system_clock::now()) + kClockLagMax;
 }
@@ -97,21 +150,18 @@ void RepeatedSteps::repeat_sample() {
   sample_due_.reset();
   code_.end_child(workers::WorkerApplication::Child::Second);
   // In the reverse order, a handler finds the globals that only later ones had set.
-  for (auto each = sample_.rbegin(); each != sample_.rend(); ++each) repeat(*each);
-}
-
-void RepeatedSteps::repeat(Step& step) {
-  step.answers.rewind();
-  compare(step.event, step.outcome,
-          code_.handle_in(workers::WorkerApplication::Child::Second, step.event,
-                          step.state ? &*step.state : nullptr, step.answers));
+  for (auto each = sample_.rbegin(); each != sample_.rend(); ++each) (*each)();
 }
 
 void RepeatedSteps::compare(const entities::Event& event, const entities::Outcome& first,
                             const entities::Outcome& second) const {
-  if (difference_of(first, second).empty()) return;
+  if (!difference_of(first, second).empty())
+    report(nondeterminism_text(code_.schema(), event, first, second));
+}
+
+void RepeatedSteps::report(const std::string& difference) const {
   checks_.give_up(
-      nondeterminism_text(code_.schema(), event, first, second) +
+      difference +
       (workers::is_node_script(code_.name())
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."

@@ -7,12 +7,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "cluster/layout/codec.hpp"
@@ -20,6 +22,7 @@
 #include "core/base/shown.hpp"
 #include "entities/call.hpp"
 #include "entities/decorator.hpp"
+#include "entities/json_parts.hpp"
 #include "entities/signature.hpp"
 #include "explore/application/application_checks.hpp"
 #include "explore/application/repeated_steps.hpp"
@@ -31,9 +34,18 @@ namespace {
 /// By ApplicationChecks::Kind.
 constexpr std::array<std::string_view, 6> kCheckKindNames{"invariant", "at_end",     "eventually",
                                                           "sometimes", "constraint", "leads_to"};
-/// By entities::ApplicationState::Kind.
-constexpr std::array<const char*, 8> kWorldLists{"entities", "messages", "tasks", "timers",
-                                                 "fakes",    "",         "",      "calls"};
+struct WorldList {
+  entities::ApplicationState::Kind kind;
+  const char* name;
+};
+constexpr std::array<WorldList, 6> kWorldLists{{
+    {entities::ApplicationState::Kind::Entity, "entities"},
+    {entities::ApplicationState::Kind::Message, "messages"},
+    {entities::ApplicationState::Kind::Task, "tasks"},
+    {entities::ApplicationState::Kind::Timer, "timers"},
+    {entities::ApplicationState::Kind::Fake, "fakes"},
+    {entities::ApplicationState::Kind::Call, "calls"},
+}};
 constexpr std::size_t kVerdictsBytesMax = std::size_t{32} << 20;
 /// So many requests for calls are repeated, to see whether the workload is deterministic.
 constexpr int kRepeatedWorkloadRounds = 8;
@@ -43,6 +55,48 @@ template <typename Value>
 Value reply_field(const nlohmann::json& reply, const char* name) {
   const auto found = reply.find(name);
   return found == reply.end() || found->is_null() ? Value() : found->get<Value>();
+}
+
+/// Returns what the reply to `check` says that the check has read.
+std::vector<entities::Reading> readings_in(const nlohmann::json& reply) {
+  std::vector<entities::Reading> readings;
+  const auto read = reply_field<std::vector<std::string>>(reply, "read");
+  const auto calls = reply_field<nlohmann::json::array_t>(reply, "calls_read");
+  for (const WorldList& list : kWorldLists) {
+    if (std::ranges::count(read, list.name) == 0) continue;
+    if (list.kind != entities::ApplicationState::Kind::Call || calls.empty()) {
+      readings.push_back({list.kind});
+      continue;
+    }
+    for (const nlohmann::json& each : calls) {
+      readings.push_back({list.kind, reply_field<std::string>(each, "entity_type"),
+                          reply_field<std::string>(each, "method")});
+      if (!each.value("refused", nlohmann::json()).is_null())
+        readings.back().is_refused = each.at("refused").get<bool>();
+    }
+  }
+  return readings;
+}
+
+/// Turns named arguments that do not fit their method into an array, with null for a missing one.
+std::string loosely_bound(const entities::Schema& schema, const entities::Event& call) {
+  if (!call.arguments.starts_with('{')) return call.arguments;
+  const entities::Schema::Type* const type = schema.stored_type(call.entity.type);
+  const entities::Schema::Method* const method =
+      type ? type->method_named(schema.shown_method(call.entity.type, call.method)) : nullptr;
+  if (!method) return "[]";
+  const auto member = [](std::string_view object, const std::string& name) {
+    const std::vector<entities::JsonPart> members = entities::json_parts(object);
+    const auto found = std::ranges::find(members, name, &entities::JsonPart::decoded_name);
+    return found == members.end() ? std::string_view("null") : found->value;
+  };
+  std::vector<std::string_view> values;
+  for (const entities::JsonPart& each :
+       entities::json_parts(member(method->parameters, "properties"))) {
+    const std::string_view given = member(call.arguments, each.decoded_name());
+    values.push_back(given == "null" ? member(each.value, "default") : given);
+  }
+  return fmt::format("[{}]", fmt::join(values, ","));
 }
 
 /// Boxes run the handlers of the WorkerApplication itself, so only tests come through here.
@@ -65,6 +119,12 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
     return steps_.handle(event, state, environment);
+  }
+
+  entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
+                                      const entities::FakeStates& fakes,
+                                      entities::Environment& environment) override {
+    return steps_.run_with_fakes(attempt, fakes, environment);
   }
 
   void end_run() override { steps_.repeat_sample(); }
@@ -118,7 +178,6 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
  private:
   using Item = entities::ApplicationState::Item;
   using List = entities::ApplicationState::Kind;
-  using Lists = std::array<bool, kWorldLists.size()>;
 
   void declare(const nlohmann::json& described) {
     Check check{described.at("name").get<std::string>()};
@@ -135,40 +194,36 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     checks.push_back(std::move(check));
   }
 
-  /// States that differ only in what the check has never read have the same key.
+  /// Returns whether the check has ever read such an item.
+  bool is_shown(std::size_t check, const Item& item) const {
+    return std::ranges::any_of(read_[check], [&](const auto& each) { return each.covers(item); });
+  }
+
+  /// States that differ only in what the check has never read have the same key. Its readings only
+  /// grow, so their count identifies them.
   std::string key_of(std::size_t check, const entities::ApplicationState& state) const {
-    std::string key = fmt::format("{}", check);
-    for (std::size_t list = 0; list < kWorldLists.size(); ++list) {
-      if (!read_[check].at(list)) continue;
-      const auto items = state.items(static_cast<List>(list));
-      key += fmt::format(" {}:{}:", list, items.size());
-      for (const auto& item : items) key += cluster::encode(*item);
-    }
+    std::string key = fmt::format("{} {} ", check, read_[check].size());
+    for (const auto& item : state.items())
+      if (is_shown(check, *item)) key += cluster::encode(*item);
     return key;
   }
 
-  /// Returns nullopt if the check has read a list that it was not shown.
+  /// Returns nullopt if the check has read something for the first time, which it was not shown.
   std::optional<Verdict> ask_check(std::size_t check, const entities::ApplicationState& state) try {
-    const Lists shown = read_[check];
     nlohmann::json world = nlohmann::json::object();
-    for (std::size_t list = 0; list < kWorldLists.size(); ++list) {
-      if (!shown.at(list)) continue;
-      nlohmann::json& items = world[kWorldLists.at(list)] = nlohmann::json::array();
-      for (const auto& item : state.items(static_cast<List>(list))) items.push_back(json_of(*item));
+    for (const WorldList& list : kWorldLists) {
+      if (std::ranges::count(read_[check], list.kind, &entities::Reading::kind) == 0) continue;
+      nlohmann::json& items = world[list.name] = nlohmann::json::array();
+      for (const auto& item : state.items(list.kind))
+        if (is_shown(check, *item)) items.push_back(json_of(*item));
     }
     const nlohmann::json reply =
         code_->ask({{"type", "check"}, {"check", check}, {"world", std::move(world)}});
-    const auto read = reply_field<std::vector<std::string>>(reply, "read");
-    const auto has_read = [&](std::size_t list) {
-      return std::ranges::count(read, kWorldLists.at(list)) > 0;
-    };
-    for (std::size_t list = 0; list < kWorldLists.size(); ++list)
-      read_[check].at(list) |= has_read(list);
-    if (read_[check] != shown) return std::nullopt;
+    std::vector<entities::Reading> readings = readings_in(reply);
+    const std::size_t known = read_[check].size();
+    read_[check].insert(readings.begin(), readings.end());
+    if (read_[check].size() > known) return std::nullopt;
     const auto error = reply_field<std::string>(reply, "error");
-    std::vector<entities::Reading> readings;
-    for (std::size_t list = 0; list < kWorldLists.size(); ++list)
-      if (has_read(list)) readings.push_back({static_cast<List>(list)});
     return Verdict{.holds = error.empty() && reply_field<bool>(reply, "holds"),
                    .goal_holds = reply_field<bool>(reply, "goal_holds"),
                    .readings = std::move(readings),
@@ -181,7 +236,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
 
   nlohmann::json json_of(const Item& item) const {
     nlohmann::json shown{{"entity_type", item.entity.type}, {"entity_key", item.entity.key}};
-    if (item.kind == List::Entity) {
+    if (item.kind == List::Entity || item.kind == List::Fake) {
       shown["state"] = item.json;
       shown["state_version"] = item.version;
       return shown;
@@ -192,7 +247,10 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       shown["sender_type"] = item.sender.type;
       shown["sender_key"] = item.sender.key;
     } else if (item.kind == List::Call) {
-      code_->signatures().at(item.entity.type, item.name).bind(arguments);
+      // After an upgrade, the code may lack the method, or the arguments may no longer fit it.
+      entities::Event call{entities::Event::Cause::Call, item.entity, item.name, item.json};
+      code_->signatures().bind(call);
+      arguments = loosely_bound(schema(), call);
       const entities::Reply reply = entities::parse_reply(item.reply).value();
       shown[reply.status == entities::Status::Ok ? "result" : "refusal"] = reply.text;
     }
@@ -209,7 +267,8 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       calls.push_back(text_of(
           entities::Call{schema().shown(entity),
                          schema().shown_method(entity.type, each.at("method").get<std::string>()),
-                         arguments.empty() ? "[]" : arguments}));
+                         arguments.empty() ? "[]" : arguments,
+                         reply_field<std::string>(each, "idempotency_key")}));
     }
     return calls;
   }
@@ -217,7 +276,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   const std::shared_ptr<workers::WorkerApplication> code_;
   const FailureReport report_;
   RepeatedSteps steps_{*code_, *this};
-  std::vector<Lists> read_;  // by check, the lists that it has ever read
+  std::vector<std::set<entities::Reading>> read_;  // by check, all that it has ever read
   std::unordered_map<std::string, Verdict> verdicts_;
   std::size_t verdicts_bytes_ = 0;
   int workload_rounds_ = 0;

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -52,6 +53,28 @@ TEST(WorkerMessages, OnlyAnOutcomeThatExceedsTheLimitsIsRejectedUnparsed) {
     EXPECT_TRUE(has_used_time(reply));
     EXPECT_TRUE(outcome_in(reply, event.cause).text.starts_with("the sum of the sends"));
   }
+}
+
+TEST(WorkerMessages, ADescriptionHasUsesAndConstants) {
+  const entities::Schema schema = schema_in(nlohmann::json::parse(R"({
+    "types": [{"name": "Box"}], "constants": [50, "x", 0.5, 50, -3],
+    "tasks": [{"name": "a", "timeout": 1}, {"name": "b", "timeout": 1, "uses": []}]})"));
+  EXPECT_FALSE(schema.tasks.at(0).uses_fakes);
+  EXPECT_TRUE(schema.tasks.at(1).uses_fakes);
+  EXPECT_EQ(schema.constants, (std::vector<double>{-3, 0.5, 50}));
+}
+
+TEST(WorkerMessages, AFailedAttemptKeepsItsCallsAndAMalformedCallIsAMistake) {
+  const auto run_with = [](const std::string& call) {
+    return attempt_run_in(nlohmann::json::parse(R"({"error":"down","calls":[)" + call + "]}"));
+  };
+  const entities::AttemptRun run =
+      run_with(R"({"fake":"Bank","request":"pay","reply":"true","state":"{}"})");
+  EXPECT_EQ(run.result.end, entities::TaskResult::End::Failed);
+  EXPECT_EQ(run.calls, (std::vector<entities::OutsideCall>{{"Bank", "pay", "true", "{}"}}));
+  EXPECT_EQ(run.mistake, "");
+  for (const char* call : {"1", R"({"fake":"Bank"})", R"({"fake":"Bank","state":"{"})"})
+    EXPECT_NE(run_with(call).mistake, "") << call;
 }
 
 TEST(WorkerMessages, CancellationsAreReadAndCountTowardsTheLimits) {
