@@ -69,7 +69,10 @@ entities::Schema schema_from(const py::object& application) {
   }
   for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
     schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
-                            duration_from(give_up_after)});
+                            duration_from(give_up_after),
+                            !application.attr("task")(stored_name).attr("uses").is_none()});
+  if (application.attr("is_tested").cast<bool>())
+    schema.constants = application.attr("constants")().cast<std::vector<double>>();
   return schema;
 }
 
@@ -108,6 +111,13 @@ entities::Outcome outcome_from(const py::object& given) {
   for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   return outcome;
+}
+
+/// Reads an ovid._task_result.TaskResult.
+entities::TaskResult task_result_from(const py::object& given) {
+  return {static_cast<entities::TaskResult::End>(given.attr("end").cast<int>()),
+          given.attr("text").cast<std::string>(),
+          duration_from(given.attr("retry_after_ns").cast<std::optional<std::int64_t>>())};
 }
 
 /// Python compares the members of an enum.IntEnum much faster than those of a py::enum_.
@@ -169,11 +179,26 @@ class PythonApplication final : public entities::Application {
     const Gil gil;
     const Watchdog::Watch watch(watchdog_, label_, name.c_str());
     const LentEnvironment lent(environment);
-    const py::object result = application_->attr("fake")(
-        attempt.name, attempt.arguments, attempt.id, attempt.entity.key, attempt.number, *ask_);
-    return {static_cast<entities::TaskResult::End>(result.attr("end").cast<int>()),
-            result.attr("text").cast<std::string>(),
-            duration_from(result.attr("retry_after_ns").cast<std::optional<std::int64_t>>())};
+    return task_result_from(application_->attr("fake")(attempt.name, attempt.arguments, attempt.id,
+                                                       attempt.entity.key, attempt.number, *ask_));
+  }
+
+  entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
+                                      const entities::FakeStates& fakes,
+                                      entities::Environment& environment) override {
+    const std::string name = "the task " + schema_.shown_task(attempt.name);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, name.c_str());
+    const LentEnvironment lent(environment);
+    const py::object given =
+        application_->attr("run_with_fakes")(attempt.name, attempt.arguments, attempt.id,
+                                             attempt.entity.key, attempt.number, fakes, *ask_);
+    entities::AttemptRun run{.result = task_result_from(given.attr("result")),
+                             .mistake = given.attr("mistake").cast<std::string>()};
+    for (auto& [service, request, reply, state] :
+         given.attr("calls").cast<std::vector<std::array<std::string, 4>>>())
+      run.calls.push_back({service, std::move(request), std::move(reply), std::move(state)});
+    return run;
   }
 
   entities::WorkerProgram worker() const override { return worker_; }
@@ -218,6 +243,7 @@ void bind_entity_enums(py::module_& native) {
                    {"MESSAGE", Kind::Message},
                    {"TASK", Kind::Task},
                    {"TIMER", Kind::Timer},
+                   {"FAKE", Kind::Fake},
                    {"CALL", Kind::Call}});
 }
 

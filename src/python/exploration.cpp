@@ -83,8 +83,12 @@ void PythonLanguage::begin_search(const explore::Model& model) {
   applications_.clear();
   for (std::size_t agent = 0; agent < model.agents.size(); ++agent) {
     if (!model.agents[agent].handlers || explore::checks_of(*model.agents[agent].kind)) continue;
-    const auto read = [this, &model, agent](int kind, std::string_view type) {
-      model.note_reading({static_cast<entities::ApplicationState::Kind>(kind), std::string(type)});
+    const auto read = [this, &model, agent](int kind, const std::string& type,
+                                            const std::string& method,
+                                            std::optional<bool> is_refused) -> py::object {
+      if (!model.note_reading(
+              {static_cast<entities::ApplicationState::Kind>(kind), type, method, is_refused}))
+        return py::none();
       return items_of(*applications_.at(shown_.at(agent)), kind, type);
     };
     bound_->attr("add_application")(*search_, model.agents[agent].kind->type.name,

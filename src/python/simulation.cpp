@@ -65,7 +65,8 @@ class PythonInvariants final : public agent::Promises,
   /// Returns the function through which the checks read an application.
   py::cpp_function reader_of(std::uint16_t agent) {
     return [state = applications_[agent] = std::make_shared<entities::ApplicationState>()](
-               int kind, std::string_view type) { return items_of(*state, kind, type); };
+               int kind, std::string_view type, const py::object& /*method*/,
+               const py::object& /*is_refused*/) { return items_of(*state, kind, type); };
   }
 
   void observed(const entities::Observation& observation, std::uint32_t version) override {

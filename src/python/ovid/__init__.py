@@ -16,6 +16,7 @@ from ._entity_view import Invocation
 from ._entity import Entity, NotYet, Started, public, query, stored_as
 from ._entity_client import ApplicationClient, HandlerFailed
 from ._explore import Exploration, explore
+from ._fake import Fake, outside
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
@@ -37,4 +38,5 @@ __all__ = [
     "Invocation", "invariant", "leads_to", "simulate", "Durable",
     "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
+    "Fake", "outside",
 ]

@@ -3,13 +3,16 @@ import functools
 import os
 import sys
 import types
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ._attempt import Attempt, AttemptRun
+from ._constants import constants_of
 from ._entity import Entity, NotYet
 from ._entity_step import Continuation, Environment, Step
 from ._entity_type import by_stored_name, entity_type
 from ._errors import explain, reason_of, shortened, text_of
+from ._fake import FakeType, fake_type
 from ._import_record import ImportRecord
 from ._json_form import description_of, to_json
 from ._kind import Kind, LoadError, import_module, names_agent
@@ -46,15 +49,24 @@ def _named(continuation: Continuation | None) -> tuple[str, str] | None:
     return continuation and (continuation[0].stored_name, continuation[1])
 
 
+def _fakes_of(tasks: Iterable[TaskFunction[..., Any]]) -> dict[str, FakeType]:
+    fakes: dict[str, FakeType] = {}
+    for kind in (fake_type(each._ovid.fake) for task in tasks for each in task.uses or ()):
+        if fakes.setdefault(kind.name, kind) is not kind:
+            raise TypeError(f"two fakes are named {kind.name}; rename one")
+    return fakes
+
+
 class Application:
     """Imports the module `path`, or raises LoadError or whatever the module raises.
 
     `directory`, that of the service file, must be on sys.path. `types` and `tasks` are by stored
-    name, like the names in the arguments of all methods.
+    name, like the names in the arguments of all methods. `fakes` has those that the tasks use.
     """
 
     def __init__(self, path: str, directory: str) -> None:
         self.path, self.directory = path, directory
+        self.is_tested = False  # Otherwise application.cpp does not ask for the constants.
         self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
@@ -75,6 +87,7 @@ class Application:
             self.version = version_of(self.module)
             self.types = by_stored_name(map(entity_type, self.classes), "entity classes")
             self.tasks = by_stored_name((each for each in tasks if each.signature), "tasks")
+            self.fakes = _fakes_of(tasks)
         except TypeError as error:
             raise LoadError(str(error)) from None
         self.sources = sources | sources_of([each.__module__ for each in tasks])
@@ -97,6 +110,13 @@ class Application:
         return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
                             each.concurrency, each.attempts, each.give_up_after_ns)
                            for each in self.tasks.values()]
+
+    def constants(self) -> list[float]:
+        """Returns the numbers in the code, as for entities::Schema. It never raises."""
+        bodies: list[object] = [each.function for each in self.tasks.values()
+                                if each.uses is not None]
+        modules = [each for each in self.modules if issubclass(type(each), types.ModuleType)]
+        return constants_of([*self.classes], bodies, modules, self.sources)
 
     def worker_command(self) -> list[bytes]:
         return list(map(os.fsencode, [sys.executable, "-P", "-m", "ovid._worker", self.directory,
@@ -202,6 +222,20 @@ class Application:
         except BaseException as error:
             return raised(error)
         return returned(task, value)
+
+    def run_with_fakes(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
+                       fakes: Mapping[str, str], environment: Environment) -> AttemptRun:
+        """Runs the body of a task that has `uses`, from these states of fakes. It never raises."""
+        try:
+            task = self.task(name)
+        except InvalidCall as error:
+            return AttemptRun(raised(error), [], "")
+        if task.uses is None:
+            mistake = f"task {task.name} has no `uses`, so its body cannot run in a test"
+            return AttemptRun(raised(TypeError(mistake)), [], mistake)
+        running = Attempt(task, fakes, environment)
+        running.run(Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout), arguments)
+        return running.outcome()
 
 
 def load(path: str, directory: str) -> Kind | Application:

@@ -29,6 +29,10 @@ def timer(name: object) -> bytes:
     return _bytes(name if isinstance(name, str) else _value(name, ()))
 
 
+def shown_value(value: object) -> str:
+    return _value(value, ())
+
+
 def fields(agent: object) -> list[tuple[bytes, bytes]]:
     shown = []
     for name, value in _attributes(agent):

@@ -2,7 +2,7 @@
 import dataclasses
 import json
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 from urllib.parse import quote
 
@@ -62,6 +62,22 @@ def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[st
     return request_by_name(handler.owner.__name__, key, handler.name, arguments, idempotency_key)
 
 
+def check_idempotency_key(key: object) -> None:
+    if key is not None and not (
+            isinstance(key, str) and 1 <= len(key.encode()) <= _IDEMPOTENCY_KEY_BYTES_MAX):
+        raise ValueError(f"idempotency_key is {key!r:.40}; expected a str of 1 to "
+                         f"{_IDEMPOTENCY_KEY_BYTES_MAX} bytes")
+
+
+def refuse_options(method: object, options: Iterable[str]) -> None:
+    """Raises InvalidCall for a keyword that names an option, unless it names a parameter too."""
+    signature = handler_of(method).signature
+    for name in sorted(options):
+        if all(each.name != name for each in signature.parameters):
+            raise InvalidCall(f"{signature.label} has no parameter {name}; for the option, "
+                              f"write with_options({name}=...).call(...)")
+
+
 def result_of(reply: str) -> str:
     """Returns the JSON in a reply, or raises the exception that stands for its status."""
     status, _, text = reply.partition(" ")
@@ -92,11 +108,7 @@ class ApplicationClient:
             wait: The seconds for which a query that raises `NotYet` is repeated; at first 0.
             timeout: The seconds to wait for a reply, up to 3600; at first 10.
         """
-        if idempotency_key is not None and not (
-                isinstance(idempotency_key, str)
-                and 1 <= len(idempotency_key.encode()) <= _IDEMPOTENCY_KEY_BYTES_MAX):
-            raise ValueError(f"idempotency_key is {idempotency_key!r:.40}; expected a str of 1 to "
-                             f"{_IDEMPOTENCY_KEY_BYTES_MAX} bytes")
+        check_idempotency_key(idempotency_key)
         if wait is not None and not wait >= 0:
             raise ValueError(f"wait is {wait!r}; expected 0 or more seconds")
         return ApplicationClient(self._call, idempotency_key or self._idempotency_key,
@@ -110,13 +122,9 @@ class ApplicationClient:
         After `Refused`, `NotYet`, `InvalidCall`, `HandlerFailed` or `NotExecuted`, the call has
         changed nothing. After `OutcomeUnknown`, it may have taken effect, or may still do so.
         """
-        signature = handler_of(method).signature
-        for name in sorted(_OPTIONS.intersection(kwargs)):
-            if all(each.name != name for each in signature.parameters):
-                raise InvalidCall(f"{signature.label} has no parameter {name}; for the option, "
-                                  f"write with_options({name}=...).call(...)")
+        refuse_options(method, _OPTIONS.intersection(kwargs))
         text = self._execute(request_of(method, key, args, kwargs, self._idempotency_key))
-        result: R = signature.decode_result(text)
+        result: R = handler_of(method).signature.decode_result(text)
         return result
 
     def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:

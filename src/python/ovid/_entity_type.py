@@ -1,10 +1,11 @@
-"""Validates an entity class, converts its state, and runs its handlers."""
+"""Validates an entity class, converts its state or that of a fake, and runs its handlers."""
 import dataclasses
+import functools
 import inspect
 import typing
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from ._codec import DecodeError
 from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
@@ -42,12 +43,12 @@ def by_stored_name(items: Iterable[_Named], what: str) -> dict[str, _Named]:
     return found
 
 
-def _field(cls: type, name: str, hint: Any) -> Field:
+def _field(cls: type, base: type, name: str, hint: Any) -> Field:
     marks = [each for each in getattr(hint, "__metadata__", ()) if isinstance(each, StoredName)]
     try:
         default = getattr(cls, name, dataclasses.MISSING)
-        if name in RESERVED:
-            raise TypeError("ovid.Entity uses that name; choose another")
+        if isinstance(vars(base).get(name), property) or base is Entity and name in RESERVED:
+            raise TypeError(f"ovid.{base.__name__} uses that name; choose another")
         if default is dataclasses.MISSING or inspect.isfunction(default):
             raise TypeError("it needs a default, and a name that no method has")
         if isinstance(default, dataclasses.Field):
@@ -60,6 +61,14 @@ def _field(cls: type, name: str, hint: Any) -> Field:
         return Field(name, marks[0].name if marks else name, form, to_json(form.write(default)))
     except MISMATCHES as error:
         raise TypeError(f"field {cls.__name__}.{name}: {error}") from None
+
+
+def check_constant(cls: type, name: str, member: object) -> None:
+    """Raises TypeError for an attribute without an annotation that looks like a field."""
+    if not (name.startswith(("__", "_abc_", "_ovid")) or name.isupper() or callable(member)
+            or hasattr(member, "__get__")):
+        raise TypeError(f"{cls.__name__}.{name} has no annotation, so it would not be stored; "
+                        f"write `{name}: TYPE = ...` for a field, or use upper case for a constant")
 
 
 def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
@@ -81,10 +90,7 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
     if not inspect.isfunction(member):
         if hasattr(getattr(member, "fget", getattr(member, "__wrapped__", None)), "_ovid_access"):
             raise TypeError(f"{label} must be a plain method, so that clients can call it")
-        if not (name.startswith(("__", "_abc_", "_ovid")) or name.isupper() or callable(member)
-                or hasattr(member, "__get__")):
-            raise TypeError(f"{label} has no annotation, so it would not be stored; write "
-                            f"`{name}: TYPE = ...` for a field, or use upper case for a constant")
+        check_constant(cls, name, member)
         return None
     is_helper = name.startswith("_") and not hasattr(member, "_ovid_access")
     if base is not cls and not is_helper:
@@ -105,24 +111,24 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
     return handler
 
 
-class EntityType:
-    """Get one from `entity_type`. `fields` and `handlers` are by stored name."""
+class Record:
+    """Converts the fields of a subclass of `base`. `fields` is by stored name."""
 
-    def __init__(self, cls: type[Entity]) -> None:
+    _remedy_for_type = "raise code_version, and convert it in upgrade_state"
+    _remedy_for_name = ("keep the field, name it in stored_as, or remove it in upgrade_state under "
+                        "a higher code_version")
+
+    def __init__(self, cls: type[Any], base: type) -> None:
         self.cls, self.name = cls, cls.__name__
-        self.stored_name = stored_name_of(cls, self.name)
         try:
-            hints = typing.get_type_hints(cls, include_extras=True)
+            self.hints = typing.get_type_hints(cls, include_extras=True)
         except Exception as error:
             raise TypeError(f"cannot evaluate the annotations of {self.name}: {error}") from None
         self.fields = by_stored_name(
-            (_field(cls, name, hint) for name, hint in hints.items() if name != "_ovid"
+            (_field(cls, base, name, hint) for name, hint in self.hints.items() if name != "_ovid"
              and (typing.get_origin(hint) or hint) not in (typing.ClassVar, typing.Final)),
             f"fields of {self.name}")
-        names = dict.fromkeys([*vars(cls), *dir(cls)])  # in the order of their definition
-        self.handlers = by_stored_name(filter(None, (_handler(cls, each, hints) for each in names)),
-                                       f"methods of {self.name}")
-        self._names = {each.name for each in self.fields.values()}
+        self.names = {each.name for each in self.fields.values()}
 
     def decode(self, step: Step, state: str | None, old_version: int | None = None) -> Any:
         """Returns a fresh object. `old_version` is that of the state, if it needs an upgrade.
@@ -143,19 +149,18 @@ class EntityType:
                 values[name] = plain if type(plain) is form.exact else form.read(plain)
             except MISMATCHES as error:
                 raise DecodeError(f"cannot decode the stored field {self.name}.{name}: {error}; "
-                                  "raise code_version, and convert it in upgrade_state") from None
+                                  + self._remedy_for_type) from None
         if stored:
-            raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; keep the "
-                              "field, name it in stored_as, or remove it in upgrade_state under a "
-                              "higher code_version")
+            raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; "
+                              + self._remedy_for_name)
         return entity
 
-    def encode(self, entity: Entity) -> str:
+    def encode(self, entity: object) -> str:
         """Returns the state as JSON. Raises TypeError if the attributes do not fit the fields."""
         values = vars(entity)
-        if values.keys() != self._names:
-            name = min(values.keys() ^ self._names)
-            raise TypeError(f"field {self.name}.{name} was deleted" if name in self._names else
+        if values.keys() != self.names:
+            name = min(values.keys() ^ self.names)
+            raise TypeError(f"field {self.name}.{name} was deleted" if name in self.names else
                             f"{self.name}.{name} is not a field, so it cannot be stored; declare "
                             f"it in the class body as `{name}: TYPE = DEFAULT`")
         stored = {}
@@ -165,6 +170,33 @@ class EntityType:
             except MISMATCHES as error:
                 raise TypeError(f"cannot store {self.name}.{name}: {error}") from None
         return to_json(stored)
+
+
+@functools.cache
+def _read_only(cls: type, reader: str, advice: str) -> type:
+    def refuse(record: object, name: str, *_: object) -> NoReturn:
+        raise AttributeError(f"{reader} cannot change {cls.__name__}.{name}; {advice}")
+
+    return type(cls.__name__, (cls,), {"__setattr__": refuse, "__delattr__": refuse,
+                                       "__module__": cls.__module__, "__slots__": ()})
+
+
+def freeze(record: Any, reader: str, advice: str) -> None:
+    """Makes a decoded entity or fake refuse assignments, which would have no effect."""
+    cls: Any = type(record)
+    record.__class__ = _read_only(cls, reader, advice)
+
+
+class EntityType(Record):
+    """Get one from `entity_type`. `handlers` is by stored name."""
+
+    def __init__(self, cls: type[Entity]) -> None:
+        super().__init__(cls, Entity)
+        self.stored_name = stored_name_of(cls, self.name)
+        names = dict.fromkeys([*vars(cls), *dir(cls)])  # in the order of their definition
+        self.handlers = by_stored_name(
+            filter(None, (_handler(cls, each, self.hints) for each in names)),
+            f"methods of {self.name}")
 
     def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
             old_version: int | None = None) -> tuple[str, str]:

@@ -1,15 +1,17 @@
 """What checks see of the entities of applications."""
 import dataclasses
 import enum
-import functools
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ._entity import Entity
-from ._entity_step import check_key, handler_of
-from ._entity_type import entity_type
+from ._codec import DecodeError
+from ._entity_step import Step, check_key, handler_of
+from ._entity_type import entity_type, freeze
+from ._fake import Fake, fake_type
+from ._json_form import from_json
 from ._native import Access, ItemKind
+from ._signature import InvalidCall, Signature
 from ._task import TaskFunction
 
 if TYPE_CHECKING:
@@ -17,7 +19,9 @@ if TYPE_CHECKING:
 
 # The type, key, method, JSON, version, the sender's type and key, and the reply; see items_of().
 _Item = tuple[str, str, str, bytes, int, str, str, bytes]
-Reader = Callable[[ItemKind, str], list[_Item]]  # takes a kind, and a stored type or ""
+# It takes a kind, a stored type or "", and for calls a stored method and whether they were refused.
+# It returns at least those items, or None if a search has left them out and will start again.
+Reader = Callable[[ItemKind, str, str, bool | None], list[_Item] | None]
 _IMMUTABLE = (str, int, float, bytes, type(None), enum.Enum)
 _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
 _decoded: dict[tuple[object, ItemKind, _Item], Any] = {}
@@ -54,39 +58,61 @@ class NoCalls(list[Any]):
     __getitem__ = _refuse  # type: ignore[assignment]
 
 
-@functools.cache
-def _read_only(cls: type[Entity]) -> type[Entity]:
-    def refuse(entity: Entity, name: str, *_: object) -> NoReturn:
-        raise AttributeError(f"a check cannot change {cls.__name__}.{name}; use world.memory")
-
-    return type(cls.__name__, (cls,), {"__setattr__": refuse, "__delattr__": refuse,
-                                       "__module__": cls.__module__, "__slots__": ()})
-
-
-def _invocation(application: "Application", kind: ItemKind, item: _Item) -> Invocation:
-    type_name, key, name, text, _, sender_type, sender_key, reply = item
+def _call(application: "Application", item: _Item) -> Invocation:
+    """A call that the code before an upgrade has recorded is history, and need not fit any more."""
+    type_name, key, name, text, _, _, _, reply = item
     owner = application.types[type_name]
-    callee: Any = application.tasks[name] if kind == ItemKind.TASK else owner.handlers[name]
-    names = (each.name for each in callee.signature.parameters)
-    status, _, answer = reply.decode(errors="replace").partition(" ")
-    return Invocation(
-        owner.cls, key, callee.name,
-        MappingProxyType(dict(zip(names, callee.signature.decode(text)))),
-        callee.signature.decode_result(answer) if status == "ok" else answer if status else None,
-        f"{application.types[sender_type].name}/{sender_key}" if sender_type else None)
+    signature = owner.handlers[name].signature
+    try:
+        arguments = _by_name(signature, text)
+    except InvalidCall:
+        arguments = signature.decode_leniently(text)
+    result: Any
+    status, _, result = reply.decode(errors="replace").partition(" ")
+    if status == "ok":
+        try:
+            result = signature.decode_result(result)
+        except ValueError:
+            result = from_json(result)
+    return Invocation(owner.cls, key, owner.handlers[name].name, MappingProxyType(arguments),
+                      result)
+
+
+def _pending(application: "Application", kind: ItemKind, item: _Item) -> Invocation:
+    type_name, key, name, text, _, sender_type, sender_key, _ = item
+    try:
+        if not (owner := application.types.get(type_name)):
+            raise InvalidCall(f"it has no entity class that is stored as {type_name}")
+        callee: Any = (application.task(name) if kind == ItemKind.TASK
+                       else owner.handlers.get(name))
+        if not callee:
+            raise InvalidCall(f"{owner.name} has no method {name}")
+        arguments = _by_name(callee.signature, text)
+    except InvalidCall as error:
+        raise DecodeError(f"the new code cannot read the pending {kind.name.lower()} "
+                          f"{type_name}/{key}/{name}: {error}") from None
+    sender = getattr(application.types.get(sender_type), "name", sender_type)
+    return Invocation(owner.cls, key, callee.name, MappingProxyType(arguments), None,
+                      f"{sender}/{sender_key}" if sender_type else None)
+
+
+def _by_name(signature: Signature, arguments: bytes) -> dict[str, Any]:
+    return dict(zip((each.name for each in signature.parameters), signature.decode(arguments)))
 
 
 def _decode(application: "Application", kind: ItemKind, item: _Item) -> Any:
-    """Returns the entity or the Invocation. Checks share those that nothing can change."""
+    """Returns the entity, fake or Invocation. Checks share those that nothing can change."""
     if (decoded := _decoded.get((application, kind, item))) is not None:
         return decoded
-    if kind == ItemKind.ENTITY:
-        decoded = application.entity(item[0], item[1], item[3].decode(), item[4])
-        cls: Any = type(decoded)
-        decoded.__class__ = _read_only(cls)
+    if kind in (ItemKind.ENTITY, ItemKind.FAKE):
+        decoded = (application.entity(item[0], item[1], item[3].decode(), item[4])
+                   if kind == ItemKind.ENTITY else
+                   application.fakes[item[0]].decode(Step(item[0]), item[3].decode()))
+        freeze(decoded, "a check", "use world.memory")
         values = list(vars(decoded).values())
     else:
-        decoded = _invocation(application, kind, item)
+        decoded = (_call(application, item) if kind == ItemKind.CALL
+                   else _pending(application, kind, item))
         values = [*decoded.arguments.values(), decoded.result]
     if len(item[3]) <= _DECODED_BYTES_MAX and all(isinstance(each, _IMMUTABLE) for each in values):
         if len(_decoded) >= _DECODED_MAX:
@@ -112,18 +138,42 @@ class EntityView:
 
     def __init__(self) -> None:
         self.applications: dict[str, tuple[Application, Reader]] = {}  # by the agent's name
+        self.is_incomplete = False  # A reader has returned None, so no verdict counts.
+        self._owners: dict[type, tuple[Application, Reader]] = {}
+
+    def add(self, name: str, application: "Application", read: Reader) -> None:
+        self.applications[name] = application, read
+        self._owners.clear()
+
+    def _read(self, read: Reader, kind: ItemKind, type_name: str, method: str = "",
+              refused: bool | None = None) -> list[_Item]:
+        items = read(kind, type_name, method, refused)
+        if items is None:
+            self.is_incomplete = True
+            return []
+        return items
+
+    def fake(self, cls: type) -> Any:
+        name = fake_type(cls).name
+        application, read = self._owner(cls)
+        items = self._read(read, ItemKind.FAKE, name) or [(name, "", "", b"{}", 0, "", "", b"")]
+        return _decode(application, ItemKind.FAKE, items[0])
 
     def states(self, cls: type) -> Mapping[str, Any]:
         application, read = self._owner(cls)
         name = entity_type(cls).stored_name
-        return MappingProxyType(_Entities(application, name, read(ItemKind.ENTITY, name)))
+        return MappingProxyType(_Entities(application, name,
+                                          self._read(read, ItemKind.ENTITY, name)))
 
     def calls(self, method: object, refused: bool) -> list[Invocation]:
         if (handler := handler_of(method)).access != Access.PUBLIC:
             raise TypeError(f"calls_to expects a method with @ovid.public, not {handler.label}")
-        return [_decode(application, ItemKind.CALL, item)
-                for application, item in self._for(ItemKind.CALL, method)
-                if item[7].startswith(b"ok ") != refused]
+        application, read = self._owner(handler.owner)
+        name, refused = handler.stored_name, bool(refused)
+        items = self._read(read, ItemKind.CALL, entity_type(handler.owner).stored_name, name,
+                           refused)
+        return [_decode(application, ItemKind.CALL, item) for item in items
+                if item[2] == name and item[7].startswith(b"ok ") != refused]
 
     def messages(self, method: object) -> list[Invocation]:
         return [_decode(each, ItemKind.MESSAGE, item)
@@ -137,22 +187,27 @@ class EntityView:
         if not (task is None or isinstance(task, TaskFunction)):
             raise TypeError(f"expected a function with @ovid.task, not {task!r:.80}")
         return [_decode(each, ItemKind.TASK, item) for each, item in self._for(ItemKind.TASK, None)
-                if task is None or each.tasks[item[2]] is task]
+                if task is None or each.tasks.get(item[2]) is task]
 
     def _for(self, kind: ItemKind, method: object) -> Iterator[tuple["Application", _Item]]:
         """Yields the items of a method, or all for None."""
         if method is None:
             return ((each, item) for each, read in self.applications.values()
-                    for item in read(kind, ""))
+                    for item in self._read(read, kind, ""))
         handler = handler_of(method)
         application, read = self._owner(handler.owner)
-        return ((application, item) for item in read(kind, entity_type(handler.owner).stored_name)
-                if item[2] == handler.stored_name)
+        items = self._read(read, kind, entity_type(handler.owner).stored_name)
+        return ((application, item) for item in items if item[2] == handler.stored_name)
 
     def _owner(self, cls: type) -> tuple["Application", Reader]:
-        names = [name for name, (each, _) in self.applications.items() if cls in each.classes]
+        if isinstance(cls, type) and (known := self._owners.get(cls)):
+            return known
+        names = [name for name, (each, _) in self.applications.items() if cls in each.classes
+                 or any(cls is fake.cls for fake in each.fakes.values())]
         if len(names) == 1:
-            return self.applications[names[0]]
+            return self._owners.setdefault(cls, self.applications[names[0]])
         label = getattr(cls, "__name__", repr(cls))
         raise TypeError(f"{label} belongs to several applications: {', '.join(names)}" if names else
+                        f"no task has the outside service of {label} in its `uses`"
+                        if Fake in getattr(cls, "__mro__", ()) else
                         f"{label} is not an entity class of an application in this service")

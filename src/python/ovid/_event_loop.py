@@ -54,7 +54,8 @@ class SharedLoop:
 def completed(made: Any) -> Any:
     """Returns the result of an awaitable, the items of an async generator, or any other value.
 
-    This is for fakes, so time is simulated: a sleep ends at once, and reads no clock.
+    This is for tests, so time is simulated: a sleep ends at once, and reads no clock. What
+    `asyncio.to_thread` would run in a thread runs at once, so that the order repeats.
     """
     if not (inspect.isawaitable(made) or inspect.isasyncgen(made)):
         return made
@@ -72,8 +73,19 @@ def completed(made: Any) -> Any:
         def time(self) -> float:
             return now
 
+        def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:
+            future = self.create_future()
+            asyncio._set_running_loop(None)
+            try:
+                future.set_result(func(*args))
+            except Exception as error:
+                future.set_exception(error)
+            finally:
+                asyncio._set_running_loop(self)
+            return future
+
     async def complete() -> Any:
         return [each async for each in made] if inspect.isasyncgen(made) else await made
 
-    with contextlib.closing(Loop(Selector())) as loop:
-        return loop.run_until_complete(complete())
+    with asyncio.Runner(loop_factory=lambda: Loop(Selector())) as runner:
+        return runner.get_loop().run_until_complete(complete())

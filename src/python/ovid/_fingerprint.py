@@ -13,12 +13,13 @@ from typing import Any
 
 from ._agent import Agent, Message
 from ._codec import Payload
+from ._outside import Outside
 from ._step import Context
 
 _SCALARS = {int, str, bytes, bool, float, complex, type(None), range}
 _IMMUTABLE = (numbers.Number, str, bytes, tuple, frozenset, Payload, datetime.date,
               datetime.timedelta, types.MethodType, types.FunctionType)
-_BY_IDENTITY = (type, types.ModuleType, enum.Enum, types.CodeType)
+_BY_IDENTITY = (type, types.ModuleType, enum.Enum, types.CodeType, Outside)
 _pinned: dict[int, object] = {}  # so that their ids are never reused
 MutableParts = dict[int, tuple[int, object]]  # by id: the position and the object
 

@@ -45,7 +45,7 @@ class Run:
         self._current: dict[str, Replicas] = {}  # those whose start is the latest in the log
 
     def add_application(self, name: str, application: Application, read: Reader) -> None:
-        self._entities.applications[name] = application, read
+        self._entities.add(name, application, read)
         if len(self._entities.applications) == len(self._agents):
             self._world.calls = self._world.replies = NoCalls()
 

@@ -97,6 +97,7 @@ class Runtime:
                 self._kinds[name] = loaded
             else:
                 self._applications[name] = loaded
+                loaded.is_tested = self.simulating
                 if self._is_box:
                     loaded.import_record.keep_directory()
             if self.simulating:

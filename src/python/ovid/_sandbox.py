@@ -5,14 +5,16 @@ import random
 from collections.abc import Callable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
+from ._attempt import Attempt
 from ._entity import E
 from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
-from ._entity_type import entity_type
+from ._entity_type import entity_type, freeze
 from ._errors import reason_of
+from ._fake import F, fake_type
 from ._json_form import to_json
 from ._native import Access, Question, TaskEnd
 from ._step import StepError
-from ._task import Refused, TaskFunction
+from ._task import Refused, Task, TaskFunction
 from ._task_result import is_far_too_large, returned
 
 P = ParamSpec("P")
@@ -25,15 +27,18 @@ _REPEAT_DELAY_MIN_NS = 10**6
 class _OpenTask:
     start: TaskStart
     deadline_ns: float  # infinite without `give_up_after`
+    id: str
+    attempts: int = 0
+    failures: int = 0
 
 
 class Sandbox(Generic[E]):
     """One entity without a service: ``order = ovid.Sandbox(Order, "17", status="reserving")``.
 
     `fields` replace defaults. Steps check types as a service does. An exception reaches the test,
-    and discards its step. Messages are only recorded, and tasks do not run. `now` starts at 0 and
-    `unix_time` at 1,700,000,000, and `random` repeats from run to run. A timer or a result whose
-    handler raises is gone, whereas a service would park it.
+    and discards its step. Messages are only recorded, and a task runs only in `attempt`. `now`
+    starts at 0 and `unix_time` at 1,700,000,000, and `random` repeats from run to run. A timer or a
+    result whose handler raises is gone, whereas a service would park it.
 
     Attributes:
         sends: A tuple ``(Stock.reserve, key, *arguments)`` for each message so far. Arguments are
@@ -50,6 +55,8 @@ class Sandbox(Generic[E]):
         self._random = random.Random(key)
         self._timers: dict[tuple[Handler, str], int] = {}  # the deadlines
         self._tasks: list[_OpenTask] = []
+        self._started: list[_OpenTask] = []  # also those that have ended
+        self._fakes: dict[str, str] = {}
         if fields:
             vars(entity := self.state).update(fields)
             self._state = self._type.encode(entity)
@@ -135,6 +142,77 @@ class Sandbox(Generic[E]):
         failures = f"{count} failed attempt{'s' * (count > 1)}"
         self._end(opened, Refused(f"gave up after {failures}: {error}"))
 
+    def attempt(self, task: TaskFunction[..., R], /, index: int = 0, *, lost: bool = False,
+                stop_after: int | None = None) -> R | Refused | None:
+        """Runs the function of an open task that has `uses`, against the fakes of this sandbox.
+
+        Its result or its `Refused` ends the task as in `finish`, and is returned. Any other
+        exception reaches the test, and the task stays open unless that was the last of its
+        `attempts`. The fakes keep their writes in each case. A mistake, such as an opened socket
+        or a failed assertion of a fake, raises `StepError`.
+
+        Args:
+            index: As for `finish`.
+            lost: Drops the result or the exception, so that the task stays open.
+            stop_after: Like `lost`, but only so many calls reach the fakes.
+        """
+        opened = self._open(task, index)
+        ended = self._attempt(opened, stop_after)
+        if lost or stop_after is not None:
+            return None
+        if ended.error is None or isinstance(ended.error, Refused):
+            result: R | Refused = ended.value if ended.error is None else ended.error
+            self._end(opened, result)
+            return result
+        opened.failures += 1
+        if opened.failures == task.attempts:
+            self.give_up(task, ended.outcome().result.text, index)
+        raise ended.error
+
+    def late_attempt(self, task: TaskFunction[..., object], /, index: int = 0, *,
+                     stop_after: int | None = None) -> None:
+        """Like a lost `attempt`, for a task that has ended, has given up or was cancelled.
+
+        `index` selects among those tasks of this function; 0 is the one that was started first.
+        """
+        runs = [each for each in self._started
+                if each.start.task is task and each not in self._tasks]
+        if not 0 <= index < len(runs):
+            raise ValueError(f"{task!r} has {len(runs)} ended runs, so none has index {index}")
+        self._attempt(runs[index], stop_after)
+
+    def outside(self, fake: type[F], /, **fields: Any) -> F:
+        """Returns a read-only copy of the fake of an outside service.
+
+        `fields` change the fake first: ``sandbox.outside(FakeBank, is_down=True)``.
+        """
+        kind = fake_type(fake)
+        found: F = kind.decode(Step(kind.name), self._fakes.get(kind.name))
+        if fields:
+            vars(found).update(fields)
+            self._fakes[kind.name] = kind.encode(found)
+            return self.outside(fake)
+        freeze(found, "an assignment", "pass it to Sandbox.outside as a keyword")
+        return found
+
+    def _attempt(self, opened: _OpenTask, stop_after: int | None) -> Attempt:
+        task = opened.start.task
+        if task.uses is None:
+            raise ValueError(f"{task!r} has no `uses`, so its function cannot run in a test; end "
+                             "it with `finish`")
+        if stop_after is not None and (type(stop_after) is not int or stop_after < 0):
+            raise ValueError(f"stop_after is {stop_after!r:.40}; expected a number of calls")
+        opened.attempts += 1
+        attempt = Attempt(task, self._fakes, self._environment)
+        attempt.run(Task(id=opened.id, attempt=opened.attempts, key=self._key,
+                         timeout=task.timeout), opened.start.arguments)
+        if isinstance(attempt.error, KeyboardInterrupt):
+            raise attempt.error
+        if attempt.mistake:
+            raise StepError(attempt.mistake) from attempt.error
+        self._fakes.update((each.fake, each.state) for each in attempt.calls[:stop_after])
+        return attempt
+
     def _open(self, task: object, index: int) -> _OpenTask:
         runs = [each for each in self._tasks if each.start.task is task]
         if not 0 <= index < len(runs):
@@ -172,8 +250,11 @@ class Sandbox(Generic[E]):
                        for to, key, encoded in step.sends]
         self._tasks = [each for each in self._tasks
                        if not each.start.is_cancelled_by(step.cancellations)]
-        self._tasks += [_OpenTask(each, self._now_ns + (each.task.give_up_after_ns or math.inf))
-                        for each in step.tasks]
+        for start in step.tasks:
+            self._tasks.append(_OpenTask(
+                start, self._now_ns + (start.task.give_up_after_ns or math.inf),
+                f"{self._type.name}/{self._key}/{len(self._started) + 1}"))
+            self._started.append(self._tasks[-1])
         for to, encoded, delay in step.timers:
             self._timers.pop((to, encoded), None)
             if delay is not None:

@@ -65,9 +65,11 @@ class _Watcher:
             try:
                 holds = is_true(self._condition.predicate, world)
             except Exception as error:
+                if world._entities.is_incomplete:
+                    return
                 give_up("{} must return a truth value: {}\n{}".format(self.__name__,
                                                                       *explain(error)))
-            if holds != self._holds:
+            if holds != self._holds and not world._entities.is_incomplete:
                 self._holds = holds
                 self._note(self.__name__, self._holds)
 
@@ -230,7 +232,9 @@ class Search(ExploredRun):
             self._load(number, copies_history=bool(step))
         self._show(states)
         if self.stepped(step[0], None, *step[1:]) if step else self._check(self._each_step):
-            return number, True, True
+            if self._entities.is_incomplete:  # The search will start again.
+                self._failure, self._loaded, self.traceback = None, None, ""
+            return number, True, not self._entities.is_incomplete
         if step:
             after = _History(self._world.calls, self._world.replies, self._open, self._time)
             self._histories.setdefault(history := fingerprint(after), after)
@@ -251,7 +255,7 @@ class Search(ExploredRun):
         self._show(states)
         failure = self._check(self._final)
         self._failure = self._loaded = None
-        return not failure
+        return not failure or self._entities.is_incomplete
 
     def leads_to(self, number: int, states: tuple[int, ...]) -> list[tuple[str, bool, bool]]:
         """Exits if a predicate raises."""
@@ -263,7 +267,9 @@ class Search(ExploredRun):
             try:
                 found.append((name, is_true(p, self._world), is_true(q, self._world)))
             except BaseException as error:
-                give_up("{}: {}\n{}".format(name, *explain(error)))
+                if not self._entities.is_incomplete:
+                    give_up("{}: {}\n{}".format(name, *explain(error)))
+                found.append((name, False, False))
         return found
 
     def _keep_memory(self) -> bytes:
@@ -296,12 +302,15 @@ class Search(ExploredRun):
             self._spares[self._states[self._loaded][0]] = world.memory
         memory, key = self._states[number]
         spare = self._spares.pop(memory, None)
-        world.memory = copy.deepcopy(self._memories[memory]) if spare is None else spare
+        if spare is None:
+            spare = copy.deepcopy(self._memories[memory]) if memory else {}
+        world.memory = spare
         history = copy.deepcopy(self._histories[key]) if copies_history else self._histories[key]
         world.calls, world.replies = history.calls, history.replies
         self._open, self._time, self._loaded = history.open, history.time, number
 
     def _show(self, states: tuple[int, ...]) -> None:
+        self._entities.is_incomplete = False
         self._shown = dict(zip(self._names, map(self._objects.__getitem__, states)))
         if self._has_others:
             self._shown = {name: each for name, each in self._shown.items() if each is not None}

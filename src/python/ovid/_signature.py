@@ -1,4 +1,6 @@
 """Checks and converts the arguments and results of handlers and tasks."""
+import contextlib
+import copy
 import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
@@ -159,6 +161,22 @@ class Signature:
             except MISMATCHES as error:
                 raise InvalidCall(f"argument {name} of {self.label}: {error}") from None
         return values
+
+    def decode_leniently(self, arguments: bytes) -> dict[str, Any]:
+        """Returns the arguments of a call of earlier code by name, or by position if they lack one.
+
+        Those that no longer fit stay parsed JSON.
+        """
+        plain = from_json(arguments.decode())
+        given = plain if type(plain) is dict else dict(
+            zip([*self._names, *map(str, range(len(self._names), len(plain)))], plain))
+        found = {}
+        for name, form, default in self.parameters:
+            if name in given or default is not None:
+                found[name] = given.pop(name) if name in given else from_json(default or "")
+                with contextlib.suppress(Exception):
+                    found[name] = form.read(copy.deepcopy(found[name]))
+        return found | given
 
     def apply(self, function: Callable[..., Any], first: object, values: list[Any]) -> Any:
         """Calls a function of this signature with what `decode` has returned."""

@@ -11,6 +11,7 @@ from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpe
 
 from ._codec import resolve
 from ._event_loop import completed
+from ._outside import Outside
 from ._signature import Signature
 
 P = ParamSpec("P")
@@ -91,11 +92,14 @@ class Task:
         """Waits, and returns True. It returns False instead as soon as the task is `cancelled`.
 
         An ``async def`` task awaits ``asyncio.sleep`` instead, which a cancellation interrupts.
+        Against the fakes of outside services, neither takes any time.
         """
         if getattr(sys.modules.get("asyncio"), "_get_running_loop", bool)():
             raise RuntimeError("task.sleep would block the event loop; await asyncio.sleep instead")
         if isinstance(seconds, timedelta):
             seconds = seconds.total_seconds()
+        if "_is_simulated" in vars(self):
+            seconds = min(seconds, 0)
         return not (self.cancelled or self._signal().wait(min(seconds, threading.TIMEOUT_MAX)))
 
     def _signal(self) -> threading.Event:
@@ -130,12 +134,13 @@ class TaskFunction(Generic[P, R]):
 
     def __init__(self, function: Callable[..., Any], timeout: float,
                  fake: Sequence[object] | Callable[..., object] | None, concurrency: int,
-                 attempts: int | None, give_up_after: float | None) -> None:
+                 attempts: int | None, give_up_after: float | None,
+                 uses: tuple[Outside, ...] | None) -> None:
         functools.update_wrapper(self, function)
         self.name: str = function.__name__
         self.function = function
         self.timeout, self.fake, self.concurrency = timeout, fake, concurrency
-        self.attempts = attempts
+        self.attempts, self.uses = attempts, uses
         self.give_up_after_ns = None if give_up_after is None else round(give_up_after * 10**9)
         self.may_give_up = attempts is not None or give_up_after is not None
 
@@ -214,7 +219,8 @@ class _Decorator(Protocol):
 
 def task(*_: NoReturn, timeout: float | timedelta,
          fake: Sequence[object] | Callable[..., object] | None = None, concurrency: int = 256,
-         attempts: int | None = None, give_up_after: float | timedelta | None = None) -> _Decorator:
+         attempts: int | None = None, give_up_after: float | timedelta | None = None,
+         uses: Sequence[object] | None = None) -> _Decorator:
     """Declares a function at the top level of a module as a task, which `Entity.run` starts.
 
     A task may block, and use the network, files and clocks: it runs in a thread of a separate
@@ -242,6 +248,9 @@ def task(*_: NoReturn, timeout: float | timedelta,
             that a failover or a restart cuts off does not count, so 1 does not mean at most once.
         give_up_after: The task gives up this many seconds after the step that has started it, even
             if it is running or has never run.
+        uses: The results of `outside` that the function calls. Tests then run the function itself,
+            against the fakes of those services, so it must be deterministic, and must not open a
+            socket or start a process. ``uses=[]`` suits a pure computation. It excludes `fake`.
     """
     seconds = _seconds("timeout", timeout, 0.001, _TIMEOUT_SECONDS_MAX, "one year")
     deadline = None if give_up_after is None else _seconds(
@@ -252,11 +261,18 @@ def task(*_: NoReturn, timeout: float | timedelta,
         raise ValueError(f"concurrency is {concurrency!r}; expected 1 to {_CONCURRENCY_MAX}")
     if not (fake is None or callable(fake) or isinstance(fake, (list, tuple, range)) and fake):
         raise TypeError(f"fake is {fake!r:.40}; expected a list of possible results, or a function")
+    if uses is not None and not (type(uses) in (list, tuple)
+                                 and all(type(each) is Outside for each in uses)):
+        raise TypeError(f"uses is {uses!r:.80}; expected a list of results of ovid.outside")
+    if uses is not None and fake is not None:
+        raise TypeError("a task cannot have both `fake` and `uses`: tests run either the fake, or "
+                        "the function itself against the fakes of its outside services")
+    services: Any = None if uses is None else tuple(uses)
 
     def declare(function: Callable[..., Any]) -> TaskFunction[..., Any]:
         if not inspect.isfunction(function):
             raise TypeError(f"@ovid.task expects a function, not {function!r}")
         _check_first_parameter(function)
-        return TaskFunction(function, seconds, fake, concurrency, attempts, deadline)
+        return TaskFunction(function, seconds, fake, concurrency, attempts, deadline, services)
 
     return cast(_Decorator, declare)

@@ -11,6 +11,7 @@ from ._application import Application
 from ._event_loop import SharedLoop
 from ._features import Features
 from ._native import TaskEnd
+from ._outside import use_real_services
 from ._own_modules import OtherCode
 from ._task import Task
 from ._task_result import TaskResult, other_code_behind, raised, returned
@@ -46,6 +47,7 @@ class TaskWorker:
         self._postponed: dict[str, OtherCode] = {}
 
     def start(self, request: dict[str, Any]) -> None:
+        use_real_services()
         declared = self._application.tasks.get(request["name"])
         attempt = _Attempt(request, Task(
             id=request["task_id"], attempt=request["attempt"], key=request["entity_key"],

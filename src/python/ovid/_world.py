@@ -1,7 +1,9 @@
 """What invariants and workloads see of a simulated run."""
+import copy
 import dataclasses
 import functools
 import inspect
+import itertools
 from collections.abc import Callable, Iterable, Mapping
 from random import Random
 from typing import Any, Concatenate, Literal, NamedTuple, ParamSpec, TypeVar, overload
@@ -10,8 +12,9 @@ from . import _native
 from ._codec import Payload
 from ._declarations import Origin, declare
 from ._entity import Entity
-from ._entity_client import request_of
+from ._entity_client import check_idempotency_key, refuse_options, request_of
 from ._entity_view import EntityView, Invocation
+from ._fake import F
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -69,7 +72,8 @@ class World:
     def calls_to(self, method: Callable[..., object], *, refused: bool = False) -> list[Invocation]:
         """Returns the calls of a public method that have returned, or else those that it refused.
 
-        They are sorted by key, and are in order for each entity. Queries are not recorded.
+        They are sorted by key, and are in order for each entity. Queries are not recorded. An
+        argument or a result of earlier code that no longer fits its annotation is parsed JSON.
         """
         return self._entities.calls(method, refused)
 
@@ -87,6 +91,11 @@ class World:
         Such a task may already have had its effect on the outside world.
         """
         return self._entities.tasks(task)
+
+    def outside(self, fake: type[F]) -> F:
+        """Returns the fake of an outside service, read-only. It starts with its defaults."""
+        found: F = self._entities.fake(fake)
+        return found
 
 
 Check = Callable[[World], object]
@@ -180,12 +189,22 @@ class Caller:
         self.agent = agent
         self.random = Random(seed)
         self._number = number
-        self._count = 0
+        self._count = itertools.count(1)
+        self._idempotency_key: str | None = None
 
     def unique(self) -> str:
         """Returns a word that occurs only once in the run."""
-        self._count += 1
-        return f"{self._number}.{self._count}"
+        return f"{self._number}.{next(self._count)}"
+
+    def with_options(self, *, idempotency_key: str | None = None) -> "Caller":
+        """Returns a copy whose calls have this key, as `ApplicationClient.with_options` does.
+
+        For example: ``yield caller.with_options(idempotency_key="k").call(Stock.add, "tea", 1)``.
+        """
+        check_idempotency_key(idempotency_key)
+        other = copy.copy(self)
+        other._idempotency_key = idempotency_key or self._idempotency_key
+        return other
 
     def call(self, method: Callable[Concatenate[Any, P], object], key: str, /,
              *arguments: P.args, **keywords: P.kwargs) -> bytes:
@@ -198,7 +217,8 @@ class Caller:
                     yield caller.call(Stock.add, "tea", 1)
                     yield caller.call(Order.place, caller.unique(), "tea", cents=450)
         """
-        return request_of(method, key, arguments, keywords).encode()
+        refuse_options(method, {"idempotency_key"}.intersection(keywords))
+        return request_of(method, key, arguments, keywords, self._idempotency_key).encode()
 
 
 Workload = Callable[[Caller], Iterable[object]]
