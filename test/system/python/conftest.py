@@ -1,12 +1,16 @@
+import importlib
 import os
 import pathlib
 import shutil
+import sys
 import sysconfig
+import textwrap
 import venv
 
 import ovid
 import pytest
 import support
+from ovid import _application
 from support import ROOT
 from support.service import Service
 
@@ -41,3 +45,28 @@ def service():
         shutil.copy(ROOT / "examples/python/counters.py", made.directory)
         made.define = define
         yield made
+
+
+@pytest.fixture
+def load(tmp_path, monkeypatch):
+    """Writes and loads the module `app`, with the usual imports."""
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+
+    def forget():
+        for name in [each for each in sys.modules if each.startswith("app")
+                     and str(tmp_path) in repr(sys.modules[each])]:
+            del sys.modules[name]
+
+    def write_and_load(source, path="app", **others):
+        forget()
+        for name, text in {path.replace(".", "/"): source, **others}.items():
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / f"{name}.py").write_text(
+                "import collections, dataclasses, datetime, ovid\nfrom typing import *\n"
+                + textwrap.dedent(text))
+        importlib.invalidate_caches()
+        return _application.load(path, str(tmp_path))
+
+    yield write_and_load
+    forget()

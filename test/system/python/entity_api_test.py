@@ -6,18 +6,14 @@ import datetime
 import decimal
 import enum
 import functools
-import importlib
 import json
 import pickle
-import sys
-import textwrap
 import uuid
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple
 from unittest.mock import ANY
 
 import ovid
 import pytest
-from ovid import _application
 from ovid._application import Application
 from ovid._native import End
 from ovid._json_form import Form
@@ -308,31 +304,6 @@ def test_a_value_that_its_class_would_not_read_back_is_not_stored():
     naturals.items[0].value -= 1
     with pytest.raises(ValueError, match="negative"):
         Form(Naturals | None).write(naturals)
-
-
-@pytest.fixture
-def load(tmp_path, monkeypatch):
-    """Writes and loads the module `app`, which has the imports of this file."""
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr(sys, "dont_write_bytecode", True)
-
-    def forget():
-        for name in [each for each in sys.modules if each.startswith("app")
-                     and str(tmp_path) in repr(sys.modules[each])]:
-            del sys.modules[name]
-
-    def write_and_load(source, path="app", **others):
-        forget()
-        for name, text in {path.replace(".", "/"): source, **others}.items():
-            (tmp_path / name).parent.mkdir(exist_ok=True)
-            (tmp_path / f"{name}.py").write_text(
-                "import collections, dataclasses, datetime, ovid\nfrom typing import *\n"
-                + textwrap.dedent(text))
-        importlib.invalidate_caches()
-        return _application.load(path, str(tmp_path))
-
-    yield write_and_load
-    forget()
 
 
 def entity(*lines):

@@ -122,6 +122,7 @@ def test_check_explains_an_invalid_application(service):
 
 
 CORRECT = '''
+import json
 import ovid
 from shop import Order, Stock, charge
 
@@ -133,6 +134,19 @@ def use(client: ovid.ApplicationClient, order: ovid.Sandbox[Order]) -> str:
 @ovid.task(timeout=1, attempts=2)
 async def fetch(task: ovid.Task, url: str) -> str:
     return await fetch(task, url)
+
+class Bank:
+    def pay(self, cents: int) -> bool: return True
+
+class FakeBank(ovid.Fake):
+    moved: int = 0
+
+given, made = ovid.outside(Bank(), fake=FakeBank), ovid.outside(lambda: Bank(), fake=FakeBank)
+module = ovid.outside(json, fake=FakeBank)
+
+@ovid.task(timeout=1, uses=[given, made, module])
+def pay(task: ovid.Task, cents: int) -> bool:
+    return given.pay(cents) and made.pay(module.loads("1"))
 
 class Other(ovid.Entity):
     def tick(self, count: int) -> None: ...
@@ -158,6 +172,8 @@ MISTAKES = [
     'client.call(Order.place, "17", "tea")', 'self.tick(client.call(Order.result, "17"))',
     'order.call(Stock.add, 1)', 'self.cancel(charge, "17")', 'self.cancel(fetch, 1)',
     'self.run(fetch, "url").then(self.tick)', 'self.text(fetch(ovid.Task(), "url"))',
+    'given.pay("1")', 'made.refund()', 'self.text(order.outside(FakeBank).moved)',
+    'ovid.outside(Bank, fake=Bank)',
 ]
 
 

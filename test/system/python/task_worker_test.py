@@ -384,3 +384,24 @@ def test_a_box_keeps_no_libraries_and_survives_odd_directories(tmp_path):
     (tmp_path / "cycle").symlink_to(".")
     (tmp_path / "dangling.py").symlink_to("nowhere")
     assert set(_own_modules.take_snapshot(str(tmp_path)).files) == {"a.py", "\udce9.py"}
+
+
+OUTSIDE = '''
+class Fake(ovid.Fake): ...
+
+def create():
+    notes.append("created")
+    return {"pid": os.getpid()}
+
+given, made = ovid.outside(json, fake=Fake), ovid.outside(create, fake=Fake)
+'''
+
+
+def test_tasks_reach_the_real_outside_service_and_handlers_do_not(tmp_path):
+    write(tmp_path, {"app.py": f"import json\n{APP}{OUTSIDE}"})
+    with Worker(tmp_path) as worker:
+        assert worker.value("[given.loads('5'), notes]") == [5, []]
+        assert worker.value("[made['pid'] == os.getpid(), made.get('x'), len(made), notes]",
+                            "coroutine") == [True, None, 1, ["created"]]
+    with Worker(tmp_path, role="handlers") as worker:
+        assert "only a task can use the outside service" in worker.handle("made.get('x')")["error"]
