@@ -15,6 +15,7 @@ from decimal import Decimal
 from typing import Any
 
 from ._fake import Fake
+from ._outside import Outside
 from ._source import Source
 
 _CONSTANTS_MAX = 200
@@ -134,6 +135,8 @@ class _Finder:
             nodes += ast.iter_child_nodes(node)
             if isinstance(node, ast.Name) and node.id in scope:
                 yield scope[node.id]
+            elif isinstance(node, ast.Attribute) and type(_resolved(node.value, scope)) is Outside:
+                continue  # The real service's function of that name never runs in a test.
             elif isinstance(node, (ast.Attribute, ast.alias)):
                 name = node.attr if isinstance(node, ast.Attribute) else node.name
                 yield from (each[name] for each in self._modules.values() if name in each)

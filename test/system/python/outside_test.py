@@ -373,9 +373,11 @@ def helper(limit=15):
 class F(ovid.Fake):
     size: int = 902
 
-@ovid.task(timeout=903, uses=[ovid.outside(object, fake=F)])
+service = ovid.outside(app_limits, fake=F)
+
+@ovid.task(timeout=903, uses=[service])
 def used(task: ovid.Task) -> int:
-    return 18
+    return service.unused() + 18
 
 @ovid.task(timeout=903, fake=[904])
 def faked(task: ovid.Task) -> int:
