@@ -33,6 +33,10 @@ type App struct {
 	// Workload makes one round of a simulated caller's calls. A round without calls is the last.
 	// If it is nil, calls are drawn from the types of the public methods.
 	Workload func(*Caller)
+
+	// Constants adds to the numbers from which tests derive arguments and jumps of the clock. A
+	// duration has seconds. The numbers in the source are found if the program is in its module.
+	Constants []float64
 }
 
 // An Entity declares a type of entities.
@@ -80,6 +84,7 @@ type program struct {
 	types    map[string]*entityType // by stored name
 	handlers map[uintptr]*handler   // by the address of their code
 	tasks    map[string]*task
+	fakes    map[string]fakeType
 	random   *rand.Rand
 	features []string // what the box supports
 
@@ -103,7 +108,7 @@ type handler struct {
 
 func compile(app *App, seed int64) (*program, error) {
 	p := &program{App: *app, codecs: codecs{}, types: map[string]*entityType{},
-		handlers: map[uintptr]*handler{}, tasks: map[string]*task{},
+		handlers: map[uintptr]*handler{}, tasks: map[string]*task{}, fakes: map[string]fakeType{},
 		random:   rand.New(rand.NewSource(seed)),
 		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults}}
 	p.Version = orDefault(p.Version, 1)
@@ -262,6 +267,15 @@ func without[T any](list []T, matches func(T) bool) (kept []T) {
 		}
 	}
 	return kept
+}
+
+func contains[T any](list []T, wanted T) bool {
+	for _, each := range list {
+		if any(each) == any(wanted) {
+			return true
+		}
+	}
+	return false
 }
 
 func orDefault[T comparable](value, fallback T) T {

@@ -1,6 +1,7 @@
 package ovid
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 )
@@ -59,16 +60,13 @@ func predicate(name, kind string, p, goal func(*World) bool) Check {
 type World struct {
 	program *program
 	lists   map[string][]item
-	read    *[]string // Ovid sends only the lists that a check has read.
+	reply   *reply // says what the check has read, because Ovid sends only that
 }
 
 func (w *World) list(name string) []item {
-	for _, each := range *w.read {
-		if each == name {
-			return w.lists[name]
-		}
+	if !contains(w.reply.Read, name) {
+		w.reply.Read = append(w.reply.Read, name)
 	}
-	*w.read = append(*w.read, name)
 	return w.lists[name]
 }
 
@@ -81,6 +79,17 @@ func Entities[E any](w *World) map[string]E {
 		}
 	}
 	return entities
+}
+
+// FakeState returns the fake of type F, which has its initial state until a task has called it.
+func FakeState[F any](w *World) F {
+	f, state := w.program.fakeOf(typeOf[F]()), ""
+	for _, each := range w.list("fakes") {
+		if each.EntityType == f.Name() {
+			state = each.State
+		}
+	}
+	return *f.load(state).Interface().(*F)
 }
 
 // An Invocation is a call, a message, a timer or a task.
@@ -138,20 +147,27 @@ func invocations[A, R any](w *World, list string, method any, refused bool) []In
 	if list == "calls" && h.access != "public" {
 		panic(h.label + " is not in Public, so no calls of it are recorded")
 	}
+	if read := (callsRead{h.owner.StoredName, h.storedName, refused}); list == "calls" &&
+		!contains(w.reply.CallsRead, read) {
+		w.reply.CallsRead = append(w.reply.CallsRead, read)
+	}
 	var found []Invocation[A, R]
 	for _, each := range w.list(list) {
 		if each.EntityType != h.owner.StoredName || each.Method != h.storedName ||
 			list == "calls" && refused != (each.Result == "") {
 			continue
 		}
-		args := must(h.decode(each.Arguments, list == "calls"))[0].Interface().(A)
-		next := Invocation[A, R]{Key: each.EntityKey, Args: args}
+		var args reflect.Value
+		if list == "calls" {
+			args = h.recordedArguments(each.Arguments)
+		} else {
+			args = must(h.decode(each.Arguments, false))[0]
+		}
+		next := Invocation[A, R]{Key: each.EntityKey, Args: args.Interface().(A)}
 		if refused {
 			next.Result = any(Refused(each.Refusal)).(R)
 		} else if each.Result != "" {
-			if err := strictDecoder(each.Result).Decode(&next.Result); err != nil {
-				panic(err)
-			}
+			_ = json.Unmarshal([]byte(each.Result), &next.Result) // Earlier code may have returned it.
 		} else if sender := w.program.types[each.SenderType]; sender != nil {
 			next.Sender = sender.name + "/" + each.SenderKey
 		}
@@ -160,19 +176,47 @@ func invocations[A, R any](w *World, list string, method any, refused bool) []In
 	return found
 }
 
+// recordedArguments returns the struct of a client's call. Earlier code may have accepted that
+// call, so an argument that is missing, or no longer fits, has its zero value.
+func (h *handler) recordedArguments(text string) reflect.Value {
+	c := h.parameters[0].codec
+	args := reflect.New(c.Type).Elem()
+	var given []json.RawMessage
+	_ = json.Unmarshal([]byte(text), &given)
+	for i := 0; i < len(given) && i < len(c.fields); i++ {
+		_ = json.Unmarshal(given[i], args.FieldByIndex(c.fields[i].index).Addr().Interface())
+	}
+	return args
+}
+
 // A Caller is a simulated client, in one round of App.Workload.
 type Caller struct {
 	ID, Round int // Both count from 1.
 	Rand      *Rand
-	program   *program
-	calls     []item
-	words     int
+
+	idempotencyKey string
+	round          *round
+}
+
+type round struct {
+	program *program
+	calls   []item
+	words   int
+}
+
+// WithIdempotencyKey returns the same caller, but its calls have this key:
+//
+//	ovid.Call(c.WithIdempotencyKey("first"), (*Order).Pay, "17", args)
+func (c *Caller) WithIdempotencyKey(key string) *Caller {
+	keyed := *c
+	keyed.idempotencyKey = key
+	return &keyed
 }
 
 // Unique returns a word that occurs only once in the run.
 func (c *Caller) Unique() string {
-	c.words++
-	return fmt.Sprintf("%d.%d.%d", c.ID, c.Round, c.words)
+	c.round.words++
+	return fmt.Sprintf("%d.%d.%d", c.ID, c.Round, c.round.words)
 }
 
 // Call adds a call of a public method to the round.
@@ -186,7 +230,7 @@ func Ask[E, A, R any](c *Caller, method func(*E, *Context, A) (R, error), key st
 }
 
 func (c *Caller) add(method any, key string, args any) {
-	h := c.program.handlerOf(method)
+	h := c.round.program.handlerOf(method)
 	if h.access == "internal" {
 		panic(h.label + " is neither in Public nor in Queries")
 	}
@@ -195,5 +239,9 @@ func (c *Caller) add(method any, key string, args any) {
 	for i, f := range fields {
 		values[i] = reflect.ValueOf(args).FieldByIndex(f.index)
 	}
-	c.calls = append(c.calls, h.addressed(key, new(encoder).arguments(fields, values...)))
+	call := h.addressed(key, new(encoder).arguments(fields, values...))
+	if h.access == "public" { // A query changes nothing, and so takes no key.
+		call.IdempotencyKey = c.idempotencyKey
+	}
+	c.round.calls = append(c.round.calls, call)
 }

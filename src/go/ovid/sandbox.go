@@ -1,7 +1,9 @@
 package ovid
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -11,10 +13,11 @@ import (
 )
 
 // A Sandbox holds one entity for a unit test. It records sends and tasks, and runs neither.
-// A test ends a task with [Finish], [Sandbox.Refuse] or [Sandbox.GiveUp].
+// A test ends a task with [Finish], [Sandbox.Refuse] or [Sandbox.GiveUp]. If the task has
+// Uses, [Sandbox.Attempt] runs its Func against fakes, which the sandbox holds.
 type Sandbox[E any] struct {
 	State E      // the zero value after a deletion
-	World *World // has the entity's [Messages], [Timers] and [Tasks]
+	World *World // has the entity's [Messages], [Timers] and [Tasks], and each [FakeState]
 	Log   []string
 
 	delayMin time.Duration // makes a timer that repeats without delay let time pass
@@ -22,17 +25,21 @@ type Sandbox[E any] struct {
 	key      string
 	now      time.Duration // also the time since the Unix epoch
 	tasks    []*openTask   // oldest first
+	started  []*openTask   // likewise, with those that have ended
 }
 
 type openTask struct {
 	taskStart
 	deadline time.Duration // 0 if it has no GiveUpAfter
+	id       string
+
+	attempts, failures int
 }
 
 // NewSandbox returns a sandbox with this entity. It panics if the application is invalid.
 func NewSandbox[E any](app *App, key string, state E) *Sandbox[E] {
 	p := must(compile(app, 1))
-	world := &World{p, map[string][]item{}, new([]string)}
+	world := &World{p, map[string][]item{}, new(reply)}
 	return &Sandbox[E]{State: state, World: world, owner: p.entityTypeOf(typeOf[E]()), key: key}
 }
 
@@ -73,7 +80,9 @@ func (s *Sandbox[E]) changeTasks(done effects) {
 		tasks = without(tasks, func(each *openTask) bool { return each.taskCall == call })
 	}
 	for _, start := range done.Tasks {
-		open := &openTask{taskStart: *start}
+		open := &openTask{taskStart: *start, id: fmt.Sprintf("%s/%s/%d", s.owner.name, s.key,
+			len(s.started)+1)}
+		s.started = append(s.started, open)
 		if limit := s.World.program.tasks[start.Name].giveUpAfter; limit != 0 {
 			open.deadline = s.now + limit
 		}
@@ -187,12 +196,115 @@ func (s *Sandbox[E]) GiveUp(task AnyTask, index int, lastError string) error {
 	return s.refuse(open, "gave up after 1 failed attempt: "+lastError)
 }
 
+// ErrAttemptFailed means that the Func of a task has failed in [Sandbox.Attempt].
+var ErrAttemptFailed = errors.New("the attempt has failed")
+
+// Attempt runs the Func of an open run against the fakes, and its outcome counts: a result or a
+// refusal ends the task, as [Finish] and [Sandbox.Refuse] do. After a failure the error wraps
+// [ErrAttemptFailed], and the task stays open unless that was the last of its Attempts.
+func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
+	t, open, err := s.find(task, index)
+	if err != nil {
+		return err
+	}
+	switch rep, err := s.attempt(open, 0); {
+	case err != nil:
+		return err
+	case rep.Refusal != nil:
+		return s.refuse(open, string(*rep.Refusal))
+	case !rep.hasReturned:
+		if open.failures++; open.failures == t.attempts {
+			if err := s.GiveUp(task, index, rep.Error); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("%w: %s", ErrAttemptFailed, rep.Error)
+	case rep.Unstorable != "" && open.Then != nil:
+		return errors.New(rep.Unstorable)
+	default:
+		return s.end(open, open.Then, rep.Result)
+	}
+}
+
+// LostAttempt is like [Sandbox.Attempt], but the outcome is lost, so only the fakes change.
+func (s *Sandbox[E]) LostAttempt(task AnyTask, index int) error {
+	_, open, err := s.find(task, index)
+	if err == nil {
+		_, err = s.attempt(open, 0)
+	}
+	return err
+}
+
+// CutOffAttempt is like [Sandbox.LostAttempt], but the attempt stops after this many calls of
+// fakes. It returns an error if Func makes fewer.
+func (s *Sandbox[E]) CutOffAttempt(task AnyTask, index, calls int) error {
+	if calls < 1 {
+		return fmt.Errorf("cannot cut an attempt off after %d calls; expected at least 1", calls)
+	}
+	_, open, err := s.find(task, index)
+	if err == nil {
+		_, err = s.attempt(open, calls)
+	}
+	return err
+}
+
+// LateAttempt is like [Sandbox.LostAttempt], for a run that has ended, has given up or was
+// cancelled. The index selects among those runs of the task; 0 is the oldest.
+func (s *Sandbox[E]) LateAttempt(task AnyTask, index int) error {
+	ended := without(s.started, func(each *openTask) bool { return contains(s.tasks, each) })
+	_, run, err := s.findAmong(ended, "ended", task, index)
+	if err == nil {
+		_, err = s.attempt(run, 0)
+	}
+	return err
+}
+
+// SetFake replaces the state of the sandbox's fake of type F.
+func SetFake[E, F any](s *Sandbox[E], state F) {
+	f := s.World.program.fakeOf(typeOf[F]())
+	s.setFake(f.Name(), must(f.encode(f.Name(), reflect.ValueOf(state))))
+}
+
+func (s *Sandbox[E]) setFake(name, state string) {
+	others := without(s.World.lists["fakes"], func(each item) bool { return each.EntityType == name })
+	s.World.lists["fakes"] = append(others, item{EntityType: name, State: state})
+}
+
+// attempt runs Func to its end, and keeps the effects of its first calls, or of all for 0.
+func (s *Sandbox[E]) attempt(run *openTask, calls int) (rep *reply, err error) {
+	req := &request{item: item{EntityKey: s.key, Name: run.Name, Arguments: run.Arguments},
+		Type: "attempt", TaskID: run.id, Attempt: run.attempts + 1, Fakes: map[string]string{},
+		Now: s.now.Seconds(), UnixTime: s.now.Seconds()}
+	for _, each := range s.World.lists["fakes"] {
+		req.Fakes[each.EntityType] = each.State
+	}
+	replies := make(chan *reply) // Func may end its goroutine with runtime.Goexit.
+	go s.World.program.answer(context.Background(), req, func(rep *reply) { replies <- rep })
+	switch rep = <-replies; {
+	case rep.Mistake != "":
+		return nil, errors.New(rep.Mistake)
+	case calls > len(rep.Calls):
+		return nil, fmt.Errorf("task %s makes %d calls of fakes, so it cannot be cut off after %d",
+			run.Name, len(rep.Calls), calls)
+	}
+	run.attempts++
+	for _, call := range rep.Calls[:orDefault(calls, len(rep.Calls))] {
+		s.setFake(call.Fake, call.State)
+	}
+	return rep, nil
+}
+
 func (s *Sandbox[E]) find(declared AnyTask, index int) (*task, *openTask, error) {
+	return s.findAmong(s.tasks, "open", declared, index)
+}
+
+func (s *Sandbox[E]) findAmong(all []*openTask, adjective string, declared AnyTask,
+	index int) (*task, *openTask, error) {
 	t := s.World.program.taskOf(declared.erased().name, declared)
-	runs := without(s.tasks, func(each *openTask) bool { return each.Name != t.name })
+	runs := without(all, func(each *openTask) bool { return each.Name != t.name })
 	if index < 0 || index >= len(runs) {
-		return nil, nil, fmt.Errorf("task %s has %d open runs, so none has index %d",
-			t.name, len(runs), index)
+		return nil, nil, fmt.Errorf("task %s has %d %s runs, so none has index %d",
+			t.name, len(runs), adjective, index)
 	}
 	return t, runs[index], nil
 }

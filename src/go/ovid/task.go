@@ -2,6 +2,7 @@ package ovid
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -24,7 +25,7 @@ type Task[A, R any] struct {
 	Func func(context.Context, Attempt, A) (R, error)
 
 	// Fake stands in for Func in ovid sim and ovid explore, and draws one of its possible
-	// outcomes. It may be nil if R is None.
+	// outcomes. It may be nil if R is None, or if the task has Uses.
 	Fake func(*Rand, Attempt, A) (R, error)
 
 	// Attempts limits how many attempts may fail, time out or crash. GiveUpAfter limits the time
@@ -33,6 +34,10 @@ type Task[A, R any] struct {
 	// Attempts: 1 it may happen twice.
 	Attempts    int
 	GiveUpAfter time.Duration
+
+	// Uses lists the outside services that Func calls. Unless it is nil, tests run Func itself
+	// against their fakes, where it must be deterministic. An empty list suits a pure computation.
+	Uses []AnyOutside
 }
 
 // An Attempt is one execution of a task.
@@ -83,13 +88,14 @@ type task struct {
 	attempts       int
 	giveUpAfter    time.Duration
 	function, fake reflect.Value
+	uses           []AnyOutside
 	parameters     []field
 	result         *codec
 }
 
 func (t *Task[A, R]) erased() *task {
 	return &task{declared: t, name: t.Name, timeout: t.Timeout, concurrency: t.Concurrency,
-		attempts: t.Attempts, giveUpAfter: t.GiveUpAfter,
+		attempts: t.Attempts, giveUpAfter: t.GiveUpAfter, uses: t.Uses,
 		function: reflect.ValueOf(t.Func), fake: reflect.ValueOf(t.Fake)}
 }
 
@@ -122,6 +128,18 @@ func (p *program) addTask(t *task) error {
 	}
 	if t.giveUpAfter != 0 {
 		described["give_up_after"] = t.giveUpAfter.Seconds()
+	}
+	if t.uses != nil {
+		if !t.fake.IsNil() {
+			return fmt.Errorf("task %s has both Fake and Uses; keep one", t.name)
+		}
+		names := make([]string, len(t.uses))
+		for i, service := range t.uses {
+			if names[i], err = p.addFake(service); err != nil {
+				return fmt.Errorf("task %s: %w", t.name, err)
+			}
+		}
+		described["uses"] = names
 	}
 	p.describedTasks = append(p.describedTasks, described)
 	return nil
@@ -189,7 +207,7 @@ func (c *Context) continuation(method any, values ...reflect.Value) *continuatio
 	return &continuation{h.storedName, new(encoder).arguments(h.parameters[1:], values...)}
 }
 
-// runTask runs an attempt, or its fake.
+// runTask runs a real attempt, an attempt against fakes, or the task's own fake.
 func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 	t := p.tasks[req.Name]
 	if t == nil {
@@ -201,11 +219,21 @@ func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 	}
 	attempt := reflect.ValueOf(Attempt{req.TaskID, req.EntityKey, req.Attempt})
 	var out []reflect.Value
+	run := func(ctx context.Context) {
+		out = t.function.Call([]reflect.Value{reflect.ValueOf(ctx), attempt, args[0]})
+	}
 	switch {
 	case req.Type == "task":
 		ctx, cancel := context.WithTimeout(ctx, t.timeout)
 		defer cancel()
-		out = t.function.Call([]reflect.Value{reflect.ValueOf(ctx), attempt, args[0]})
+		run(context.WithValue(ctx, attemptKey{}, realAttempt{}))
+	case req.Type == "attempt" && t.uses == nil:
+		rep.Mistake = fmt.Sprintf("task %s has no Uses, so no test can run its Func", t.name)
+		return errors.New(rep.Mistake)
+	case req.Type == "attempt":
+		p.runWithFakes(ctx, t, req, rep, run)
+	case t.uses != nil:
+		return fmt.Errorf("testing task %s, which has Uses, %s", t.name, needsNewerBox)
 	case !t.fake.IsNil():
 		out = t.fake.Call([]reflect.Value{reflect.ValueOf(p.newRand(req, rep)), attempt, args[0]})
 	case t.result.Type == typeOf[None]():

@@ -41,7 +41,8 @@ const (
 	needsNewerBox = "needs Ovid 0.6.0 or later"
 )
 
-// An item is an entity, a call, a send, a timer or a task. Arguments, State and Result are JSON.
+// An item is an entity, a fake, a call of either, a send, a timer or a task. Arguments, State and
+// Result are JSON.
 type item struct {
 	EntityType   string   `json:"entity_type,omitempty"`
 	EntityKey    string   `json:"entity_key"`
@@ -55,6 +56,11 @@ type item struct {
 	Refusal      string   `json:"refusal,omitempty"`
 	SenderType   string   `json:"sender_type,omitempty"`
 	SenderKey    string   `json:"sender_key,omitempty"`
+
+	IdempotencyKey string `json:"idempotency_key,omitempty"`
+	Fake           string `json:"fake,omitempty"`
+	Request        string `json:"request,omitempty"`
+	Reply          string `json:"reply,omitempty"`
 }
 
 type request struct {
@@ -71,6 +77,7 @@ type request struct {
 	Choices  []uint32          `json:"choices"`
 	TaskID   string            `json:"task_id"`
 	Attempt  int               `json:"attempt"`
+	Fakes    map[string]string `json:"fakes"`
 	Check    int               `json:"check"`
 	World    map[string][]item `json:"world"`
 	Caller   int               `json:"caller"`
@@ -80,23 +87,31 @@ type request struct {
 type reply struct {
 	ID uint64 `json:"id"`
 	effects
-	Result    string    `json:"result,omitempty"`
-	Refusal   *Refused  `json:"refusal,omitempty"`
-	NotYet    *string   `json:"not_yet,omitempty"`
-	Invalid   string    `json:"invalid,omitempty"`
-	Error     string    `json:"error,omitempty"`
-	Traceback string    `json:"traceback,omitempty"`
-	Log       []logLine `json:"log,omitempty"`
-	UsedTime  bool      `json:"used_time,omitempty"`
-	Choices   []uint32  `json:"choices,omitempty"`
-	Holds     bool      `json:"holds,omitempty"`
-	GoalHolds bool      `json:"goal_holds,omitempty"`
-	Read      []string  `json:"read,omitempty"`
-	Calls     []item    `json:"calls,omitempty"`
+	Result    string      `json:"result,omitempty"`
+	Refusal   *Refused    `json:"refusal,omitempty"`
+	NotYet    *string     `json:"not_yet,omitempty"`
+	Invalid   string      `json:"invalid,omitempty"`
+	Error     string      `json:"error,omitempty"`
+	Traceback string      `json:"traceback,omitempty"`
+	Log       []logLine   `json:"log,omitempty"`
+	UsedTime  bool        `json:"used_time,omitempty"`
+	Choices   []uint32    `json:"choices,omitempty"`
+	Holds     bool        `json:"holds,omitempty"`
+	GoalHolds bool        `json:"goal_holds,omitempty"`
+	Read      []string    `json:"read,omitempty"`
+	CallsRead []callsRead `json:"calls_read,omitempty"`
+	Calls     []item      `json:"calls,omitempty"`
+	Mistake   string      `json:"mistake,omitempty"`
 
 	Unstorable  string   `json:"unstorable,omitempty"`
 	RetryAfter  *float64 `json:"retry_after,omitempty"`
 	hasReturned bool     // A task has done its work, so any later failure is one of its result.
+}
+
+type callsRead struct {
+	EntityType string `json:"entity_type"`
+	Method     string `json:"method"`
+	Refused    bool   `json:"refused"`
 }
 
 type effects struct {
@@ -166,10 +181,11 @@ func exitOnHangup() {
 
 type worker struct {
 	*program
-	invalid error // why there is no program
-	socket  *os.File
-	lines   *bufio.Reader
-	running runningAttempts
+	invalid  error // why there is no program
+	socket   *os.File
+	lines    *bufio.Reader
+	running  runningAttempts
+	confined sync.Once
 }
 
 // runningAttempts has the contexts of the attempts that have not replied yet.
@@ -220,6 +236,9 @@ func (w *worker) serve() {
 		line, err := w.lines.ReadBytes('\n')
 		if err == nil {
 			err = json.Unmarshal(line, req)
+		}
+		if req.Type == "attempt" {
+			w.confined.Do(confine)
 		}
 		switch {
 		case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
@@ -288,14 +307,7 @@ func (w *worker) write(id uint64, message any) {
 	_, _ = w.socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
 }
 
-func (p *program) supports(feature string) bool {
-	for _, each := range p.features {
-		if each == feature {
-			return true
-		}
-	}
-	return false
-}
+func (p *program) supports(feature string) bool { return contains(p.features, feature) }
 
 func (p *program) hello(req *request) object {
 	p.features = req.Features
@@ -314,9 +326,14 @@ func (p *program) hello(req *request) object {
 		checks = append(checks,
 			object{"name": c.name, "kind": c.kind, "further_calls": c.furtherCalls})
 	}
+	var constants []float64
+	if req.Role == "handlers" {
+		constants = p.constants()
+	}
 	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
-		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true}
+		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true,
+		"constants": constants}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.
@@ -331,6 +348,9 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 		if value := recover(); !returned {
 			rep.Error, rep.Traceback = fmt.Sprintf("panic: a value of type %T", value), traceback()
 			rep.describePanic(value)
+			if m, ok := value.(mistake); ok && req.Type == "attempt" {
+				rep.Mistake = orDefault(rep.Mistake, m.Error())
+			}
 		}
 	}()
 	var refusal Refused
@@ -339,7 +359,8 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	case err == nil:
 	case rep.hasReturned: // The error is a marshaler's, and may wrap anything.
 		rep.Error = err.Error()
-	case (req.Type == "task" || req.Type == "fake") && errors.As(err, &retry):
+	case (req.Type == "task" || req.Type == "fake" || req.Type == "attempt") &&
+		errors.As(err, &retry):
 		seconds := retry.delay.Seconds()
 		rep.RetryAfter = &seconds
 		rep.Error = orDefault(err.Error(), "an error without a message")
@@ -384,7 +405,8 @@ func (p *program) adapt(rep *reply) {
 			rep.Error = "parking a task for its unstorable result " + needsNewerBox + ": " + rep.Error
 		}
 	}
-	for _, text := range []*string{&rep.Error, &rep.Traceback, &rep.Invalid, &rep.Unstorable} {
+	for _, text := range []*string{&rep.Error, &rep.Traceback, &rep.Invalid, &rep.Unstorable,
+		&rep.Mistake} {
 		*text = truncated(*text, textBytesMax)
 	}
 	if rep.Refusal != nil && len(*rep.Refusal) > jsonBytesMax {
@@ -414,14 +436,15 @@ func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err e
 		if problem := p.checkArguments(req); problem != nil {
 			rep.Error = problem.Error()
 		}
-	case "task", "fake":
+	case "task", "fake", "attempt":
 		err = p.runTask(ctx, req, rep)
 	case "check":
-		err = p.Checks[req.Check].run(&World{p, req.World, &rep.Read}, rep)
+		err = p.Checks[req.Check].run(&World{p, req.World, rep}, rep)
 	case "workload":
-		caller := Caller{ID: req.Caller, Round: req.Round, Rand: p.newRand(req, rep), program: p}
+		caller := Caller{ID: req.Caller, Round: req.Round, Rand: p.newRand(req, rep),
+			round: &round{program: p}}
 		p.Workload(&caller)
-		rep.Calls = caller.calls
+		rep.Calls = caller.round.calls
 	case "ping":
 	default:
 		err = fmt.Errorf("unknown request type %q", req.Type)

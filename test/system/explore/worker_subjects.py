@@ -197,3 +197,68 @@ ovid.serve(import.meta.url, { entities: { Box }, tasks: { work }, checks, worklo
 """
 
 PROGRAMS = {"go": _GO, "js": _JS}
+
+# The bank charges once for each key. The variable CASE selects a mistake of the task.
+GO_BILLING = """
+package main
+
+import (
+    "context"
+    "errors"
+    "fmt"
+    "os"
+    "os/exec"
+    "syscall"
+    "time"
+
+    "example.com/shop/ovid"
+)
+
+type Bank interface{ Charge(context.Context, string) error }
+
+type FakeBank struct {
+    ovid.Fake
+    Keys map[string]bool
+}
+
+func (b *FakeBank) Charge(_ context.Context, key string) error { b.Keys[key] = true; return nil }
+
+var bank = &ovid.Outside[Bank]{Real: func() (Bank, error) { panic("real") }, Fake: &FakeBank{}}
+
+var charge = &ovid.Task[ovid.None, ovid.None]{
+    Name: "charge", Timeout: time.Second, Uses: []ovid.AnyOutside{bank},
+    Func: func(ctx context.Context, attempt ovid.Attempt, none ovid.None) (ovid.None, error) {
+        key := attempt.TaskID
+        switch os.Getenv("CASE") {
+        case "twice":
+            key += fmt.Sprint("#", attempt.Number)
+        case "clock":
+            key += fmt.Sprint(time.Now().UnixNano())
+        case "socket":
+            _, _ = syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+        case "process":
+            _ = exec.Command("true").Run()
+        }
+        return none, ovid.Do(ctx, bank, Bank.Charge, key)
+    }}
+
+type Bill struct{}
+
+func (*Bill) Pay(ctx *ovid.Context, none ovid.None) error {
+    ovid.Run(ctx, charge, none)
+    return nil
+}
+
+func chargedOnce(w *ovid.World) error {
+    if len(ovid.FakeState[FakeBank](w).Keys) > len(ovid.Calls(w, (*Bill).Pay)) {
+        return errors.New("a double charge")
+    }
+    return nil
+}
+
+func main() {
+    (&ovid.App{Entities: []ovid.Entity{{Type: Bill{}, Public: []any{(*Bill).Pay}}},
+        Tasks: []ovid.AnyTask{charge}, Checks: []ovid.Check{ovid.Invariant("once", chargedOnce)},
+    }).Main()
+}
+"""

@@ -9,7 +9,7 @@ import ovid
 import pytest
 import support
 from stepper_test import ask, serving
-from worker_subjects import PROGRAMS
+from worker_subjects import GO_BILLING, PROGRAMS
 
 SHOP = support.ROOT / "examples/shop"
 HEAD = 'name = "s"\nboxes.a = "127.0.0.1:5401"\n'
@@ -95,6 +95,19 @@ def test_the_race_of_the_tutorial_is_found_recorded_and_replayed(language, tmp_p
     assert (tmp_path / "race.ovr").stat().st_size > 0
     replayed = result_of(file, ("explore",), "--replay", found["schedule"])
     assert replayed["violation"] == found["violation"]
+
+
+def test_the_body_of_a_go_task_runs_against_a_fake(language, tmp_path):
+    if language.name != "go":
+        pytest.skip("the subject is in Go")
+    file = service_of(tmp_path, bills=language.program("billing", GO_BILLING))
+    search = (*SEARCH, "--calls", "2")
+    assert result_of(file, search)["search"]["complete"]
+    found = result_of(file, search, case="twice")
+    assert "a double charge" in found["violation"] and "Charge(" in found["report"]
+    assert "charge is not deterministic" in result_of(file, search, case="clock")["violation"]
+    for case in "socket", "process":
+        assert "opened a socket or started" in result_of(file, search, case=case)["violation"]
 
 
 def test_checks_that_hold_are_named_and_see_the_whole_world(run):
