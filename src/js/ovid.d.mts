@@ -2,6 +2,7 @@
 
 declare const valueType: unique symbol;
 declare const signatureType: unique symbol;
+declare const outsideType: unique symbol;
 
 // This merges with the full declaration, if the project has the types of Node.js or of the DOM.
 declare global {
@@ -105,10 +106,59 @@ export interface Attempt {
    * up, or has ended in another way. The property is not enumerable, so `{ ...attempt }` lacks it.
    */
   readonly signal: AbortSignal;
+  /** Waits, and gives true, or false as soon as `signal` aborts. In a test it takes no time. */
+  readonly sleep: (seconds: number) => Promise<boolean>;
 }
 
+/**
+ * Stands in for an outside service in tests. Its fields are JSON with defaults, like an entity's.
+ * Its methods may be async, and may throw. What they write stays, even if they or the task throw.
+ */
+export abstract class Fake {
+  /** Elapsed seconds on the clock of the test. */
+  get now(): number;
+  /** Seconds since 1970. */
+  get unixTime(): number;
+  get random(): Random;
+}
+
+/** The result of `outside`. It has the members of the real object. */
+export type Outside<Real = unknown> = Real & { readonly [outsideType]: true };
+
+type Created<Real> = Real extends () => infer Made ? Awaited<Made> : Real;
+type FakeMethod<Method, Sync> = Method extends (...args: infer Args) => infer Result
+  ? Sync extends true
+    ? (...args: Args) => Result
+    : [Result] extends [PromiseLike<infer Value>]
+      ? (...args: Args) => Value | Promise<Value>
+      : unknown extends Result
+        ? (...args: Args) => unknown
+        : "the real method returns no promise; pass sync: true"
+  : unknown;
+/** A fake may lack methods of the real object, but those that it has must fit. */
+type FakeOf<Real, Sync> = string extends keyof Real
+  ? Fake
+  : Fake & {
+      [K in Exclude<keyof Real, keyof Fake>]?: FakeMethod<Real[K], Sync>;
+    };
+
+/**
+ * Declares an outside service for tasks: `ovid.outside(payments, { fake: FakeBank })`.
+ *
+ * On a box, the result stands for `real`. If that is a function, it creates the object, once for
+ * each process, and may be async. Tests call the fake, and never touch `real`.
+ */
+export function outside<Real extends object, Sync extends boolean = false>(
+  real: Real,
+  options: {
+    readonly fake: new () => FakeOf<Created<Real>, NoInference<Sync>>;
+    /** With it, a call in a test returns what the fake returns. Without it, that is a promise. */
+    readonly sync?: Sync;
+  },
+): Outside<Created<Real>>;
+
 type NoInference<T> = [T][T extends unknown ? 0 : never];
-type Fake<Args extends unknown[], Result> =
+type FakeResults<Args extends unknown[], Result> =
   | readonly (Result | Refused)[]
   | ((attempt: Attempt, ...args: Args) => Result | Refused | Generator<Result | Refused>);
 
@@ -132,10 +182,19 @@ export interface Task<Args extends unknown[] = any, Result = unknown> {
 
 /** Declares a task, which runs in a separate process and may use the network. */
 export function task<Args extends unknown[], Result>(
-  definition: Task<Args, Result> & {
-    /** For `sim` and `explore`: the possible results, or a function that returns or yields them. */
-    readonly fake?: NoInference<Fake<Args, Result>>;
-  },
+  definition: Task<Args, Result> &
+    (
+      | {
+          /** For tests: the possible results, or a function that returns or yields them. */
+          readonly fake?: NoInference<FakeResults<Args, Result>>;
+          readonly uses?: undefined;
+        }
+      | {
+          /** Tests run the body itself, against the fakes of these services. It may be empty. */
+          readonly uses: readonly Outside[];
+          readonly fake?: undefined;
+        }
+    ),
 ): Task<Args, Result>;
 
 type Handler = (...args: any[]) => unknown;
@@ -227,7 +286,9 @@ export interface World {
   entities<C extends EntityClass>(type: C): Readonly<InstanceType<C>>[];
   /** One entity, which has the defaults if it does not exist. */
   entity<C extends EntityClass>(type: C, key: string): Readonly<InstanceType<C>>;
-  /** The calls of a public method that have returned. */
+  /** The fake of an outside service, which has the defaults before its first call. */
+  outside<F extends Fake>(type: new () => F): Readonly<F>;
+  /** The calls of a public method that have returned, except older ones that no longer fit it. */
   callsTo<C extends EntityClass, K extends Declared<C, "public">>(
     type: C,
     method: K,
@@ -283,7 +344,11 @@ export interface Caller {
   /** Returns a word that occurs only once in the run. */
   unique(): string;
   /** Adds a call to this round: `caller.call(Stock, "tea").add(1)`. */
-  call<C extends EntityClass>(type: C, key: string): Stub<C, Declared<C, "public" | "query">>;
+  call<C extends EntityClass>(
+    type: C,
+    key: string,
+    options?: { readonly idempotencyKey?: string },
+  ): Stub<C, Declared<C, "public" | "query">>;
 }
 
 /** A class whose methods agree with its `api`. */
@@ -311,7 +376,14 @@ export function serve<Entities extends Record<string, EntityClass>>(
   application: Application<Entities>,
 ): void;
 
-/** One entity without a service, for unit tests. It records sends and tasks, and runs neither. */
+interface AttemptOptions {
+  /** Chooses among several runs of the task; 0, the oldest, by default. */
+  readonly index?: number;
+  /** Cuts the attempt off after this many calls of fakes. It then has no result. */
+  readonly stopAfter?: number;
+}
+
+/** One entity without a service, for unit tests. It records sends, and runs tasks on request. */
 export class Sandbox<C extends EntityClass> {
   constructor(type: C, key: string, fields?: Partial<Fields<C>>);
   /** Runs any handler as one step: `order.call.place("tea", 450)`. */
@@ -333,4 +405,22 @@ export class Sandbox<C extends EntityClass> {
   ): void;
   /** Ends an open run of a task with limits, as if its last attempt had failed with `error`. */
   giveUp(task: Task, error?: string | Error, index?: number): void;
+  /**
+   * Runs the body of an open task against its fakes. Its result or its refusal ends the task as in
+   * `finish`, and is returned. With any other error of the body the promise rejects, and the task
+   * stays open unless that was the last of its `attempts`.
+   */
+  attempt<Result>(
+    task: Task<any, Result>,
+    options?: { readonly index?: number },
+  ): Promise<Result | Refused>;
+  /** If the attempt is `lost` or cut off, its result or its error is dropped. */
+  attempt(task: Task, options: AttemptOptions & { readonly lost?: boolean }): Promise<unknown>;
+  /** Runs the body of a task that has ended or was cancelled. Only the fakes notice it. */
+  lateAttempt(task: Task, options?: AttemptOptions): Promise<void>;
+  /** Returns a read-only copy of one of this sandbox's fakes, after it has set any `fields`. */
+  outside<F extends Fake>(
+    type: new () => F,
+    fields?: Partial<Omit<F, keyof Fake | KeysOf<F, Handler>>>,
+  ): Readonly<F>;
 }

@@ -1,14 +1,14 @@
 // Ovid's entities for Node.js 18 and later. ovid.d.mts documents the API, and the manual's page
 // "The worker protocol" what this file exchanges with Ovid.
 
-import { createHook } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { existsSync, fstatSync, readFileSync, readSync, realpathSync, writeSync } from "node:fs";
-import { builtinModules, createRequire } from "node:module";
-import { Socket } from "node:net";
+import { builtinModules, createRequire, syncBuiltinESMExports } from "node:module";
+import { Server, Socket } from "node:net";
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
 import { StringDecoder } from "node:string_decoder";
-import { setImmediate } from "node:timers/promises";
+import { setImmediate, setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 
@@ -17,10 +17,16 @@ const DESCRIPTOR = 3;
 const LINE_BYTES_MAX = 64 * 2 ** 20;
 const RESULT_BYTES_MAX = 2 ** 20;
 const KEY_BYTES_MAX = 1024;
+const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 const ERROR_LENGTH_MAX = 4096;
 const TRACEBACK_LENGTH_MAX = 16384;
 const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
+const FAKE_CALLS_MAX = 1000;
+const FAKE_CALL_TEXT_LENGTH_MAX = 200;
+const FAKED_ATTEMPT_SECONDS_MAX = 8; // Ovid kills a worker that has not replied within 10 s.
+const CONSTANTS_MAX = 200;
+const SCANNED_LENGTH_MAX = 2 ** 19; // This bounds the time that the search for constants takes.
 const READS_PER_TURN = 64;
 const LEVELS = ["debug", "info", "warning", "error"];
 
@@ -86,7 +92,7 @@ function checkDelay(seconds) {
   fail(`the delay is ${show(seconds)}; expected 0 seconds to 100 years`, RangeError);
 }
 
-/** The first arguments of tasks. They can be stored, without their hidden `signal`. */
+/** The first arguments of tasks. They can be stored, without their hidden `signal` and `sleep`. */
 const attemptArguments = new WeakSet();
 
 function quote(text, path) {
@@ -120,7 +126,7 @@ function encode(value, path, count = undefined, ancestors = []) {
         return `${quote(key, path)}:${encode(item, `${path}.${key}`, count, inner)}`;
       });
   const all = Reflect.ownKeys(value);
-  if (all.length > items.length + (isArray || attemptArguments.has(value) ? 1 : 0)) {
+  if (all.length > items.length + (isArray ? 1 : attemptArguments.has(value) ? 2 : 0)) {
     const lost = isArray ? all.at(-1) : all.find((key) => !keys.includes(key));
     fail(`${path} has the property ${String(lost)}, which JSON cannot store`, Unstorable);
   }
@@ -258,13 +264,18 @@ export const query = (...parameters) => new Signature("query", parameters, json)
 
 class Task {
   constructor({ run, timeout, fake, concurrency = 256, storedAs, ...more }) {
-    const { attempts, giveUpAfter, ...others } = more;
+    const { attempts, giveUpAfter, uses, ...others } = more;
     rejectOptions(others, "ovid.task");
     if (typeof run !== "function") fail("a task needs a function `run`");
     if (!Number.isFinite(timeout) || timeout <= 0) fail("a task needs a `timeout` in seconds");
     if (fake !== undefined && typeof fake !== "function" && !Array.isArray(fake)) {
       fail(`fake is ${show(fake)}; expected an array of results, or a function`);
     }
+    if (uses !== undefined && !(Array.isArray(uses) && uses.every((each) => services.has(each)))) {
+      fail("uses expects an array of results of ovid.outside, as in uses: [bank]");
+    }
+    if (uses && fake) fail("a task cannot have both `fake` and `uses`");
+    this.uses = uses && [...uses];
     const isCount = Number.isInteger(attempts) && attempts >= 1 && attempts < 2 ** 32;
     if (attempts !== undefined && !isCount) {
       fail(`attempts is ${show(attempts)}; expected an integer from 1 to 2 ** 32 - 1`, RangeError);
@@ -287,6 +298,12 @@ function checkKey(key) {
     typeof key === "string" && /^[^\p{Cc}\p{Cs}\u2028\u2029\ufffe\uffff]+$/u.test(key);
   if (isPrintable && Buffer.byteLength(key) <= KEY_BYTES_MAX) return key;
   fail(`invalid key ${show(key)}; expected 1 to 1,024 bytes of text without control characters`);
+}
+
+function checkIdempotencyKey(key, method) {
+  if (method.access === "query") fail(`the query ${method.label} takes no idempotency key`);
+  if (typeof key === "string" && key && Buffer.byteLength(key) <= IDEMPOTENCY_KEY_BYTES_MAX) return;
+  fail(`invalid idempotency key ${show(key)}; expected 1 to 255 bytes of text`);
 }
 
 function synchronous(label, result) {
@@ -500,10 +517,13 @@ function inThePast(action) {
     construct: (_, args, derived) => Reflect.construct(real, args.length ? args : [0], derived),
     get: (_, name) => (name === "now" ? () => 0 : real[name]),
   });
+  const restore = () => (globalThis.Date = real);
+  let result;
   try {
-    return action();
+    result = action();
+    return result instanceof Promise ? result.finally(restore) : result;
   } finally {
-    globalThis.Date = real;
+    if (!(result instanceof Promise)) restore();
   }
 }
 
@@ -514,49 +534,41 @@ function privateFieldOf(Class) {
   return declared?.find((name) => source.includes(`this.${name}`));
 }
 
-/** What is known about a subclass of Entity. */
-class EntityType {
-  constructor(Class) {
-    if (!(Class?.prototype instanceof Entity)) fail(`${show(Class)} is not a subclass of Entity`);
+/** Returns a class and the classes that it extends, up to but without `Base`. */
+const lineage = (Class, Base) =>
+  Class === Base ? [] : [Class, ...lineage(Object.getPrototypeOf(Class), Base)];
+
+function checkSubclass(Class, Base) {
+  if (Class?.prototype instanceof Base) return;
+  fail(`${show(Class)} is not a subclass of ${Base.name}`);
+}
+
+/** The fields of a subclass of Entity or Fake, and the bodies of its methods by name. */
+class StoredType {
+  bodies = new Map();
+
+  constructor(Class, Base) {
+    checkSubclass(Class, Base);
     this.Class = Class;
-    const description = own(Class, "description");
-    if (typeof description === "string") this.description = description;
-    const bodies = new Map();
-    for (let each = Class; each !== Entity; each = Object.getPrototypeOf(each)) {
+    for (const each of lineage(Class, Base)) {
       const hidden = privateFieldOf(each);
       if (hidden) fail(`${Class.name}.${hidden} is a private field, which JSON cannot store`);
       const members = Object.getOwnPropertyDescriptors(each.prototype);
       for (const [name, { value }] of Object.entries(members)) {
-        const isHandler = typeof value === "function" && name !== "constructor" && name[0] !== "_";
-        if (isHandler && !bodies.has(name)) bodies.set(name, value);
+        const isMethod = typeof value === "function" && name !== "constructor" && name[0] !== "_";
+        if (isMethod && !this.bodies.has(name)) this.bodies.set(name, value);
       }
     }
-    for (const [name, signature] of Object.entries(Class.api ?? {})) {
-      if (bodies.has(name) && signature instanceof Signature) continue;
-      fail(`${Class.name}.api.${name} must be ovid.public() or ovid.query(), for a method`);
-    }
-    this.methods = [...bodies].map(([name, body]) => new Method(this, name, body));
-    this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
-
     const defaults = new Class();
     this.fields = Object.keys(defaults)
       .map((name) => ({ name, storedName: this.storedNameOf(name) ?? name }))
       .sort((a, b) => (a.storedName < b.storedName ? -1 : 1));
     this.storedFields = byStoredName(this.fields, `fields of ${Class.name}`);
-    const hiding = this.fields.find(({ name }) => RESERVED.includes(name));
-    if (hiding) fail(`the field ${Class.name}.${hiding.name} hides a member of Entity; rename it`);
     this.encode(defaults);
   }
 
   storedNameOf(property) {
     return own(this.Class.storedNames ?? {}, property);
-  }
-
-  /** Returns an object with a function for each handler, which calls `action(method, args)`. */
-  stub(action) {
-    const stub = {};
-    for (const method of this.methods) stub[method.property] = (...args) => action(method, args);
-    return stub;
   }
 
   encode(entity) {
@@ -584,7 +596,8 @@ class EntityType {
     }
     const unknown = Object.keys(values).find((name) => !this.storedFields.has(name));
     if (unknown !== undefined) {
-      fail(`${Class.name} lacks the stored field ${unknown}; use storedNames or upgradeState`);
+      const hint = this instanceof EntityType ? "storedNames or upgradeState" : "storedNames";
+      fail(`${Class.name} lacks the stored field ${unknown}; use ${hint}`);
     }
     const entity = new Class();
     for (const { name, storedName } of this.fields) {
@@ -593,6 +606,30 @@ class EntityType {
     }
     steps.set(entity, step);
     return entity;
+  }
+}
+
+/** What is known about a subclass of Entity. */
+class EntityType extends StoredType {
+  constructor(Class) {
+    super(Class, Entity);
+    const description = own(Class, "description");
+    if (typeof description === "string") this.description = description;
+    for (const [name, signature] of Object.entries(Class.api ?? {})) {
+      if (this.bodies.has(name) && signature instanceof Signature) continue;
+      fail(`${Class.name}.api.${name} must be ovid.public() or ovid.query(), for a method`);
+    }
+    this.methods = [...this.bodies].map(([name, body]) => new Method(this, name, body));
+    this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
+    const hiding = this.fields.find(({ name }) => RESERVED.includes(name));
+    if (hiding) fail(`the field ${Class.name}.${hiding.name} hides a member of Entity; rename it`);
+  }
+
+  /** Returns an object with a function for each handler, which calls `action(method, args)`. */
+  stub(action) {
+    const stub = {};
+    for (const method of this.methods) stub[method.property] = (...args) => action(method, args);
+    return stub;
   }
 }
 
@@ -610,34 +647,54 @@ export const sometimes = (holds) => ({ kind: "sometimes", holds, isCondition: tr
 export const constraint = (holds) => ({ kind: "constraint", holds, isCondition: true });
 export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCondition: true });
 
-/** What a check sees. It adds the name of each list that it uses to `read`. */
-function worldOf(application, lists, read) {
-  const select = (list, Class) => {
-    read.add(list);
-    const name = Class && application.storedNameOf(Class);
-    return (lists[list] ?? []).filter((item) => !Class || item.entity_type === name);
+/**
+ * What a check sees. It adds the name of each list that it uses to `read`, and each kind of call
+ * to `callsRead`.
+ */
+function worldOf(application, lists, read, callsRead) {
+  const list = (name) => {
+    read.add(name);
+    return lists[name] ?? [];
+  };
+  const select = (name, Class) => {
+    const type = Class && application.storedNameOf(Class);
+    return list(name).filter((item) => !Class || item.entity_type === type);
   };
   const entityOf = (Class, item) =>
     Object.freeze(typeOf(Class).decode(new Step(item.entity_key), application.stored(item)));
-  const invocations = (list, Class, name) => {
-    const methods = Class && typeOf(Class).methods;
-    const wanted = name && methods.find((each) => each.property === name);
-    if (name && !wanted) fail(`${Class.name} has no handler ${name}`);
-    if (list === "calls" && wanted?.access !== "public") fail("callsTo expects a public method");
-    return select(list, Class)
-      .map((item) => [item, application.methodOf(item)])
-      .filter(([, method]) => !wanted || method === wanted)
-      .map(([item, method]) => ({
-        type: method.type.Class,
-        key: item.entity_key,
-        method: method.property,
-        args: method.decodeArguments(item.arguments),
-        ...("result" in item && { result: decode(item.result) }),
-        ...("refusal" in item && { reason: item.refusal }),
-        ...(item.sender_type && {
-          sender: `${application.entities.get(item.sender_type).name}/${item.sender_key}`,
-        }),
-      }));
+  const methodOf = (Class, name) =>
+    typeOf(Class).methods.find((each) => each.property === name) ??
+    fail(`${Class.name} has no handler ${name}`);
+  const invocationOf = (item) => {
+    const method = application.methodOf(item);
+    const senderType = application.entities.get(item.sender_type)?.name ?? item.sender_type;
+    return {
+      type: method.type.Class,
+      key: item.entity_key,
+      method: method.property,
+      args: method.decodeArguments(item.arguments),
+      ...("result" in item && { result: decode(item.result) }),
+      ...("refusal" in item && { reason: item.refusal }),
+      ...(senderType && { sender: `${senderType}/${item.sender_key}` }),
+    };
+  };
+  const pending = (listName, Class, name) => {
+    const wanted = name && methodOf(Class, name).storedName;
+    return select(listName, Class)
+      .filter((item) => !wanted || item.method === wanted)
+      .map(invocationOf);
+  };
+  const calls = (refused, Class, name) => {
+    const { access, storedName: method } = name ? methodOf(Class, name) : {};
+    if (access !== "public") fail("callsTo expects a public method");
+    const reading = { entity_type: application.storedNameOf(Class), method, refused };
+    callsRead.set(JSON.stringify(reading), reading);
+    return (
+      select("calls", Class)
+        .filter((item) => item.method === method && (refused ? "refusal" : "result") in item)
+        // The arguments of a call to earlier code may not fit any more.
+        .flatMap((item) => unlessThrown(() => invocationOf(item)) ?? [])
+    );
   };
   return {
     entities: (Class) => select("entities", Class).map((item) => entityOf(Class, item)),
@@ -645,11 +702,15 @@ function worldOf(application, lists, read) {
       const item = select("entities", Class).find((each) => each.entity_key === key);
       return entityOf(Class, item ?? { entity_key: checkKey(key) });
     },
-    callsTo: (Class, name) => invocations("calls", Class, name).filter((each) => "result" in each),
-    refusalsOf: (Class, name) =>
-      invocations("calls", Class, name).filter((each) => "reason" in each),
-    messages: (Class, name) => invocations("messages", Class, name),
-    timers: (Class, name) => invocations("timers", Class, name),
+    outside(Class) {
+      const type = fakeTypeOf(Class);
+      const item = list("fakes").find((each) => each.entity_type === Class.name);
+      return frozen(type.decode(new Step(), item ?? {}));
+    },
+    callsTo: (Class, name) => calls(false, Class, name),
+    refusalsOf: (Class, name) => calls(true, Class, name),
+    messages: (Class, name) => pending("messages", Class, name),
+    timers: (Class, name) => pending("timers", Class, name),
     tasks: (task) =>
       select("tasks")
         .filter((item) => !task || item.name === application.storedNameOf(task))
@@ -684,12 +745,18 @@ const refusalOrFailure = (error) =>
 class Attempt {
   #controller = new AbortController();
   #timer;
+  wait = (seconds) => this.#wait(seconds * 1000); // An attempt against fakes replaces this.
 
   constructor(task, request) {
     const { task_id: id, attempt, entity_key: key, timeout = task.timeout } = request;
     const first = { id, attempt, key, timeout };
-    // The signal is hidden, so that a copy of the argument is still JSON.
+    const sleep = (seconds) => {
+      checkDelay(seconds);
+      return this.wait(seconds);
+    };
+    // These are hidden, so that a copy of the argument is still JSON.
     Object.defineProperty(first, "signal", { value: this.#controller.signal });
+    Object.defineProperty(first, "sleep", { value: sleep });
     attemptArguments.add(first);
     const args = [first, ...JSON.parse(request.arguments)];
     Object.assign(this, { task, id, timeout, args });
@@ -705,6 +772,16 @@ class Attempt {
     this.#abort("the task was cancelled", "AbortError");
   }
 
+  async #wait(ms) {
+    const { signal } = this.#controller;
+    try {
+      for (; ms > TIMER_MS_MAX; ms -= TIMER_MS_MAX) await delay(TIMER_MS_MAX, true, { signal });
+      return await delay(ms, true, { signal });
+    } catch {
+      return false;
+    }
+  }
+
   #abort(message, name) {
     this.#controller.abort(new DOMException(message, name));
   }
@@ -716,6 +793,396 @@ class Attempt {
 
   #expire() {
     this.#abort(`the attempt has timed out after ${this.timeout} s`, "TimeoutError");
+  }
+}
+
+export class Fake {
+  get now() {
+    return readClock(called(this, "now"), "now");
+  }
+
+  get unixTime() {
+    return readClock(called(this, "unixTime"), "unixTime");
+  }
+
+  get random() {
+    return steps.get(called(this, "random")).random;
+  }
+}
+
+function called(fake, action) {
+  if (steps.get(fake)?.isOpen) return fake;
+  fail(`a fake can use ${action} only while a task calls it`);
+}
+
+const fakeTypes = new WeakMap();
+
+function fakeTypeOf(Class) {
+  if (!fakeTypes.has(Class)) fakeTypes.set(Class, new StoredType(Class, Fake));
+  return fakeTypes.get(Class);
+}
+
+function frozen(value) {
+  if (isObject(value)) Object.values(value).forEach(frozen);
+  return Object.freeze(value);
+}
+
+/** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
+const tested = new AsyncLocalStorage();
+/** This has the Service of each result of `outside`. */
+const services = new WeakMap();
+/** Only a box's process for tasks may touch real services. */
+let runsRealTasks = false;
+
+/** An outside service: its real object, or the function that creates that, and its fake. */
+class Service {
+  #create;
+  #creation;
+  #real;
+
+  constructor(real, { fake, sync = false, ...others } = {}) {
+    rejectOptions(others, "ovid.outside");
+    if (typeof real === "function") this.#create = real;
+    else if (isObject(real)) this.#real = real;
+    else fail(`outside expects an object, or a function that creates one, not ${show(real)}`);
+    if (!(fake?.prototype instanceof Fake && fake.name)) {
+      fail(`fake is ${show(fake)}; expected a subclass of ovid.Fake that has a name`);
+    }
+    Object.assign(this, { Class: fake, name: fake.name, isSync: sync });
+  }
+
+  /** Returns a promise while the real object is being created. A failure is not remembered. */
+  prepare() {
+    if (this.#real || this.#creation) return this.#creation;
+    const keep = (real) => {
+      if (Object(real) === real) this.#real = real;
+      else fail(`the real service of ${this.name} is ${show(real)}; expected an object`);
+    };
+    const made = this.#create.call(undefined);
+    if (!(made instanceof Promise)) return keep(made);
+    return (this.#creation = made.then(keep).finally(() => (this.#creation = undefined)));
+  }
+
+  get real() {
+    if (!runsRealTasks) {
+      fail(`only the body of a task can use the outside service of ${this.name}`);
+    }
+    const creation = this.prepare();
+    if (creation) fail(`the real service of ${this.name} is not ready; list it in the task's uses`);
+    return this.#real;
+  }
+}
+
+export function outside(real, options) {
+  const service = new Service(real, options);
+  const get = (_, name) => {
+    // `await` and console.log look for such properties in any object.
+    const isProbe = name === "then" || (typeof name === "symbol" && !runsRealTasks);
+    if (isProbe) return undefined;
+    const attempt = tested.getStore()?.attempt;
+    if (attempt) return attempt.methodOf(service, name);
+    const { real } = service;
+    const value = real[name];
+    if (typeof value !== "function") return value;
+    // A method with private fields needs the real object as its `this`.
+    return new Proxy(value, { apply: (method, _, args) => Reflect.apply(method, real, args) });
+  };
+  const set = (_, name, value) => {
+    const attempt = tested.getStore()?.attempt;
+    if (!attempt) return Reflect.set(service.real, name, value);
+    throw attempt.reject(
+      `has assigned to ${service.name}.${String(name)}; a fake has only methods`,
+    );
+  };
+  const has = (_, name) => name in (tested.getStore() ? service.Class.prototype : service.real);
+  const getPrototypeOf = () => (runsRealTasks ? Object.getPrototypeOf(service.real) : null);
+  const proxy = new Proxy({}, { get, set, has, getPrototypeOf });
+  services.set(proxy, service);
+  return proxy;
+}
+
+const never = () => new Promise(() => {});
+const ignore = () => {};
+let hasGuards = false;
+
+/**
+ * Keeps the bodies of tasks under test from the network and from other processes. An attempt that
+ * tries has made a mistake, and gets no answer. All other code of the process is not affected.
+ */
+function installGuards() {
+  if (hasGuards) return;
+  hasGuards = true;
+  const guard = (owner, names, deed, instead = (self) => self, isHarmless = ignore) => {
+    for (const name of names.filter((each) => typeof owner?.[each] === "function")) {
+      const apply = (original, self, args) => {
+        const attempt = tested.getStore()?.attempt;
+        if (!attempt || isHarmless(self)) return Reflect.apply(original, self, args);
+        const hint = "in a test it can reach only the fakes of the services in its uses";
+        return instead(self, attempt.reject(`has ${deed}; ${hint}`));
+      };
+      owner[name] = new Proxy(owner[name], { apply });
+    }
+  };
+  const load = createRequire(process.execPath);
+  const processes = load("node:child_process");
+  const raise = (_, error) => {
+    throw error;
+  };
+  const isOutput = ({ fd }) => fd === 1 || fd === 2;
+  guard(globalThis, ["fetch"], "called fetch", never);
+  guard(Socket.prototype, ["connect"], "opened a socket");
+  guard(Socket.prototype, ["write"], "written to a socket", () => false, isOutput);
+  guard(Server.prototype, ["listen"], "opened a socket");
+  guard(load("node:dgram").Socket.prototype, ["bind", "connect", "send"], "opened a socket");
+  const dns = load("node:dns");
+  const lookups = Object.keys(dns).filter((name) => /^(lookup|resolve|reverse)/.test(name));
+  for (const owner of [dns, dns.promises].flatMap((each) => [each, each.Resolver.prototype])) {
+    guard(owner, lookups, "looked up a host", never);
+  }
+  guard(processes.ChildProcess.prototype, ["spawn"], "started a process");
+  guard(processes, ["spawnSync", "execSync", "execFileSync"], "started a process", raise);
+  // CommonJS modules have their own references to those three functions, which all call this one.
+  const binding = unlessThrown(() => process.binding("spawn_sync"));
+  guard(binding, ["spawn"], "started a process", raise);
+  syncBuiltinESMExports();
+}
+
+/** Copies arrays and plain objects. Other values, such as a signal, cannot be part of a state. */
+function copied(value, copies = new Map()) {
+  if (!(Array.isArray(value) || isRecord(value)) || attemptArguments.has(value)) return value;
+  if (copies.has(value)) return copies.get(value);
+  const copy = Array.isArray(value) ? [] : {};
+  copies.set(value, copy);
+  for (const [key, item] of Object.entries(value)) {
+    const member = { configurable: true, enumerable: true, writable: true };
+    Object.defineProperty(copy, key, { ...member, value: copied(item, copies) });
+  }
+  return copy;
+}
+
+/** Shows an argument or a result of a fake in a trace. */
+function shownInTrace(value) {
+  const text =
+    unlessThrown(() => encode(value, "")) ??
+    unlessThrown(() => inspect(value, { breakLength: Infinity, compact: true })) ??
+    "?";
+  return shortened(text, FAKE_CALL_TEXT_LENGTH_MAX);
+}
+
+/** Names the innermost running line of the application, such as " (shop.mjs:17)", if any. */
+function placeOfCaller() {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 50;
+  const stack = String(new Error().stack);
+  Error.stackTraceLimit = stackTraceLimit;
+  const places = Array.from(stack.matchAll(/(\/.*):(\d+):\d+\)?$/gm));
+  const isOwn = ([, path]) =>
+    path !== places[0][1] && /\.[cm]?[jt]s$/.test(path) && !path.includes("/node_modules/");
+  const [, path, line] = places.find(isOwn) ?? [];
+  return path ? ` (${basename(path)}:${line})` : "";
+}
+
+/** The promise of a result that a fake has returned at once. It notices whether anybody waits. */
+class Answer extends Promise {
+  static [Symbol.species] = Promise;
+  isAwaited = false;
+
+  then(...handlers) {
+    this.isAwaited = true;
+    return super.then(...handlers);
+  }
+}
+
+/** One run of a task's body against the fakes of its services. */
+class FakedAttempt {
+  calls = [];
+  mistake; // This is an Error that fails the test.
+  #attempt;
+  #label;
+  #states;
+  #step;
+  #count = 0;
+  #queues = new Map(); // For each fake that is busy, this has a promise of the end of its calls.
+  #answers = [];
+  #sleepers = []; // The one that is due first is at the front.
+  #slept = 0;
+  #isOver = false;
+  #end;
+
+  /** `states` has the fakes' JSON by name, and `step` their clock and random numbers. */
+  constructor(attempt, states, step) {
+    this.#attempt = attempt;
+    this.#label = attempt.task.name ? `the task ${attempt.task.name}` : "the task";
+    this.#states = new Map(states);
+    this.#step = Object.assign(step, { isOpen: true });
+    attempt.wait = (seconds) => (this.#isOver ? never() : this.#sleep(seconds));
+  }
+
+  /**
+   * Returns a promise of `{ value }` or `{ error }`, which the body has returned or thrown.
+   * If the process does nothing else, an empty event loop shows that the body will never end.
+   */
+  async run({ isAlone = false } = {}) {
+    installGuards();
+    const ended = new Promise((resolve) => (this.#end = resolve));
+    const timer = setTimeout(() => {
+      const hint = "wait with task.sleep, which takes no time in a test";
+      this.reject(`has not ended within ${FAKED_ATTEMPT_SECONDS_MAX} s; ${hint}`);
+    }, FAKED_ATTEMPT_SECONDS_MAX * 1000);
+    // Node.js reports the next empty loop only if this one has got more work.
+    const stall = () => setImmediate().then(() => this.reject("waits for what can never happen"));
+    if (isAlone) {
+      timer.unref();
+      process.once("beforeExit", stall);
+    }
+    tested.run({ attempt: this }, () => this.#execute()).then(this.#end);
+    const outcome = await ended;
+    clearTimeout(timer);
+    process.off("beforeExit", stall);
+    this.#isOver = true;
+    return this.mistake ? { error: this.mistake } : outcome;
+  }
+
+  /** Ends the attempt with a mistake, whatever the body catches. Returns an error to throw. */
+  reject(problem, cause = undefined) {
+    const error = new Error(`${this.#label} ${problem}${placeOfCaller()}`, cause && { cause });
+    if (!this.#isOver) this.mistake = error;
+    this.#isOver = true;
+    this.#end();
+    return error;
+  }
+
+  /** Returns the function that stands for a property of an outside object. */
+  methodOf(service, name) {
+    if (this.#isOver) return never; // This stops a body that repeats a call after any error.
+    this.#typeOf(service, name);
+    // The body may keep the function for later attempts.
+    return (...args) => {
+      const attempt = tested.getStore()?.attempt ?? fail(`only a task can call ${service.name}`);
+      return attempt.#isOver ? never() : attempt.#call(service, name, args);
+    };
+  }
+
+  /** Sleeps end in the order of their deadlines, whenever the body has nothing else to do. */
+  #sleep(seconds) {
+    setImmediate().then(() => {
+      const { due, wake } = this.#sleepers.shift();
+      this.#slept = due;
+      wake(true);
+    });
+    return new Promise((wake) => {
+      this.#sleepers.push({ due: this.#slept + seconds, wake });
+      this.#sleepers.sort((a, b) => a.due - b.due);
+    });
+  }
+
+  async #execute() {
+    const { task, args } = this.#attempt;
+    const outcome = {};
+    try {
+      outcome.value = task.run(...args);
+      if (unlessThrown(() => outcome.value?.then)) outcome.value = await outcome.value;
+    } catch (error) {
+      outcome.error = error;
+    }
+    // Calls that the body has left behind take effect too, as after a failure in Promise.all.
+    for (let count = 0; count < this.#count; await setImmediate()) {
+      count = this.#count;
+      await Promise.all(this.#queues.values());
+    }
+    // The body may have taken a promise for the result of a synchronous client.
+    const [, label] = this.#answers.find(([answer]) => !answer.isAwaited) ?? [];
+    if (label && (!("error" in outcome) || isInstance(outcome.error, TypeError))) {
+      const hint = "if the real method returns no promise, pass sync: true to ovid.outside";
+      this.reject(`has not awaited ${label}; ${hint}`);
+    }
+    return outcome;
+  }
+
+  /** Returns the type of a fake, if the running code may call this method of it. */
+  #typeOf(service, name) {
+    if (tested.getStore().isInFake) {
+      throw this.reject(`has a fake that uses the service of ${service.name}; only a body can`);
+    }
+    if (!this.#attempt.task.uses.some((each) => services.get(each) === service)) {
+      throw this.reject(`has used the service of ${service.name}, which is not in its uses`);
+    }
+    const type = this.#stored(service, () => fakeTypeOf(service.Class));
+    if (type.bodies.has(name)) return type;
+    throw this.reject(`has used ${name}, but ${service.name} has no such method`);
+  }
+
+  #stored({ name }, action) {
+    try {
+      return action();
+    } catch (error) {
+      throw this.reject(`cannot store or read the state of ${name}: ${reasonOf(error)}`, error);
+    }
+  }
+
+  /** The calls of one fake run one at a time, so that each has a state of its own. */
+  #call(service, name, args) {
+    const type = this.#typeOf(service, name);
+    const label = `${service.name}.${name}`;
+    if (++this.#count > FAKE_CALLS_MAX) {
+      throw this.reject(`has made over 1,000 calls of fakes, the last to ${label}`);
+    }
+    const earlier = this.#queues.get(type);
+    if (earlier && service.isSync && !type.bodies.get(name)[Symbol.toStringTag]) {
+      throw this.reject(`has called ${label} during an async call of that fake; await that first`);
+    }
+    const copies = copied(args);
+    const perform = () => (this.#isOver ? never() : this.#perform(service, type, name, copies));
+    let result;
+    try {
+      result = earlier ? earlier.then(perform) : perform();
+    } catch (error) {
+      if (service.isSync) throw error;
+      return this.#answer(label, Answer.reject(error));
+    }
+    if (!(result instanceof Promise)) {
+      return service.isSync ? result : this.#answer(label, Answer.resolve(result));
+    }
+    const leave = () => this.#queues.get(type) === last && this.#queues.delete(type);
+    const last = result.then(leave, leave);
+    this.#queues.set(type, last);
+    return result;
+  }
+
+  #answer(label, answer) {
+    Promise.prototype.then.call(answer, ignore, ignore); // It is no unhandled rejection.
+    this.#answers.push([answer, label]);
+    return answer;
+  }
+
+  /** Each call gets a new instance, so that no value of the body is part of a state. */
+  #perform(service, type, name, args) {
+    const request = `${name}(${args.map(shownInTrace).join(", ")})`;
+    const before = { state: this.#states.get(service.name) };
+    const fake = this.#stored(service, () => type.decode(this.#step, before));
+    const record = (reply) => {
+      const state = this.#stored(service, () => type.encode(fake));
+      this.#states.set(service.name, state);
+      this.calls.push({ fake: service.name, request, reply, state });
+    };
+    const returned = (value) => {
+      record(shownInTrace(value));
+      return copied(value);
+    };
+    const thrown = (error) => {
+      const text = failure(error).error;
+      record(shortened(text, FAKE_CALL_TEXT_LENGTH_MAX));
+      if (unlessThrown(() => error.name) !== "AssertionError") throw error;
+      throw this.reject(`has failed an assertion of ${service.name}.${name}: ${text}`, error);
+    };
+    let value;
+    try {
+      const context = { attempt: this, isInFake: true };
+      value = tested.run(context, () => type.bodies.get(name).apply(fake, args));
+    } catch (error) {
+      thrown(error);
+    }
+    return value instanceof Promise ? value.then(returned, thrown) : returned(value);
   }
 }
 
@@ -763,6 +1230,7 @@ class Sources {
   #paths = new Map(); // This counts those paths for each real path.
   #packages = new Set();
   #hashed = "";
+  texts = []; // These are the application's own modules, without this library.
 
   constructor(main) {
     this.#add(main, realPath(main));
@@ -786,6 +1254,8 @@ class Sources {
     const text = readFileSync(source, "utf8");
     this.#hashed += text;
     if ([".json", ".node"].includes(extname(source))) return;
+    const isLibrary = source.includes("/node_modules/") || text.includes(String(numbersIn));
+    if (!isLibrary) this.texts.push(text);
     const scope = packageOf(source);
     const addFile = (name) => this.#addImported(dirname(path), dirname(source), name);
     if (scope.file && extname(source) === ".js") addFile(scope.file);
@@ -835,11 +1305,114 @@ class Sources {
   }
 }
 
+const TOKEN = new RegExp(
+  [
+    /\s+|\/\/.*|\/\*[^]*?\*\/|^#!.*/,
+    /(0[box][\da-f_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:e[-+]?\d+)?)n?/,
+    /([\w$#\x80-\uffff]+|"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*'|\*\*|\+\+|--|\.\.\.|[^])/,
+  ]
+    .map((part) => part.source)
+    .join("|"),
+  "iy",
+);
+const TEMPLATE_TEXT = /(?:[^`\\$]|\\[^]|\$(?!\{))*(`|\$\{)?/y;
+const REGEXP_REST = /(?:[^/\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])*\/\w*/y;
+const KEYWORD = /^(?:await|case|delete|do|else|in|instanceof|of|return|throw|typeof|void|yield)$/;
+
+const endsOperand = (token) =>
+  typeof token === "number" ||
+  (/^[\w$#\x80-\uffff"')\]]|^(\+\+|--)$/.test(token ?? "") && !KEYWORD.test(token));
+
+/** Splits source text into numbers and the texts of other tokens. It leaves out comments. */
+function tokensOf(text) {
+  const tokens = [];
+  const braces = []; // Each open brace is true if it belongs to a template.
+  let at = 0;
+  const take = (pattern) => {
+    pattern.lastIndex = at;
+    const match = pattern.exec(text);
+    if (match) at = pattern.lastIndex;
+    return match;
+  };
+  while (at < text.length) {
+    const [, number, other] = take(TOKEN);
+    if (other === "{") braces.push(false);
+    if (number) {
+      tokens.push(Number(number.replaceAll("_", "")));
+    } else if (other === "`" || (other === "}" && braces.pop())) {
+      const continues = take(TEMPLATE_TEXT)[1] === "${";
+      if (continues) braces.push(true);
+      tokens.push(continues ? "," : '""');
+    } else if (other) {
+      const isRegExp = other === "/" && !endsOperand(tokens.at(-1)) && take(REGEXP_REST);
+      tokens.push(isRegExp ? '""' : other);
+    }
+  }
+  return tokens;
+}
+
+/** Returns whether the tokens at this index begin the definition of a task, or `ovid.serve`. */
+const beginsOptions = (tokens, at) =>
+  tokens[at + 1] === "(" &&
+  ((tokens[at] === "task" && tokens[at + 2] === "{") ||
+    (tokens[at] === "serve" && ["import", "__filename"].includes(tokens[at + 2])));
+
+/** Returns the numbers in source text, with products folded. `named` collects its constants. */
+function numbersIn(text, named) {
+  const tokens = tokensOf(text);
+  const numbers = [];
+  const valueAt = (at) =>
+    typeof tokens[at] === "number" ? tokens[at] : tokens[at - 1] !== "." && named.get(tokens[at]);
+  const hasValue = (at) => typeof valueAt(at) === "number";
+  for (let at = 0; at < tokens.length; at++) {
+    if (beginsOptions(tokens, at)) {
+      at += 1;
+      for (let depth = 1; depth > 0 && ++at < tokens.length; ) {
+        depth += Number(tokens[at] === "(") - Number(tokens[at] === ")");
+      }
+    }
+    if (!hasValue(at)) continue;
+    const isNegative = tokens[at - 1] === "-" && !endsOperand(tokens[at - 2]);
+    const before = isNegative ? at - 2 : at - 1;
+    const follows = (...operators) => operators.includes(tokens[at + 1]) && hasValue(at + 2);
+    const power = () => (follows("**") ? valueAt(at) ** valueAt((at += 2)) : valueAt(at));
+    let value = isNegative ? -power() : power();
+    // In `x / 2 * 3`, the two numbers do not belong together.
+    while (!["/", "%", "**"].includes(tokens[before]) && follows("*", "/")) {
+      at += 2;
+      value = tokens[at - 1] === "*" ? value * power() : value / power();
+    }
+    const isDeclared = tokens[before - 2] === "const" && tokens[before] === "=";
+    if (isDeclared && !/^[-+*/%?<>=]/.test(tokens[at + 1])) named.set(tokens[before - 1], value);
+    numbers.push(value + 0); // This turns -0 into 0.
+  }
+  return numbers;
+}
+
+/**
+ * Returns the sorted constants of the `first` functions and classes, and of the texts of the
+ * modules without the `excluded` ones. If there are too many, the earlier ones have priority.
+ */
+function constantsOf(first, modules, excluded) {
+  const sourceOf = (code) => Function.prototype.toString.call(code);
+  const omitted = excluded.filter((each) => typeof each === "function").map(sourceOf);
+  const strip = (text) => omitted.reduce((rest, each) => rest.replaceAll(each, " "), text);
+  let room = SCANNED_LENGTH_MAX;
+  const fits = (text) => text.length <= room && (room -= text.length) >= 0;
+  const texts = [...first.map(sourceOf).filter(fits), ...modules.filter(fits).map(strip)];
+  const named = new Map();
+  // A module comes before those that it imports, whose constants it may use.
+  const lists = texts.reverse().map((text) => numbersIn(text, named));
+  const numbers = new Set(lists.reverse().flat().filter(Number.isFinite));
+  return [...numbers].slice(0, CONSTANTS_MAX).sort((a, b) => a - b);
+}
+
 /** Translates between the requests of the protocol and the code of an application. */
 class Application {
   #storedNames = new Map();
   #running = new Set();
   #features = [];
+  #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
 
   constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
     rejectOptions(others, "ovid.serve");
@@ -861,6 +1434,12 @@ class Application {
     this.tasks = register(tasks, "tasks", (task) =>
       task instanceof Task ? task : fail(`${show(task)} is not the result of ovid.task`),
     );
+    for (const { uses = [] } of this.tasks.values()) {
+      for (const { name, Class } of uses.map((each) => services.get(each))) {
+        if ((this.#fakes.get(name) ?? Class) !== Class) fail(`two fakes have the name ${name}`);
+        this.#fakes.set(name, Class);
+      }
+    }
     this.checks = Object.entries(checks).map(([name, check]) =>
       check?.kind ? { name, ...check } : fail(`wrap the check ${name}, as in ovid.invariant(...)`),
     );
@@ -870,12 +1449,14 @@ class Application {
   /** Returns the description for a box with these features, and uses no others from then on. */
   greet(features) {
     this.#features = features ?? [];
-    const describeTask = ({ name, storedName, timeout, concurrency, attempts, giveUpAfter }) => {
+    const describeTask = (task) => {
+      const { name, storedName, timeout, concurrency, attempts, giveUpAfter } = task;
       if ((attempts || giveUpAfter) && !this.#features.includes("task_limits")) {
         fail(needsNewerBox(`the option ${attempts ? "attempts" : "giveUpAfter"} of task ${name}`));
       }
       const limits = { timeout, concurrency, attempts, give_up_after: giveUpAfter };
-      return { name, stored_name: storedName, ...limits };
+      const uses = task.uses && [...new Set(task.uses.map((each) => services.get(each).name))];
+      return { name, stored_name: storedName, ...limits, uses };
     };
     const describeMethod = ({ name, storedName, access, parameters, result, description }) => ({
       name,
@@ -904,6 +1485,22 @@ class Application {
     };
   }
 
+  /** Returns the numbers in the code that tests run, given the texts of its modules. */
+  constants(modules) {
+    const classes = [...this.entities.values()].flatMap(({ type }) => lineage(type.Class, Entity));
+    const tasks = [...this.tasks.values()];
+    return constantsOf(
+      [...classes, ...tasks.flatMap(({ uses, run }) => (uses ? [run] : []))],
+      modules,
+      [
+        ...[...this.#fakes.values()].flatMap((Class) => lineage(Class, Fake)),
+        ...tasks.map(({ fake }) => fake),
+        ...this.checks.flatMap(({ holds, goal }) => [holds, goal]),
+        this.workload,
+      ],
+    );
+  }
+
   storedNameOf(member) {
     if (this.#storedNames.has(member)) return this.#storedNames.get(member);
     fail(`${member instanceof Task ? "the task" : show(member)} is not listed in ovid.serve`);
@@ -925,7 +1522,7 @@ class Application {
     fail(`${Class.name} has no method ${request.method}; ${hint}`, InvalidCall);
   }
 
-  /** Returns the reply, or for a task a promise of it. It never throws. */
+  /** Returns the reply, or for a task or an attempt a promise of it. It never throws. */
   reply(request) {
     try {
       switch (request.type) {
@@ -944,6 +1541,8 @@ class Application {
           return {};
         case "fake":
           return this.#fakeTask(request);
+        case "attempt":
+          return request.repeats ? inThePast(() => this.#test(request)) : this.#test(request);
         case "check":
           return this.#check(request);
         case "workload":
@@ -1078,6 +1677,7 @@ class Application {
     const { task, args } = attempt;
     const execute = async () => {
       try {
+        for (const each of task.uses ?? []) await services.get(each).prepare();
         let value = task.run(...args);
         // `await` alone would take a result whose `then` cannot be read for an exception.
         if (unlessThrown(() => value?.then)) value = await value;
@@ -1090,8 +1690,29 @@ class Application {
     return attempt.run(execute).finally(() => this.#running.delete(attempt));
   }
 
+  /** Runs the body of a task against the fakes of its services. */
+  #test(request) {
+    const attempt = this.#attempt(request);
+    const { name, uses } = attempt.task;
+    if (!uses) fail(`the task ${name} has no uses`);
+    const choices = [];
+    const random = randomFrom(request.choices ?? [], choices);
+    const step = new Step(undefined, { now: request.now, unixTime: request.unix_time, random });
+    const faked = new FakedAttempt(attempt, Object.entries(request.fakes ?? {}), step);
+    return faked.run({ isAlone: true }).then(({ value, ...outcome }) => ({
+      ...("error" in outcome
+        ? this.#thrown(outcome.error)
+        : this.#returned(value, `the result of ${name}`)),
+      calls: faked.calls,
+      mistake: faked.mistake && shortened(faked.mistake.message, ERROR_LENGTH_MAX),
+      choices,
+      used_time: step.usedTime || undefined,
+    }));
+  }
+
   #fakeTask(request) {
     const { task, args } = this.#attempt(request);
+    if (task.uses) fail(needsNewerBox(`testing the task ${task.name}, which has uses,`));
     const choices = [];
     try {
       let options = task.fake;
@@ -1099,7 +1720,8 @@ class Application {
         const made = synchronous(`the fake of ${task.name}`, options(...args));
         options = made?.[Symbol.toStringTag] === "Generator" ? [...made] : [made];
       }
-      if (!options?.length) fail(`task ${task.name} needs fake results, as in fake: [true, false]`);
+      if (!options?.length)
+        fail(`task ${task.name} needs uses, or fake results, as in fake: [true, false]`);
       const random = randomFrom(request.choices ?? [], choices);
       const result = options.length > 1 ? random.choice(options) : options[0];
       if (isInstance(result, Refused) || isInstance(result, RetryAfter)) throw result;
@@ -1112,15 +1734,17 @@ class Application {
   #check(request) {
     const { name, holds, goal, isCondition } = this.checks[request.check];
     const read = new Set();
-    const world = worldOf(this, request.world ?? {}, read);
+    const callsRead = new Map();
+    const world = worldOf(this, request.world ?? {}, read, callsRead);
+    const readings = () => ({ read: [...read], calls_read: unlessEmpty([...callsRead.values()]) });
     const passes = (predicate) => {
       const value = synchronous(name, predicate(world));
       return Boolean(value) || (value === undefined && !isCondition);
     };
     try {
-      return { holds: passes(holds), goal_holds: goal && passes(goal), read: [...read] };
+      return { holds: passes(holds), goal_holds: goal && passes(goal), ...readings() };
     } catch (error) {
-      return { ...failure(error), read: [...read] };
+      return { ...failure(error), ...readings() };
     }
   }
 
@@ -1128,12 +1752,15 @@ class Application {
     const calls = [];
     const choices = [];
     let count = 0;
-    const call = (Class, key) =>
+    const call = (Class, key, { idempotencyKey, ...others } = {}) =>
       typeOf(Class).stub((method, args) => {
+        rejectOptions(others, "caller.call");
         if (method.access === "internal") fail(`a client cannot call ${method.label}`);
-        calls.push(
-          this.#message({ method, key: checkKey(key), args: method.encodeArguments(args) }),
-        );
+        if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey, method);
+        calls.push({
+          ...this.#message({ method, key: checkKey(key), args: method.encodeArguments(args) }),
+          idempotency_key: idempotencyKey,
+        });
       });
     const unique = () => `${caller}.${round}.${++count}`;
     const random = randomFrom(given, choices);
@@ -1183,6 +1810,7 @@ function transfer(operation, buffer, offset) {
 }
 
 function serveTasks(application) {
+  runsRealTasks = true;
   const socket = new Socket({ fd: DESCRIPTOR });
   const parse = requestParser();
   for (const event of ["end", "error"]) socket.on(event, () => process.exit(0));
@@ -1204,12 +1832,15 @@ async function work(file, definition) {
   process.on("unhandledRejection", (error) => reportStray("unhandled rejection", error));
 
   let application;
-  const greet = ({ features }) => {
+  const greet = ({ features, role }) => {
     try {
       application = new Application(definition);
       const description = application.greet(features);
-      const sources = new Sources(file).describe();
-      return { protocol: PROTOCOL, ...sources, pipelining: true, ...description };
+      const sources = new Sources(file);
+      if (role !== "tasks") {
+        description.constants = unlessThrown(() => application.constants(sources.texts));
+      }
+      return { protocol: PROTOCOL, ...sources.describe(), pipelining: true, ...description };
     } catch (error) {
       return { protocol: PROTOCOL, ...failure(error) };
     }
@@ -1219,7 +1850,8 @@ async function work(file, definition) {
   for (let reads = 1; ; reads++) {
     for (const request of parse(buffer.subarray(0, transfer(readSync, buffer, 0)))) {
       const isHello = request.type === "hello";
-      const line = replyLine(request, isHello ? greet(request) : application.reply(request));
+      const reply = isHello ? greet(request) : application.reply(request);
+      const line = replyLine(request, reply instanceof Promise ? await reply : reply);
       for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
       if (isHello && request.role === "tasks") return serveTasks(application);
     }
@@ -1267,6 +1899,9 @@ export class Sandbox {
   #now = 0; // This and each `due` are whole nanoseconds, so that sums of fractions are exact.
   #timers = [];
   #tasks = [];
+  #runs = []; // These are all tasks that were ever started. Each open task has one as its `run`.
+  #fakes = new Map();
+  #isAttempting = false;
   #draws = 0;
   #random = randomFrom([], [], () => digest32(String(this.#draws++)) / 2 ** 32);
 
@@ -1321,12 +1956,67 @@ export class Sandbox {
   }
 
   giveUp(task, error = "failed", index = 0) {
-    const start = this.#openRun(task, index);
-    const { attempts, giveUpAfter } = task;
+    this.#giveUp(this.#openRun(task, index), error);
+  }
+
+  #giveUp(start, error) {
+    const { attempts, giveUpAfter } = start.task;
     if (!attempts && !giveUpAfter) fail("a task without attempts or giveUpAfter never gives up");
     const failures = attempts > 1 ? `${attempts} failed attempts` : "1 failed attempt";
     const text = typeof error === "string" ? error : failure(error).error;
     this.#end(start, new Refused(`gave up after ${failures}: ${text}`));
+  }
+
+  outside(Class, fields) {
+    const type = fakeTypeOf(Class);
+    const fake = type.decode(new Step(), { state: this.#fakes.get(Class.name) });
+    if (fields) this.#fakes.set(Class.name, type.encode(Object.assign(fake, fields)));
+    return Object.freeze(Object.assign(new Class(), frozen(copied({ ...fake }))));
+  }
+
+  async attempt(task, { index = 0, lost = false, stopAfter, ...others } = {}) {
+    rejectOptions(others, "attempt");
+    const { run } = this.#openRun(task, index);
+    const outcome = await this.#attempt(run, stopAfter);
+    const start = this.#tasks.find((each) => each.run === run);
+    if (lost || stopAfter !== undefined || !start) return undefined;
+    const { value, error } = outcome;
+    if ("error" in outcome && !(error instanceof Refused)) {
+      if (++run.failures === task.attempts) this.#giveUp(start, error);
+      throw error;
+    }
+    this.#end(start, error ?? value);
+    return error ?? value;
+  }
+
+  async lateAttempt(task, { index = 0, stopAfter, ...others } = {}) {
+    rejectOptions(others, "lateAttempt");
+    const isOpen = (run) => this.#tasks.some((each) => each.run === run);
+    const run = this.#runs.filter((each) => each.task === task && !isOpen(each))[index];
+    if (!run) fail(`the task has no ended run with index ${index}`, RangeError);
+    await this.#attempt(run, stopAfter);
+  }
+
+  /** Runs the body, and keeps what its first calls have done to the fakes. */
+  async #attempt(run, stopAfter) {
+    const { task, args, id } = run;
+    if (!task.uses) fail("only a task with `uses` runs in a sandbox; end any other with finish");
+    if (stopAfter !== undefined && !(Number.isInteger(stopAfter) && stopAfter >= 0)) {
+      fail(`stopAfter is ${show(stopAfter)}; expected a number of calls`, RangeError);
+    }
+    if (this.#isAttempting) fail("another attempt is still running; await it first");
+    const request = {
+      task_id: id,
+      attempt: ++run.attempts,
+      entity_key: this.#key,
+      arguments: args,
+    };
+    const faked = new FakedAttempt(new Attempt(task, request), this.#fakes, this.#nextStep());
+    this.#isAttempting = true;
+    const outcome = await faked.run().finally(() => (this.#isAttempting = false));
+    if (faked.mistake) throw faked.mistake;
+    for (const { fake, state } of faked.calls.slice(0, stopAfter)) this.#fakes.set(fake, state);
+    return outcome;
   }
 
   #openRun(task, index) {
@@ -1348,9 +2038,13 @@ export class Sandbox {
     }
   }
 
-  #step(method, args, delayMin = 0) {
+  #nextStep() {
     const now = this.#now / 1e9;
-    const step = new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random });
+    return new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random });
+  }
+
+  #step(method, args, delayMin = 0) {
+    const step = this.#nextStep();
     let outcome;
     try {
       outcome = method.run(step, method.decodeArguments(args), { state: this.#state });
@@ -1369,12 +2063,15 @@ export class Sandbox {
     this.#tasks = step.cancellations.reduce(withoutRun, this.#tasks);
     for (const start of step.tasks) {
       const { giveUpAfter } = start.task;
-      this.#tasks.push({ ...start, due: giveUpAfter && this.#now + nanoseconds(giveUpAfter) });
+      const id = `${this.#type.Class.name}/${this.#key}/${this.#runs.length + 1}`;
+      const run = { task: start.task, args: start.args, id, attempts: 0, failures: 0 };
+      this.#runs.push(run);
+      this.#tasks.push({ ...start, run, due: giveUpAfter && this.#now + nanoseconds(giveUpAfter) });
     }
     if (step.deletes) {
       this.#state = undefined;
       this.#timers = [];
-      this.#tasks = this.#tasks.map(({ task, args, due }) => ({ task, args, due }));
+      this.#tasks = this.#tasks.map(({ task, args, run, due }) => ({ task, args, run, due }));
     } else if (!step.isQuery) {
       this.#state = outcome.state;
     }

@@ -23,8 +23,20 @@ def project(tmp_path):
     return tmp_path / "bank"
 
 
-def test_the_unit_tests_of_the_library():
-    run(ROOT, "node", "test/system/javascript/library.test.mjs")
+@pytest.mark.parametrize("subject", ["library", "outside"])
+def test_the_unit_tests_of_the_library(subject):
+    run(ROOT, "node", f"test/system/javascript/{subject}.test.mjs")
+
+
+def test_a_double_charge_is_found(tmp_path):
+    service = tmp_path / "billing.toml"
+    service.write_text('name = "s"\nboxes.a = "127.0.0.1:5401"\nagents.billing.type = '
+                       f'"worker:{ROOT}/test/system/javascript/billing.mjs"\n')
+    search = (support.OVID, "explore", service, "--exhaustive", "--calls", "2")
+    run(tmp_path, *search)
+    for bug in ("key of the attempt", "key of the amount"):
+        found = run(tmp_path, "env", f"BUG={bug}", *search, status=1)
+        assert "the bank has moved" in found and "FakeBank" in found
 
 
 def test_a_new_project_passes_its_tests(project):

@@ -1,46 +1,26 @@
 // Tests src/js/ovid.mjs without Ovid: through its sandbox, and in the role of a box.
 
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import * as ovid from "../../../src/js/ovid.mjs";
 import { THROWN, UNSTORABLE } from "./hostile.mjs";
+import { start } from "./worker.mjs";
 
 const PROGRAM = fileURLToPath(new URL("program.mjs", import.meta.url));
 const HOSTILE = fileURLToPath(new URL("hostile.mjs", import.meta.url));
 const LIBRARY = new URL("../../../src/js/ovid.mjs", import.meta.url);
 
-async function start(t, role, program = PROGRAM, features = undefined) {
-  const child = spawn(process.execPath, [program], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
-  t.after(() => child.kill());
-  const worker = { child, socket: child.stdio[3], output: "" };
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on("data", (bytes) => (worker.output += bytes));
-  }
-  const waiting = [];
-  createInterface({ input: worker.socket }).on("line", (line) => {
-    const reply = JSON.parse(line);
-    waiting[reply.id](reply);
-  });
-  worker.ask = (request) =>
-    new Promise((resolve) => {
-      worker.socket.write(`${JSON.stringify({ ...request, id: waiting.push(resolve) - 1 })}\n`);
-    });
-  worker.hello = await worker.ask({ type: "hello", protocol: 1, role, features });
-  return worker;
-}
-
 const cart = { entity_type: "Basket", entity_key: "a", state: null, state_version: 2 };
 
 test("the process for handlers", async (t) => {
-  const worker = await start(t, "handlers");
+  const worker = await start(t, "handlers", PROGRAM);
   const { ask, hello } = worker;
   const call = (method, args = "[]", more = {}) =>
     ask({ type: "handle", cause: "call", ...cart, method, arguments: args, ...more });
@@ -181,7 +161,7 @@ test("the process for handlers", async (t) => {
 });
 
 test("tasks run concurrently, harm no other, and end with the socket", async (t) => {
-  const worker = await start(t, "tasks");
+  const worker = await start(t, "tasks", PROGRAM);
   const attempt = { task_id: "9", entity_key: "a", attempt: 2, timeout: 5 };
   const run = (mode) =>
     worker.ask({ type: "task", name: "repeat", arguments: `["${mode}"]`, ...attempt });

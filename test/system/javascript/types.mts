@@ -114,6 +114,7 @@ ovid.serve(import.meta.url, {
   },
   workload(caller) {
     caller.call(Stock, caller.unique()).level();
+    caller.call(Stock, "tea", { idempotencyKey: "once" }).add(1);
     // @ts-expect-error: Clients cannot call this method.
     caller.call(Order, "17").expire();
   },
@@ -147,3 +148,72 @@ new ovid.Sandbox(Stock, "tea", { fre: 1 });
 // @ts-expect-error: The task has another result.
 sandbox.finish(charge, "yes");
 sandbox.giveUp(charge, "down");
+
+class Payments {
+  #url = "";
+  async charge(cents: number, key: string) {
+    return this.#url + key + cents === "";
+  }
+  async refund(key: string) {
+    this.#url = key;
+  }
+  isOpen() {
+    return true;
+  }
+}
+class FakeBank extends ovid.Fake {
+  moved = 0;
+  charge(cents: number) {
+    this.moved += cents + this.now;
+    return this.random.choice([true, false]);
+  }
+  async refund() {}
+}
+class WrongArgument extends ovid.Fake {
+  charge = (cents: string) => cents === "";
+}
+class WrongResult extends ovid.Fake {
+  charge = async () => "paid";
+}
+class FakeDoor extends ovid.Fake {
+  isOpen() {
+    return false;
+  }
+}
+const bank = ovid.outside(new Payments(), { fake: FakeBank });
+const lazy: Payments = ovid.outside(async () => new Payments(), { fake: FakeBank });
+ovid.outside(() => lazy, { fake: FakeDoor, sync: true });
+ovid.outside({} as any, { fake: FakeBank });
+// @ts-expect-error: The fake takes another argument.
+ovid.outside(new Payments(), { fake: WrongArgument });
+// @ts-expect-error: The fake has another result.
+ovid.outside(() => new Payments(), { fake: WrongResult });
+// @ts-expect-error: A test would give the body a promise.
+ovid.outside(new Payments(), { fake: FakeDoor });
+// @ts-expect-error: A test would give the body no promise.
+ovid.outside(new Payments(), { fake: FakeBank, sync: true });
+// @ts-expect-error: The class is no fake.
+ovid.outside(new Payments(), { fake: Payments });
+// @ts-expect-error: The outside object has the type of the real one.
+bank.charge("450", "key");
+
+const pay = ovid.task({
+  async run(task, cents: number) {
+    return (await task.sleep(1)) && bank.charge(cents, task.id);
+  },
+  timeout: 1,
+  uses: [bank],
+});
+// @ts-expect-error: A task has either a fake or uses.
+ovid.task({ run: () => true, timeout: 1, uses: [bank], fake: [true] });
+// @ts-expect-error: A task uses outside objects, and not fakes.
+ovid.task({ run: () => true, timeout: 1, uses: [FakeBank] });
+ovid.atEnd((world) => world.outside(FakeBank).moved === 0);
+// @ts-expect-error: A check cannot change a fake.
+ovid.atEnd((world) => void (world.outside(FakeBank).moved = 1));
+await sandbox.attempt(pay, { lost: true });
+await sandbox.lateAttempt(pay, { stopAfter: 1 });
+sandbox.finish(pay, await sandbox.attempt(pay));
+sandbox.outside(FakeBank, { moved: 1 }).moved.toFixed();
+// @ts-expect-error: The field is unknown.
+sandbox.outside(FakeBank, { move: 1 });

@@ -1,0 +1,25 @@
+// Plays Ovid's side of the worker protocol.
+
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+
+/** Starts a program for the rest of the test `t`, and greets it. */
+export async function start(t, role, program, features = undefined) {
+  const child = spawn(process.execPath, [program], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
+  t.after(() => child.kill());
+  const worker = { child, socket: child.stdio[3], output: "" };
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on("data", (bytes) => (worker.output += bytes));
+  }
+  const waiting = [];
+  createInterface({ input: worker.socket }).on("line", (line) => {
+    const reply = JSON.parse(line);
+    waiting[reply.id](reply);
+  });
+  worker.ask = (request) =>
+    new Promise((resolve) => {
+      worker.socket.write(`${JSON.stringify({ ...request, id: waiting.push(resolve) - 1 })}\n`);
+    });
+  worker.hello = await worker.ask({ type: "hello", protocol: 1, role, features });
+  return worker;
+}
