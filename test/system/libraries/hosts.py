@@ -2,6 +2,7 @@
 
 Each public method is a command of the table, and returns the fields that a step can expect. For the
 entity, those are the end of its last handler, VIEW, `exists`, and the `delays` left to its timers.
+A sandbox also has the `entries` of its fake ledger.
 """
 import contextlib
 import dataclasses
@@ -140,6 +141,13 @@ class Sandbox(contextlib.ExitStack):
 
     def give_up(self, task: str, error: str, index: str = "0") -> Fields:
         return self._ask("give_up", task=task, text=error, index=int(index))
+
+    def post(self, way: str, index: str = "0") -> Fields:
+        """Runs the body of the task `post`. `way` is `counted`, `lost` or `late`."""
+        return self._ask(way, index=int(index))
+
+    def cut_off(self, calls: str) -> Fields:
+        return self._ask("cut_off", calls=int(calls))
 
 
 @dataclasses.dataclass(eq=False)

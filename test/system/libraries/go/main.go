@@ -151,10 +151,80 @@ func echo[A any](task ovid.Task[A, string]) *ovid.Task[A, string] {
 	task.Func = func(_ context.Context, _ ovid.Attempt, label A) (string, error) {
 		return fmt.Sprint(label), nil
 	}
+	return limited(task)
+}
+
+func limited[A any](task ovid.Task[A, string]) *ovid.Task[A, string] {
 	if os.Getenv("VARIANT") == "unlimited" {
 		task.Attempts, task.GiveUpAfter = 0, 0
 	}
 	return &task
+}
+
+type Ledger interface {
+	Add(ctx context.Context, entry string) error
+	AddOnce(ctx context.Context, key string) error
+}
+
+type FakeLedger struct {
+	ovid.Fake
+	Entries []string        `json:"entries"`
+	Keys    map[string]bool `json:"keys"`
+}
+
+func (l *FakeLedger) Add(_ context.Context, entry string) error {
+	l.Entries = append(l.Entries, entry)
+	if entry == "wrong" {
+		panic("wrong entry")
+	}
+	if entry == "full" {
+		return errors.New("full")
+	}
+	return nil
+}
+
+func (l *FakeLedger) AddOnce(_ context.Context, key string) error {
+	if !l.Keys[key] {
+		l.Keys[key] = true
+		l.Entries = append(l.Entries, "once")
+	}
+	return nil
+}
+
+func realLedger() (Ledger, error) {
+	os.Exit(2)
+	return nil, nil
+}
+
+var ledger = &ovid.Outside[Ledger]{Real: realLedger, Fake: &FakeLedger{}}
+var unlisted = &ovid.Outside[Ledger]{Real: realLedger, Fake: &FakeLedger{}}
+
+func post(ctx context.Context, task ovid.Attempt, words string) (_ string, err error) {
+	for _, word := range strings.Split(words, ",") {
+		switch word {
+		case "refuse", "fail":
+			_, err = common([]string{word, "no"})
+		case "once":
+			err = ovid.Do(ctx, ledger, Ledger.AddOnce, task.TaskID)
+		case "unlisted":
+			func() {
+				defer func() { _ = recover() }()
+				_ = ovid.Do(ctx, unlisted, Ledger.Add, word)
+			}()
+		case "endless":
+			for err == nil {
+				err = ovid.Do(ctx, ledger, Ledger.AddOnce, word)
+			}
+		case "number":
+			err = ovid.Do(ctx, ledger, Ledger.Add, fmt.Sprint(task.Number))
+		default:
+			err = ovid.Do(ctx, ledger, Ledger.Add, word)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	return "posted", nil
 }
 
 type labelled = ovid.Task[string, string]
@@ -165,6 +235,8 @@ var tasks = map[string]*labelled{
 	"hold":   echo(labelled{Name: "hold", Timeout: seconds(5), GiveUpAfter: seconds(60)}),
 	"ship": echo(labelled{Name: "ship", Timeout: seconds(0.25), Attempts: 1,
 		GiveUpAfter: seconds(30.5)}),
+	"post": limited(labelled{Name: "post", Timeout: seconds(5), Attempts: 2, Func: post,
+		Uses: []ovid.AnyOutside{ledger}}),
 }
 
 var pack = echo(ovid.Task[map[string]int, string]{Name: "pack", Timeout: seconds(5)})
@@ -303,7 +375,7 @@ var app = &ovid.App{
 	Entities: []ovid.Entity{{Type: Subject{}, Public: []any{(*Subject).Act, (*Subject).Add},
 		Queries: []any{(*Subject).Peek}}},
 	Tasks: []ovid.AnyTask{perform, produce, pack,
-		tasks["charge"], tasks["mail"], tasks["hold"], tasks["ship"]},
+		tasks["charge"], tasks["mail"], tasks["hold"], tasks["ship"], tasks["post"]},
 }
 
 func main() {

@@ -12,7 +12,7 @@ import (
 )
 
 type request struct {
-	ID, Index        int
+	ID, Index, Calls int
 	Type, Task, Text string
 	Script           Script
 	Notes            []string
@@ -43,6 +43,14 @@ func obey(s *sandbox, req request) (result any, err error) {
 		err = s.Refuse(tasks[req.Task], req.Index, req.Text)
 	case "give_up":
 		err = s.GiveUp(tasks[req.Task], req.Index, req.Text)
+	case "counted":
+		err = s.Attempt(tasks["post"], req.Index)
+	case "lost":
+		err = s.LostAttempt(tasks["post"], req.Index)
+	case "late":
+		err = s.LateAttempt(tasks["post"], req.Index)
+	case "cut_off":
+		err = s.CutOffAttempt(tasks["post"], 0, req.Calls)
 	}
 	return result, err
 }
@@ -70,7 +78,8 @@ func view(s *sandbox) map[string]any {
 	}
 	return map[string]any{"timers": timers, "tasks": open,
 		"notes": append([]string{}, s.State.Notes...), "log": append([]string{}, s.Log...),
-		"sends": pairs(none, "", ovid.Messages(s.World, (*Subject).Ring))}
+		"entries": append([]string{}, ovid.FakeState[FakeLedger](s.World).Entries...),
+		"sends":   pairs(none, "", ovid.Messages(s.World, (*Subject).Ring))}
 }
 
 func serveSandbox() {

@@ -4,7 +4,7 @@ import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
-import { Subject, tasks } from "./subject.mjs";
+import { FakeLedger, Subject, tasks } from "./subject.mjs";
 
 let sandbox;
 
@@ -18,11 +18,15 @@ const commands = {
   finish: ({ task, text, index }) => sandbox.finish(tasks[task], text, index),
   refuse: ({ task, text, index }) => sandbox.finish(tasks[task], new ovid.Refused(text), index),
   give_up: ({ task, text, index }) => sandbox.giveUp(tasks[task], text, index),
+  counted: ({ index }) => sandbox.attempt(tasks.post, { index }).then(() => {}),
+  lost: ({ index }) => sandbox.attempt(tasks.post, { index, lost: true }),
+  late: ({ index }) => sandbox.lateAttempt(tasks.post, { index }),
+  cut_off: ({ calls }) => sandbox.attempt(tasks.post, { stopAfter: calls }),
 };
 
-function end(request) {
+async function end(request) {
   try {
-    return { result: commands[request.type](request) };
+    return { result: await commands[request.type](request) };
   } catch (error) {
     if (error instanceof ovid.Refused) return { refusal: error.message };
     return error instanceof ovid.NotYet ? { not_yet: error.message } : { error: String(error) };
@@ -36,9 +40,10 @@ for await (const line of createInterface({ input: socket })) {
   const request = JSON.parse(line);
   const reply = {
     id: request.id,
-    ...end(request),
+    ...(await end(request)),
     notes: sandbox.state.notes,
     log: sandbox.log,
+    entries: sandbox.outside(FakeLedger).entries,
     exists: sandbox.exists,
     delays: sandbox.timers.map(([, delay]) => delay),
     sends: sandbox.sends.map(([, key, , label]) => [key, label]),

@@ -1,5 +1,6 @@
 // The application that the table's cases drive. ../python/subject.py explains the actions.
 
+import assert from "node:assert";
 import { setTimeout } from "node:timers/promises";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
@@ -70,12 +71,48 @@ const produce = ovid.task({
 
 const echo = (options) => ovid.task({ run: (task, label) => label, timeout: 5, ...options });
 
+export class FakeLedger extends ovid.Fake {
+  entries = [];
+  keys = [];
+
+  add(entry) {
+    this.entries.push(entry);
+    assert(entry !== "wrong", "wrong entry");
+    if (entry === "full") throw new Error("full");
+  }
+  addOnce(key) {
+    if (this.keys.includes(key)) return;
+    this.keys.push(key);
+    this.entries.push("once");
+  }
+}
+
+const ledger = ovid.outside(() => process.exit(2), { fake: FakeLedger });
+const unlisted = ovid.outside(() => process.exit(2), { fake: FakeLedger });
+
+const post = ovid.task({
+  async run(task, words) {
+    for (const word of words.split(",")) {
+      if (word === "refuse" || word === "fail") common([word, "no"]);
+      else if (word === "once") await ledger.addOnce(task.id);
+      else if (word === "unlisted") await Promise.allSettled([(async () => unlisted.add(word))()]);
+      else if (word === "endless") for (;;) await ledger.addOnce(word);
+      else await ledger.add(word === "number" ? String(task.attempt) : word);
+    }
+    return "posted";
+  },
+  timeout: 5,
+  uses: [ledger],
+  ...limits({ attempts: 2 }),
+});
+
 export const tasks = {
   charge: echo(),
   mail: echo({ concurrency: 7, ...limits({ attempts: 3 }) }),
   hold: echo(limits({ giveUpAfter: 60 })),
   ship: echo({ timeout: 0.25, ...limits({ attempts: 1, giveUpAfter: 30.5 }) }),
   pack: echo(),
+  post,
 };
 
 const argument = (task, word) =>

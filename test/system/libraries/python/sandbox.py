@@ -6,7 +6,7 @@ from typing import Any
 
 import ovid
 from ovid._application import Application
-from subject import TASKS, Subject
+from subject import TASKS, FakeLedger, Subject, post
 
 
 def describe() -> dict[str, Any]:
@@ -31,6 +31,12 @@ def obey(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> Any:
             sandbox.finish(TASKS[task], ovid.Refused(text), index)
         case {"type": "give_up", "task": task, "text": text, "index": index}:
             sandbox.give_up(TASKS[task], error=text, index=index)
+        case {"type": "counted" | "lost" as way, "index": index}:
+            sandbox.attempt(post, index, lost=way == "lost")
+        case {"type": "late", "index": index}:
+            sandbox.late_attempt(post, index)
+        case {"type": "cut_off", "calls": calls}:
+            sandbox.attempt(post, stop_after=calls)
 
 
 def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str, Any]:
@@ -43,6 +49,7 @@ def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str
     except Exception as error:
         end = {"error": f"{type(error).__name__}: {error}"}
     return end | {"notes": sandbox.state.notes, "log": sandbox.log, "exists": sandbox.exists,
+                  "entries": sandbox.outside(FakeLedger).entries,
                   "delays": [delay for _, delay, _ in sandbox.timers],
                   "sends": [(key, label) for _, key, label in sandbox.sends],
                   "timers": [(method.__name__, label) for method, _, label in sandbox.timers],

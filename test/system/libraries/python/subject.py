@@ -2,6 +2,7 @@
 
 A handler or a task performs a script: a list of actions, each of which is a list of words.
 """
+import contextlib
 import os
 import threading
 from datetime import timedelta
@@ -113,7 +114,46 @@ def pack(task: ovid.Task, items: dict[str, int]) -> str:
     return ""
 
 
-TASKS: dict[str, Any] = {each.name: each for each in (charge, mail, hold, ship, pack)}
+class FakeLedger(ovid.Fake):
+    entries: list[str] = []
+    keys: list[str] = []
+
+    def add(self, entry: str) -> None:
+        self.entries.append(entry)
+        assert entry != "wrong", "wrong entry"
+        if entry == "full":
+            raise OSError("full")
+
+    def add_once(self, key: str) -> None:
+        if key not in self.keys:
+            self.keys.append(key)
+            self.entries.append("once")
+
+
+ledger = ovid.outside(lambda: os._exit(2), fake=FakeLedger)
+unlisted = ovid.outside(lambda: os._exit(2), fake=FakeLedger)
+
+
+@ovid.task(timeout=5, uses=[ledger], **limits(attempts=2))
+def post(task: ovid.Task, words: str) -> str:
+    """Adds each word of `a,b` to the ledger, except for those that have another meaning here."""
+    for word in words.split(","):
+        if word in ("refuse", "fail"):
+            common([word, "no"])
+        elif word == "once":
+            ledger.add_once(task.id)
+        elif word == "unlisted":
+            with contextlib.suppress(BaseException):
+                unlisted.add(word)
+        elif word == "endless":
+            while True:
+                ledger.add_once(word)
+        else:
+            ledger.add(str(task.attempt) if word == "number" else word)
+    return "posted"
+
+
+TASKS: dict[str, Any] = {each.name: each for each in (charge, mail, hold, ship, pack, post)}
 
 
 def argument(task: str, word: str) -> Any:
