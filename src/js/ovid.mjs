@@ -26,7 +26,7 @@ const FAKE_CALLS_MAX = 1000;
 const FAKE_CALL_TEXT_LENGTH_MAX = 200;
 const FAKED_ATTEMPT_SECONDS_MAX = 8; // Ovid kills a worker that has not replied within 10 s.
 const CONSTANTS_MAX = 200;
-const SCANNED_LENGTH_MAX = 2 ** 19; // This bounds the time that the search for constants takes.
+const SCANNED_LENGTH_MAX = 2 ** 18; // This bounds the time that the search for constants takes.
 const READS_PER_TURN = 64;
 const LEVELS = ["debug", "info", "warning", "error"];
 
