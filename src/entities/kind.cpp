@@ -72,7 +72,9 @@ app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> app
     return scope_of(application->schema(), text);
   };
   kind.calls = [application](const app::WorkloadContext& context) {
-    return default_workload(application, context.random);
+    app::TerminalWorkload workload = default_workload(application, context.random);
+    workload.next = DefaultCalls{std::move(workload.next)};
+    return workload;
   };
   kind.application = std::move(application);
   return kind;

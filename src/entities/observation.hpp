@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -43,6 +44,12 @@ class Observer {
   virtual ~Observer() = default;
   /// `version` is that of the code which has run the handler.
   virtual void observed(const Observation& observation, std::uint32_t version) = 0;
+  /// An attempt of a task has made these calls. The step that has started it was observed before.
+  virtual void called_fakes(std::span<const OutsideCall> /*calls*/) {}
+  /// Returns whether there are final checks, and none of them says that it needs further calls.
+  virtual bool checks_short_runs() const { return false; }
+  /// A fault that never heals has left work pending. Returns the names of the dropped checks.
+  virtual std::vector<std::string> drop_final_checks() { return {}; }
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
   /// Returns the methods and tasks whose pending work a simulated operator may drop or refuse.

@@ -43,6 +43,13 @@ std::vector<Call> default_queries(const Schema& schema);
 std::vector<std::uint32_t> searched_jumps(const Schema& schema);
 std::vector<std::uint32_t> walked_jumps(const Schema& schema);
 
+/// This is the type of TerminalWorkload::next in the default workload of an application's kind. The
+/// simulator may end such a workload after any call.
+struct DefaultCalls {
+  decltype(app::TerminalWorkload::next) next;
+  std::optional<std::string> operator()() const { return next(); }
+};
+
 /// The simulator and the search both warn if no call of a workload has taken effect.
 base::Finding refused_calls_warning();
 

@@ -193,6 +193,7 @@ std::optional<std::string> ServiceRun::pending() const {
 
 std::optional<std::string> ServiceRun::finish() {
   if (groups.violation()) return groups.violation();
+  find<EntityChecker>()->drop_premature_checks();
   if (auto what = Run::finish()) return what;
   for (const auto& plugin : plugins_) plugin->finish();
   return groups.violation();

@@ -64,6 +64,7 @@ class ServiceRun final : public Run {
   const app::RandomBelow random;
   GroupChecker groups;
   bool holds_clients = false;  ///< no box serves them yet
+  bool has_few_calls = false;  ///< The default workload of an application has been ended early.
 
  private:
   friend class SimulatedBox;

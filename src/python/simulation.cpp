@@ -4,6 +4,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,25 @@ class PythonInvariants final : public agent::Promises,
     applications_.at(agent_)->apply(observation, version);
     // The end of a task and the handler of its result are one step.
     if (observation.kind == entities::Observation::Kind::Handled) run_checks();
+  }
+
+  void called_fakes(std::span<const entities::OutsideCall> calls) override {
+    if (!has_checks_) return;
+    applications_.at(agent_)->apply(calls);
+    run_checks();
+  }
+
+  bool checks_short_runs() const override {
+    const Gil gil;
+    return run_->attr("checks_short_runs")().cast<bool>();
+  }
+
+  std::vector<std::string> drop_final_checks() override {
+    std::vector<std::string> names;
+    const Gil gil;
+    for (const py::handle each : run_->attr("drop_final_checks")())
+      names.push_back(each.cast<std::string>());
+    return names;
   }
 
   bool tolerates_restores() const override { return !has_checks_; }

@@ -32,6 +32,8 @@ struct Coverage {
   std::map<std::string, std::uint64_t> skipped{};  ///< how many runs lacked each of these checks
   Usage usage{};                                   ///< of a single run
   LivenessCounts liveness{};
+  /// A single run has an encoded entities::HandlerCoverage here for each type of application.
+  std::map<std::string, std::string> handlers{};
 };
 
 /// The agents of one run.

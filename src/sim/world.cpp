@@ -146,7 +146,7 @@ void World::begin_injected() {
 void World::await_replies() {
   constexpr base::Duration kPatience = std::chrono::seconds(30);
   base::Duration end = last_progress_ = agenda_.now().time_since_epoch();
-  const base::Duration limit = end + 20 * kPatience;
+  const base::Duration limit = end + 200 * kPatience;
   while (end < std::min(last_progress_ + kPatience, limit) && !violation() && options_.unanswered())
     run(end += std::chrono::seconds(1));
   run(end + std::chrono::seconds(1));  // replies to retries are still in flight

@@ -99,6 +99,24 @@ class ApplicationChecker final : public agent::Promises,
     if (observation.kind == entities::Observation::Kind::Handled) check_step();
   }
 
+  void called_fakes(std::span<const entities::OutsideCall> calls) override {
+    if (!has_invariants_) return;
+    states_[agent_].apply(calls);
+    check_step();
+  }
+
+  bool checks_short_runs() const override {
+    return std::ranges::any_of(checks_, &AgentCheck::is_final) &&
+           std::ranges::none_of(code_.checks, [](const ApplicationChecks::Check& each) {
+             return each.allows_further_calls.value_or(false);
+           });
+  }
+
+  std::vector<std::string> drop_final_checks() override {
+    std::erase_if(checks_, [](const AgentCheck& each) { return each.kind == CheckKind::AtEnd; });
+    return check_names(code_, {CheckKind::AtEnd});
+  }
+
   void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
     if (checks_.empty()) return;
     states_[agent_ = agent] = state;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/base/shown.hpp"
 #include "entities/check/determinism.hpp"
@@ -15,12 +16,16 @@
 #include "entities/requests.hpp"
 #include "entities/trace.hpp"
 #include "entities/workload.hpp"
+#include "harness/checkers/message_loops.hpp"
 #include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
 
 namespace ovid::harness {
 namespace {
+
+/// The first forecast comes after so many steps, which then fill the last events of a report.
+constexpr std::uint64_t kForwardedUnchecked = 32;
 
 std::string handler_text(const entities::Schema& schema, entities::Event event) {
   event.method = schema.shown_method(event.entity.type, event.method);
@@ -134,14 +139,20 @@ base::Finding rejected_call_warning(const std::string& agent, const std::string&
                        fmt::format("{} rejected a call of the workload: {}", agent, reason));
 }
 
-EntityChecker::EntityChecker(ServiceRun& run) : run_(run) {
-  FakeTasks& tasks = *run.find<FakeTasks>();
+EntityChecker::EntityChecker(ServiceRun& run) : run_(run), tasks_(*run.find<FakeTasks>()) {
+  tasks_.on_calls = [this](const std::string& agent, auto calls) { show_calls(agent, calls); };
+  tasks_.on_end = [this](const std::string& agent, const std::string& task, const auto& result) {
+    applications_.at(agent).coverage.note(task, result);
+  };
+  tasks_.end_of = [this](const std::string& agent, const std::string& id) {
+    return model_of(agent).end_of(id);
+  };
   for (const auto& [id, plan] : run.grid.agents)
     if (const auto& application = run.kind_of(id).application)
       applications_.emplace(
           plan.name,
           Checked{{base::Time(run.scenario.length),
-                   std::bind_front(&FakeTasks::find, &tasks, plan.name), application->schema()},
+                   std::bind_front(&FakeTasks::find, &tasks_, plan.name), application->schema()},
                   application->schema(),
                   run.invariants_of(id)});
 }
@@ -193,6 +204,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
     else if (done.is_paused)
       throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
   application.model.follow(done);
+  if (application.model.progressed() == done.now) run_.world().note_progress();
   application.explorer.follow(done, application.model);
   if (call) check_call(application, wiring, call->contents, step, &done);
   auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
@@ -207,10 +219,39 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
       ++run_.coverage.states["event parked"];
     }
     note_long_timers(run_, application.schema, seen);
+    if (seen.kind == entities::Observation::Kind::Handled)
+      application.coverage.note(event, seen.outcome);
     if (!observer || application.invariants->violation()) continue;
     application.invariants->turn_of(run_.id_of(wiring.plan.agent).value);
     observer->observed(seen, done.version);
   }
+  check_loops(application, wiring.plan.agent);
+}
+
+void EntityChecker::check_loops(Checked& application, const std::string& agent) {
+  for (const auto& [origin, event] : application.model.forwarded()) {
+    Forwarding& forwarding = application.forwarding[origin];
+    if (++forwarding.count < std::max(forwarding.forecast_at, kForwardedUnchecked)) continue;
+    const MessageForecast forecast =
+        forecast_messages(*run_.kind_of(run_.id_of(agent)).application, application.model, origin,
+                          tasks_.fakes_of(agent), run_.world().now());
+    run_.coverage.usage.steps += forecast.messages + 4 * forecast.handler_runs;
+    if (forecast.is_endless)
+      throw EntityModel::Violation(
+          fmt::format("the messages never end: the send {} keeps causing further ones",
+                      base::truncated(handler_text(application.schema, event), 300)));
+    forwarding.forecast_at = 2 * (forwarding.count + forecast.messages);
+  }
+}
+
+void EntityChecker::show_calls(const std::string& agent,
+                               std::span<const entities::OutsideCall> calls) {
+  guard(agent, [&](Checked& application) {
+    auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
+    if (!observer) return;
+    application.invariants->turn_of(run_.id_of(agent).value);
+    observer->called_fakes(calls);
+  });
 }
 
 /// `logged` is null for a read.
@@ -228,13 +269,19 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
     run_.coverage.warnings[rejected_call_warning(wiring.plan.agent, reply->text)] = 1;
     return;
   }
+  const auto call = std::get<entities::Call>(entities::parse_call(request));
+  const auto resolved = event_of(call, application.schema);
+  const auto* const event = std::get_if<entities::Event>(&resolved);
+  if (event && event->cause == entities::Event::Cause::Query &&
+      reply->status != Status::Unavailable) {
+    using End = entities::Outcome::End;
+    application.coverage.note(
+        *event, {reply->status == Status::Refused ? End::Refused : End::Returned, reply->text});
+  }
   if (!logged) return;
   has_refused_ |= reply->status == Status::Refused;
   has_returned_ |= reply->status == Status::Ok;
-  const auto call = std::get<entities::Call>(entities::parse_call(request));
-  const auto resolved = event_of(call, application.schema);
-  if (const auto* event = std::get_if<entities::Event>(&resolved);
-      event && event->cause == entities::Event::Cause::Call)
+  if (event && event->cause == entities::Event::Cause::Call)
     application.model.check_reply(*logged, *event, call.idempotency_key, *reply,
                                   entities::Limits(wiring.agent.attributes).reply_lifetime);
 }
@@ -286,12 +333,25 @@ void EntityChecker::restored(const std::string& agent, std::uint64_t token,
   });
 }
 
+std::optional<std::string> EntityChecker::pending_in(const std::string& agent) const {
+  if (!run_.groups.layout().spec.agents.contains(agent)) return std::nullopt;
+  if (tasks_.has_late_attempt(agent)) return "a late attempt of a task has not run";
+  return model_of(agent).pending();
+}
+
 std::optional<std::string> EntityChecker::pending() const {
   for (const auto& [agent, application] : applications_)
-    if (const auto what = application.model.pending();
-        what && run_.groups.layout().spec.agents.contains(agent))
-      return agent + ": " + *what;
+    if (const auto what = pending_in(agent)) return agent + ": " + *what;
   return std::nullopt;
+}
+
+void EntityChecker::drop_premature_checks() {
+  for (const auto& [agent, application] : applications_) {
+    auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
+    if (!observer || !pending_in(agent)) continue;
+    if (const auto names = observer->drop_final_checks(); !names.empty())
+      run_.coverage.skipped[fmt::format("{}", fmt::join(names, ", "))] = 1;
+  }
 }
 
 std::string EntityChecker::describe() const {
@@ -301,7 +361,13 @@ std::string EntityChecker::describe() const {
 }
 
 void EntityChecker::finish() {
-  if (has_refused_ && !has_returned_) run_.coverage.warnings[entities::refused_calls_warning()] = 1;
+  std::map<std::string, entities::HandlerCoverage> by_type;
+  for (const auto& [agent, application] : applications_)
+    by_type[run_.grid.agents.at(run_.id_of(agent)).type].add(application.coverage);
+  for (const auto& [type, coverage] : by_type)
+    run_.coverage.handlers[type] = cluster::encode(coverage);
+  if (has_refused_ && !has_returned_ && !run_.has_few_calls)
+    run_.coverage.warnings[entities::refused_calls_warning()] = 1;
 }
 
 }  // namespace ovid::harness

@@ -3,19 +3,23 @@
 // Checks the guarantees of every application against a model (entity_model.hpp), compares the
 // explorer's model with the host (explorer_model.hpp), and shows the committed handlers to the
 // application's own invariants. A handler that fails ends the run, unless its error ends with
-// kExpectedException.
+// kExpectedException. So do messages that never end (message_loops.hpp).
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "entities/check/handler_coverage.hpp"
 #include "harness/checkers/entity_model.hpp"
 #include "harness/checkers/explorer_model.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
+
+class FakeTasks;
 
 /// Returns the kind as simulated boxes get it. An application runs each handler twice, and fails
 /// the run if the outcomes differ.
@@ -38,6 +42,8 @@ class EntityChecker final : public Plugin {
   void backed_up(const std::string& agent, const EntityModel::Images& images, base::Time began);
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
+  /// Drops the final checks of each application that still has work which the run should wait for.
+  void drop_premature_checks();
 
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
@@ -50,12 +56,20 @@ class EntityChecker final : public Plugin {
   void finish() override;
 
  private:
+  /// Counts the handlers of sends that have sent more.
+  struct Forwarding {
+    std::uint64_t count = 0;
+    std::uint64_t forecast_at = 0;
+  };
   struct Checked {
     EntityModel model;
     const entities::Schema& schema;  // of the current release
     std::shared_ptr<agent::Promises> invariants;
     ExplorerModel explorer{};
     bool is_paused = false;
+    entities::HandlerCoverage coverage{};
+    /// These are by Work::origin.
+    std::map<std::uint64_t, Forwarding> forwarding{};
   };
   /// How far any replica of a group has come.
   struct Frontier {
@@ -68,10 +82,14 @@ class EntityChecker final : public Plugin {
   void guard(const std::string& agent, const Check& check);
   void follow(Checked& application, const cluster::Machine& machine, const cluster::Input& input,
               const cluster::Step& step);
+  void check_loops(Checked& application, const std::string& agent);
+  void show_calls(const std::string& agent, std::span<const entities::OutsideCall> calls);
+  std::optional<std::string> pending_in(const std::string& agent) const;
   void check_call(Checked& application, const cluster::Wiring& wiring, std::string_view request,
                   const cluster::Step& step, const EntityModel::Step* logged);
 
   ServiceRun& run_;
+  FakeTasks& tasks_;
   std::map<std::string, Checked> applications_;  // by agent
   std::map<cluster::GroupId, Frontier> groups_;
   /// This has the moment of each restore that must count the whole age of its images, by token.

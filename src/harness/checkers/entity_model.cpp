@@ -24,6 +24,10 @@ using Cause = entities::Event::Cause;
 
 /// Faults may stop a group's time, so a timer may need its whole delay after they have ended.
 constexpr base::Duration kAwaitedDelayMax = std::chrono::seconds(10);
+/// A timer or a task may recur forever, so a run outlasts its plan only for so many in a row, and
+/// for none that is due later than this.
+constexpr std::uint32_t kOvertimeLinksMax = 64;
+constexpr base::Duration kOvertimeMax = std::chrono::seconds(120);
 
 template <typename... Arguments>
 [[noreturn]] void violate(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
@@ -100,6 +104,8 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
+  forwarded_.clear();
+  version_ = step.version;
   constexpr auto kNoEnd = Observation::Kind::Handled;
   Observation::Kind due_end = follow_request(step).value_or(kNoEnd);
   for (const Observation& seen : step.observations) {
@@ -122,11 +128,17 @@ void EntityModel::follow(const Step& step) {
     base::Duration& time = partition_of(event.entity).time;
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
-    const base::Time caused = take_cause(seen, step);
+    Work cause = take_cause(seen, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
+    if (cause.is_awaited) progressed_ = step.now;
+    if (event.cause != Cause::Send)
+      cause.origin = ++last_origin_;
+    else if (!seen.outcome.sends.empty())
+      forwarded_.emplace_back(cause.origin, event);
+    cause.is_awaited |= step.now < end_;
     cancel_tasks(seen, step);
-    add_outgoing(seen, step, caused);
-    apply(seen, step, caused);
+    add_outgoing(seen, step, cause);
+    apply(seen, step, cause);
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
   if (due_end != kNoEnd)
@@ -144,7 +156,7 @@ void EntityModel::follow(const Step& step) {
     history_[partition].emplace_back(step.now, compare(step.table, partition));
 }
 
-base::Time EntityModel::take_cause(const Observation& seen, const Step& step) {
+EntityModel::Work EntityModel::take_cause(const Observation& seen, const Step& step) {
   switch (seen.message.event.cause) {
     case Cause::Send:
       return take_send(seen, step);
@@ -156,10 +168,10 @@ base::Time EntityModel::take_cause(const Observation& seen, const Step& step) {
     case Cause::Query:
       break;
   }
-  return step.called;
+  return {step.called, false};
 }
 
-base::Time EntityModel::take_send(const Observation& seen, const Step& step) {
+EntityModel::Work EntityModel::take_send(const Observation& seen, const Step& step) {
   const entities::Message& send = seen.message;
   const Pair pair{send.from, send.event.entity};
   const auto is_it = [&](const EntityPartition::Message& each) {
@@ -183,10 +195,10 @@ base::Time EntityModel::take_send(const Observation& seen, const Step& step) {
   if (has_returned(seen)) (was_dropped ? dropped : queue).erase(found);
   std::erase_if(dropped, [&](const auto& each) { return each.message.sequence < send.sequence; });
   if (queue.empty()) queues_.erase(pair);
-  return taken.not_before;
+  return static_cast<const Work&>(taken);
 }
 
-base::Time EntityModel::take_timer(const Observation& seen, const Step& step) {
+EntityModel::Work EntityModel::take_timer(const Observation& seen, const Step& step) {
   const entities::Event& event = seen.message.event;
   auto& timers = partition_of(event.entity).timers;
   const auto found = timers.find(event);
@@ -199,18 +211,28 @@ base::Time EntityModel::take_timer(const Observation& seen, const Step& step) {
     violate("the timer {} has fired {:.3f} ms early", event_text(event), base::in_ms(early));
   found->second.is_parked = true;
   if (has_returned(seen)) timers.erase(found);
-  return timer.not_before;
+  return static_cast<const Work&>(timer);
 }
 
-base::Time EntityModel::take_result(const Observation& seen) {
+EntityModel::Work EntityModel::take_result(const Observation& seen) {
   const entities::Event& event = seen.message.event;
   auto& results = partition_of(event.entity).results;
   const auto found = results.find(seen.message.sequence);
   if (found == results.end() || found->second.message.event != event)
     violate("{} is not the one result of a task that its entity waits for", event_text(event));
-  const base::Time started = found->second.not_before;
+  const Work started = static_cast<const Work&>(found->second);
   if (has_returned(seen)) results.erase(found);
   return started;
+}
+
+EntityModel::Work EntityModel::delayed_work(const Work& cause, const Step& step,
+                                            base::Duration delay) const {
+  const base::Time due = step.now + delay;
+  const std::uint32_t overtime = due < end_ ? 0 : cause.overtime + 1;
+  return {cause.not_before + delay,
+          cause.is_awaited && delay <= kAwaitedDelayMax && overtime <= kOvertimeLinksMax &&
+              due <= end_ + kOvertimeMax,
+          overtime};
 }
 
 /// The simulated operator drops only pending timers, sends and tasks.
@@ -286,7 +308,7 @@ void EntityModel::end_task(const Observation& ended, const Step& step) {
                                                      : ended.kind == Observation::Kind::GaveUp));
   if (const auto event = event_after(entity, started, result))
     partition_of(entity).results[ended.message.sequence] = {
-        {task.not_before, step.now < end_},
+        {task.not_before, task.is_awaited, task.overtime},
         {*event},
         false,
         entities::digest_of_task(started.name, started.arguments)};
@@ -324,9 +346,9 @@ void EntityModel::forget_reply(std::string_view key, const Step& step) {
             base::in_ms(early));
 }
 
-void EntityModel::add_outgoing(const Observation& seen, const Step& step, base::Time caused) {
+void EntityModel::add_outgoing(const Observation& seen, const Step& step, const Work& cause) {
   const entities::EntityId& entity = seen.message.event.entity;
-  const Work work{step.now, step.now < end_};
+  const Work work{step.now, cause.is_awaited, cause.overtime, cause.origin};
   std::uint64_t sequence = seen.first_sequence;
   const auto stored = [&]<typename Record>(Record missing) {
     const auto outgoing = entities::read_record<entities::Outgoing>(
@@ -346,12 +368,14 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, base::
     const entities::OpenTask open{entity, each, stored(entities::OpenTask()).id};
     if (!started_.emplace(open.id, Started{open, sequence}).second)
       violate("the task id {} is used twice", open.id);
-    EntityPartition::Task& task = partition_of(entity).tasks[sequence++] = {work, {open}};
-    task.restart(time_of(step.table, entities::partition_of(entity.key), step.elapsed), caused);
+    EntityPartition::Task& task =
+        partition_of(entity).tasks[sequence++] = {delayed_work(work, step, {}), {open}};
+    task.restart(time_of(step.table, entities::partition_of(entity.key), step.elapsed),
+                 cause.not_before);
   }
 }
 
-void EntityModel::apply(const Observation& seen, const Step& step, base::Time caused) {
+void EntityModel::apply(const Observation& seen, const Step& step, const Work& cause) {
   const entities::EntityId& entity = seen.message.event.entity;
   EntityPartition& partition = partition_of(entity);
   if (seen.outcome.deletes) {
@@ -369,9 +393,8 @@ void EntityModel::apply(const Observation& seen, const Step& step, base::Time ca
     partition.timers.erase(event);
     if (!timer.delay) continue;
     const base::Duration delay = *timer.delay;
-    partition.timers[event] = {
-        {caused + delay, delay <= kAwaitedDelayMax && step.now + delay < end_},
-        seen.now.value_or(base::Duration()) + delay};
+    partition.timers[event] = {delayed_work(cause, step, delay),
+                               seen.now.value_or(base::Duration()) + delay};
   }
 }
 

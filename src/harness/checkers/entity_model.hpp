@@ -45,7 +45,8 @@ class EntityModel {
   /// Returns what has really become of the task with this id, or null.
   using FindTask = std::function<const FakedTask*(const std::string& id)>;
 
-  /// The run does not wait for work that arises after `end`.
+  /// The run waits for all work that arises before `end`, except for long timers. It also waits for
+  /// what that work causes, but only for so many timers and tasks in a row.
   EntityModel(base::Time end, FindTask find_task, entities::Schema schema = {})
       : end_(end), find_task_(std::move(find_task)), schema_(std::move(schema)) {}
 
@@ -72,6 +73,14 @@ class EntityModel {
   std::optional<base::Time> end_of(const std::string& id) const { return started_.at(id).ended; }
   /// Only the tasks that the run waits for count.
   bool has_parked_tasks() const;
+  /// Returns when some work that the run waits for has last taken effect.
+  base::Time progressed() const { return progressed_; }
+  /// Returns the version of the code that has made the latest step.
+  std::uint32_t version() const { return version_; }
+  /// Returns each send whose handler has sent more in the latest step, after its Work::origin.
+  const std::vector<std::pair<std::uint64_t, entities::Event>>& forwarded() const {
+    return forwarded_;
+  }
   /// Describes some work that the run waits for.
   std::optional<std::string> pending() const;
 
@@ -83,11 +92,13 @@ class EntityModel {
     std::optional<base::Time> ended{};
   };
 
-  /// These take what has caused a handler, and return the earliest time at which it has arisen.
-  base::Time take_cause(const entities::Observation& seen, const Step& step);
-  base::Time take_send(const entities::Observation& seen, const Step& step);
-  base::Time take_timer(const entities::Observation& seen, const Step& step);
-  base::Time take_result(const entities::Observation& seen);
+  /// These take what has caused a handler, and return it.
+  Work take_cause(const entities::Observation& seen, const Step& step);
+  Work take_send(const entities::Observation& seen, const Step& step);
+  Work take_timer(const entities::Observation& seen, const Step& step);
+  Work take_result(const entities::Observation& seen);
+  /// Returns the work of a timer with this delay, or of a task, that the step starts.
+  Work delayed_work(const Work& cause, const Step& step, base::Duration delay) const;
   void drop(const entities::Message& dropped, const Step& step);
   /// Returns how the step's request must end a task, if it must.
   std::optional<entities::Observation::Kind> follow_request(const Step& step);
@@ -98,8 +109,8 @@ class EntityModel {
   void cancel_tasks(const entities::Observation& seen, const Step& step);
   /// Follows the erasure of a record, if it is that of an idempotency key.
   void forget_reply(std::string_view key, const Step& step);
-  void apply(const entities::Observation& seen, const Step& step, base::Time caused);
-  void add_outgoing(const entities::Observation& seen, const Step& step, base::Time caused);
+  void apply(const entities::Observation& seen, const Step& step, const Work& cause);
+  void add_outgoing(const entities::Observation& seen, const Step& step, const Work& cause);
   /// Returns the digest of the partition.
   std::uint64_t compare(const table::Table& table, entities::Partition partition);
   EntityPartition& partition_of(const entities::EntityId& entity) {
@@ -113,6 +124,10 @@ class EntityModel {
   Queues queues_;   // none is empty
   Queues dropped_;  // They may have been in flight, and so may still take effect, in their turn.
   std::map<std::string, Started> started_;  // by id, also before restores
+  std::uint64_t last_origin_ = 0;
+  std::vector<std::pair<std::uint64_t, entities::Event>> forwarded_;
+  base::Time progressed_{};
+  std::uint32_t version_ = 0;
   /// The digests that each partition has had, and since when.
   std::map<entities::Partition, std::vector<std::pair<base::Time, std::uint64_t>>> history_;
 };

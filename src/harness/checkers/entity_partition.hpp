@@ -19,6 +19,10 @@ struct EntityPartition {
   struct Work {
     base::Time not_before{};  ///< in true time
     bool is_awaited = true;   ///< The run must not end before it has.
+    /// The timers and tasks in its chain of causes, and itself, that were late for the planned run.
+    std::uint32_t overtime = 0;
+    /// All sends that descend from one call, timer or result have the same number here.
+    std::uint64_t origin = 0;
   };
   struct Timer : Work {
     base::Duration deadline{};  ///< in the time of the partition

@@ -12,6 +12,7 @@ harness_checkers_files = files(
   'http_checker.cpp',
   'inspection.cpp',
   'message_checker.cpp',
+  'message_loops.cpp',
   'progress_checker.cpp',
   'redis_history.cpp',
   'redis_model.cpp',

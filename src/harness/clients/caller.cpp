@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <deque>
+#include <limits>
 #include <utility>
 
 #include <fmt/format.h>
@@ -12,6 +13,8 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/call.hpp"
+#include "entities/observation.hpp"
+#include "entities/workload.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
 #include "harness/clients/checked_calls.hpp"
 #include "harness/clients/http_client.hpp"
@@ -24,6 +27,16 @@ namespace {
 
 constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
 constexpr int kCallRetriesMax = 3;
+
+/// The many later calls of a default workload would repair most states that fail a final check, so
+/// every fourth seed makes only 2 to 8.
+std::uint64_t calls_max_of(const ServiceRun& run, config::PhysicalId agent,
+                           const app::TerminalWorkload& workload) {
+  const auto* checks = dynamic_cast<const entities::Observer*>(run.invariants_of(agent).get());
+  const bool is_short = run.seed % 4 == 3 && workload.next.target<entities::DefaultCalls>() &&
+                        checks && checks->checks_short_runs();
+  return is_short ? 2 + run.seed / 4 % 7 : std::numeric_limits<std::uint64_t>::max();
+}
 
 bool has_callers(const Run& run, config::PhysicalId agent) {
   return app::has_callers(run.grid, agent, run.kind_of(agent));
@@ -53,6 +66,7 @@ class Callers::Caller final : public Client {
     const app::AgentKind& kind = run_.kind_of(id);
     if (!workload_)
       workload_ = kind.calls ? kind.calls(context_) : app::TerminalWorkload{context_.unique};
+    calls_max_ = calls_max_of(run_, id, *workload_);
     if (run_.find<HttpChecker>()->covers(agent_))
       http_.emplace(run_, box, calls_, agent_,
                     [this](const cluster::Result& result) { complete(result); });
@@ -131,6 +145,10 @@ class Callers::Caller final : public Client {
   }
 
   void use_slot(std::size_t slot, base::Duration now) {
+    if (all_.calls_made_[agent_] >= calls_max_) {
+      run_.has_few_calls = true;
+      return;
+    }
     sim::CallId id{slot, planned_->requests};
     if (const auto& kept = run_.scenario.reduction.calls) {
       const auto found = std::ranges::lower_bound(*kept, slot, {}, &sim::CallId::slot);
@@ -141,6 +159,7 @@ class Callers::Caller final : public Client {
     for (; planned_->requests <= id.request; ++planned_->requests)
       if (!(request = workload_->next())) return;
     if (!request) return;
+    ++all_.calls_made_[agent_];
     const bool has_key = add_idempotency_key(*request, slot);
     run_.coverage.usage.calls.push_back(
         {id, now, fmt::format("call {}: {}", agent_, base::shown(*request))});
@@ -257,6 +276,7 @@ class Callers::Caller final : public Client {
   gateways::ZmqSessions gateway_;
   std::optional<HttpClient> http_;  // If it is set, gateway_ gets no requests.
   std::deque<Open> open_;
+  std::uint64_t calls_max_ = 0;  // of all callers of the agent together
   base::Time idle_since_ = base::kNever;
   bool failed_ = false;     // since the last tick
   std::int64_t began_ = 0;  // the moment of that tick

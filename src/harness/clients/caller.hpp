@@ -54,6 +54,7 @@ class Callers final : public Plugin {
 
   ServiceRun& run_;
   std::map<std::string, std::deque<Retry>> retries_;  // by agent
+  std::map<std::string, std::uint64_t> calls_made_;   // by agent, without retries
   std::map<std::pair<cluster::BoxNumber, config::PhysicalId>, Planned> planned_;
   std::map<std::string, std::vector<std::string>> final_reads_;  // by store: of keys used only once
 };

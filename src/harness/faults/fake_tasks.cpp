@@ -4,11 +4,13 @@
 #include <array>
 #include <chrono>
 #include <exception>
+#include <iterator>
 #include <memory>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "entities/check/determinism.hpp"
 #include "entities/check/task_ends.hpp"
 #include "entities/relay.hpp"
 #include "entities/trace.hpp"
@@ -51,6 +53,41 @@ constexpr base::Duration kQuietFakedDelayMax = std::chrono::milliseconds(50);
 constexpr base::Duration kReachedDeadlineMax = std::chrono::seconds(10);
 /// A task with limits gives up if its fake asks for a delay in an attempt with this number.
 constexpr std::uint32_t kDelayedAttemptsMax = 10;
+/// The run fails if the body of a task without limits raises so many exceptions in a row.
+constexpr std::uint32_t kExceptionsMax = 100;
+/// This replaces the back-off after an exception, which would soon outlast the run.
+constexpr base::Duration kExceptionDelay = std::chrono::milliseconds(250);
+
+std::string attempt_text(const entities::Schema& schema, const entities::TaskAttempt& attempt) {
+  return entities::invocation_text(schema.shown_task(attempt.name), attempt.arguments) + " of " +
+         text_of(schema.shown(attempt.entity));
+}
+
+/// Runs a body twice from the same states. A difference is a mistake.
+entities::AttemptRun run_body_twice(entities::Application& application,
+                                    const entities::TaskAttempt& attempt,
+                                    const entities::FakeStates& fakes,
+                                    entities::Environment& environment) try {
+  entities::RecordingEnvironment recording(environment);
+  entities::AttemptRun first = application.run_with_fakes(attempt, fakes, recording);
+  if (!first.mistake.empty()) return first;
+  recording.rewind();
+  const entities::AttemptRun second = application.run_with_fakes(attempt, fakes, recording);
+  // The texts of errors and calls may contain addresses.
+  const auto state = &entities::OutsideCall::state;
+  if (!std::ranges::equal(first.calls, second.calls, {}, state, state) ||
+      first.result.end != second.result.end ||
+      (first.result.ends_task() && first.result.text != second.result.text))
+    first.mistake = "it is not deterministic: a second run from the same states differed";
+  return first;
+} catch (const std::exception& error) {
+  return {.mistake = error.what()};
+}
+
+const char* verb_of(const entities::TaskResult& result) {
+  if (result.end == TaskEnd::Refused) return "refuses:";
+  return result.is_final() ? "returns" : "raises";
+}
 
 /// See agent_releases.hpp for the earlier versions.
 std::shared_ptr<entities::Application> application_at(const ServiceRun& run,
@@ -64,12 +101,30 @@ std::shared_ptr<entities::Application> application_at(const ServiceRun& run,
 
 }  // namespace
 
-class FakeTasks::Runner final : public entities::TaskRunner, private entities::Environment {
+/// What the fakes of tasks and of outside services get.
+class OutsideEnvironment final : public entities::Environment {
+ public:
+  OutsideEnvironment(const ServiceRun& run, const app::RandomBelow& random)
+      : run_(run), random_(random) {}
+
+  base::Duration now() override { return run_.world().now().time_since_epoch(); }
+  base::Duration unix_time() override { return kSimulatedEpoch + now(); }
+  std::uint32_t choose(std::uint32_t count) override {
+    return static_cast<std::uint32_t>(random_(count));
+  }
+
+ private:
+  const ServiceRun& run_;
+  const app::RandomBelow& random_;
+};
+
+class FakeTasks::Runner final : public entities::TaskRunner {
  public:
   Runner(FakeTasks& all, Process& process, std::string agent,
          std::shared_ptr<entities::Application> application)
       : all_(all),
         run_(all.run_),
+        environment_(all.run_, all.random_),
         process_(process),
         agent_(std::move(agent)),
         application_(std::move(application)) {}
@@ -108,17 +163,11 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
   }
 
  private:
-  base::Duration now() override { return run_.world().now().time_since_epoch(); }
-  base::Duration unix_time() override { return kSimulatedEpoch + now(); }
-  std::uint32_t choose(std::uint32_t count) override {
-    return static_cast<std::uint32_t>(all_.random_(count));
-  }
+  base::Duration now() { return environment_.now(); }
   base::Duration quiet() const { return sim::quiet_from(run_.scenario.length); }
 
   std::string describe(const entities::TaskAttempt& attempt) const {
-    const entities::Schema& schema = application_->schema();
-    return entities::invocation_text(schema.shown_task(attempt.name), attempt.arguments) + " of " +
-           text_of(schema.shown(attempt.entity));
+    return attempt_text(application_->schema(), attempt);
   }
 
   bool has_faults() { return !run_.scenario.faults.empty() && now() < quiet(); }
@@ -155,7 +204,7 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
     if (fault == TaskFault::AnswersLate)
       longer = attempt.timeout + milliseconds(all_.random_(500));
     else if (has_faults() && all_.random_(all_.long_odds_) == 0)
-      longer = std::min(attempt.timeout, kLongAttemptMax) * choose(90) / 100;
+      longer = std::min(attempt.timeout, kLongAttemptMax) * environment_.choose(90) / 100;
     return base::Time(std::max(soon, std::min(soon + longer, quiet())));
   }
 
@@ -165,6 +214,9 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
         fault == TaskFault::IsInterrupted || fault == TaskFault::IsInterruptedLate;
     entities::TaskResult failure{is_interrupted ? TaskEnd::Interrupted : TaskEnd::Failed,
                                  entities::kSimulatedTaskError};
+    if (fault && declaration_of(attempt).uses_fakes && !task.gives_up &&
+        disturb_body(*fault, attempt))
+      return failure;
     if (fault == TaskFault::Fails || fault == TaskFault::IsInterrupted) return failure;
     if (!task.result && !fault && has_faults() && declaration_of(attempt).may_give_up() &&
         (all_.random_(kLimitFaultOdds) == 0 ||
@@ -178,20 +230,40 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
     return fault == TaskFault::LosesResult || is_interrupted ? failure : result;
   }
 
+  /// May cut the body off or make it late, if the fault has no result. Returns whether it has.
+  bool disturb_body(TaskFault fault, const entities::TaskAttempt& attempt) {
+    using std::chrono::milliseconds;
+    if (fault == TaskFault::AnswersLate) return false;
+    const std::uint64_t drawn = all_.random_(3);
+    if (drawn == 0) return false;
+    if (drawn == 1) {
+      ++run_.coverage.states["task attempt cut off"];
+      all_.run_body(agent_, *application_, attempt, Body::CutOff);
+      return true;
+    }
+    // Some come after all calls, since those could repair what they do.
+    const base::Duration delay =
+        all_.random_(3) == 0 ? entities::kDelayMax : milliseconds(1 << all_.random_(13));
+    all_.late_.push_back({agent_, application_, attempt, delay});
+    note("task attempt delayed until its task has ended", attempt);
+    return true;
+  }
+
   entities::TaskResult give_up(const entities::TaskAttempt& attempt, FakedTask& task) const {
     task.gives_up = true;
     return task.result.emplace(entities::simulated_giving_up(declaration_of(attempt)));
   }
 
   entities::TaskResult run_fake(const entities::TaskAttempt& attempt) try {
-    return application_->fake(attempt, *this);
+    return application_->fake(attempt, environment_);
   } catch (const std::exception& error) {
     return {TaskEnd::Failed, error.what()};
   }
 
   entities::TaskResult execute(const entities::TaskAttempt& attempt, FakedTask& task) {
+    if (task.gives_up) return *task.result;
+    if (declaration_of(attempt).uses_fakes) return execute_body(attempt, task);
     if (task.result) {
-      if (task.gives_up) return *task.result;
       ++run_.coverage.states["task run twice"];
       if (declaration_of(attempt).attempts == 1U) note("task run twice with attempts=1", attempt);
       if (declaration_of(attempt).may_give_up()) run_fake(attempt);
@@ -199,12 +271,28 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
     }
     entities::TaskResult result = run_fake(attempt);
     if (result.ends_task()) result = checked_result(std::move(result));
+    all_.on_end(agent_, attempt.name, result);
     if (result.ends_task()) return task.result.emplace(result);
     if (result.retry_after) return delayed(attempt, task, std::move(result));
     // The model knows whether anybody takes a result that cannot be stored.
     if (!result.is_final() && !result.text.ends_with(kExpectedException))
       run_.fail(
           fmt::format("{}: the fake of {} failed: {}", agent_, describe(attempt), result.text));
+    return result;
+  }
+
+  entities::TaskResult execute_body(const entities::TaskAttempt& attempt, FakedTask& task) {
+    entities::TaskResult result = all_.run_body(agent_, *application_, attempt, Body::Whole);
+    const bool has_raised = !result.is_final() && !result.retry_after;
+    task.exceptions = has_raised ? task.exceptions + 1 : 0;
+    if (!has_raised) return result.is_final() ? result : delayed(attempt, task, std::move(result));
+    if (declaration_of(attempt).may_give_up() && attempt.number >= kDelayedAttemptsMax)
+      return give_up(attempt, task);
+    if (task.exceptions >= kExceptionsMax)
+      run_.fail(fmt::format("{}: a task never ends: {} has failed {} times in a row: {}", agent_,
+                            describe(attempt), task.exceptions, result.text));
+    run_.world().note_progress();
+    result.retry_after = kExceptionDelay;
     return result;
   }
 
@@ -223,6 +311,7 @@ class FakeTasks::Runner final : public entities::TaskRunner, private entities::E
 
   FakeTasks& all_;
   ServiceRun& run_;
+  OutsideEnvironment environment_;
   Process& process_;
   const std::string agent_;
   const std::shared_ptr<entities::Application> application_;
@@ -243,6 +332,64 @@ void FakeTasks::configure(cluster::Settings& settings) {
     auto runner = std::make_shared<Runner>(*this, process, parts.agent, application);
     return entities::make_relay(std::move(parts), application, std::move(runner));
   };
+}
+
+entities::TaskResult FakeTasks::run_body(const std::string& agent,
+                                         entities::Application& application,
+                                         const entities::TaskAttempt& attempt, Body body) {
+  const entities::Schema& schema = application.schema();
+  entities::FakeStates& fakes = fakes_[agent];
+  OutsideEnvironment environment(run_, random_);
+  entities::AttemptRun done = run_body_twice(application, attempt, fakes, environment);
+  done.result = checked_result(std::move(done.result));
+  if (body == Body::CutOff && done.mistake.empty() && !done.calls.empty())
+    done.calls.resize(1 + random_(done.calls.size()));
+  run_.coverage.usage.steps += 1 + done.calls.size();
+  if (run_.world().traces_agents() && !run_.groups.violation()) {
+    using Traced = observe::AgentEvent::Kind;
+    const std::string entity = text_of(schema.shown(attempt.entity));
+    std::vector<observe::AgentEvent> events{
+        {Traced::Input,
+         entity,
+         {},
+         fmt::format("attempt {} of task {}{}", attempt.number,
+                     entities::invocation_text(schema.shown_task(attempt.name), attempt.arguments),
+                     body == Body::Late ? " comes late" : "")}};
+    std::ranges::move(entities::trace_outside_calls(entity, done.calls, fakes),
+                      std::back_inserter(events));
+    if (done.mistake.empty() && body == Body::CutOff)
+      events.push_back({Traced::Note, entity, "is cut off", "here"});
+    else if (done.mistake.empty())
+      events.push_back({Traced::Note, entity, verb_of(done.result), done.result.text});
+    run_.world().trace_agents(events);
+  }
+  if (!done.mistake.empty()) {
+    run_.fail(fmt::format("{}: the body of the task {} is wrong: {}", agent,
+                          attempt_text(schema, attempt), done.mistake));
+    return {TaskEnd::Failed, done.mistake};
+  }
+  if (body == Body::Whole) on_end(agent, attempt.name, done.result);
+  for (const entities::OutsideCall& call : done.calls) fakes[call.fake] = call.state;
+  if (!done.calls.empty()) on_calls(agent, done.calls);
+  return done.result;
+}
+
+void FakeTasks::tick(SimulatedBox& /*box*/) {
+  const base::Time now = run_.world().now();
+  for (auto next = late_.begin(); next != late_.end() && !run_.groups.violation();) {
+    const auto late = next++;
+    const std::optional<base::Time> ended = end_of(late->agent, late->attempt.id);
+    if (!ended || now < std::min(*ended + late->delay, base::Time(run_.scenario.length))) continue;
+    ++run_.coverage.states["task attempt came late"];
+    run_body(late->agent, *late->application, late->attempt, Body::Late);
+    late_.erase(late);
+  }
+}
+
+bool FakeTasks::has_late_attempt(const std::string& agent) const {
+  return std::ranges::any_of(late_, [&](const LateAttempt& each) {
+    return each.agent == agent && end_of(agent, each.attempt.id);
+  });
 }
 
 void FakeTasks::turn_ends(SimulatedBox& box) {

@@ -27,10 +27,12 @@ struct FakedAttempt {
 };
 
 struct FakedTask {
-  /// The result or refusal with which every attempt answers, once one has had it.
+  /// The result or refusal with which every attempt answers, once one has had it. A task that uses
+  /// fakes has one only if it gives up.
   std::optional<entities::TaskResult> result{};
   bool gives_up = false;  ///< `result` stands in for a limit that a short run would not reach.
   std::deque<FakedAttempt> attempts{};
+  std::uint32_t exceptions = 0;  ///< how often in a row its body has raised one
 };
 
 }  // namespace ovid::harness

@@ -85,6 +85,14 @@ class Run:
         for checks in self._at_end, self._unmet:
             checks[:] = [each for each in checks if each.further_calls == further_calls]
 
+    def checks_short_runs(self) -> bool:
+        final = [each for each in self._invariants if each.at_end]
+        return bool(final) and not any(each.further_calls for each in final)
+
+    def drop_final_checks(self) -> list[str]:
+        dropped, self._at_end = self._at_end, []
+        return [each.name for each in dropped]
+
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []
         return self._check(remaining)

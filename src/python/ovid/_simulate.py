@@ -30,7 +30,7 @@ class SimulationFailure(AssertionError):
 
     __module__ = "ovid"
     seed: int
-    """0 if `explore` has found the failure without a random walk."""
+    """0 if no single seed has failed, or `explore` has found it without a random walk."""
     diagram: Path | None = None
     """The run as an HTML page; None if the failure does not repeat."""
     replay: str | None = None
@@ -41,7 +41,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
              faults: str | Iterable[str] = "all", invariants: Iterable[Check] = (),
              workloads: Mapping[str, Workload] | None = None, seconds: float | None = None,
              options: Iterable[str] = (), expect_replies: bool = True,
-             network: str = "ordered", require_replies: bool = False) -> str:
+             network: str = "ordered", require_replies: bool = False,
+             strict: bool = False) -> str:
     """Simulates a service on all cores, and returns the summary.
 
     Args:
@@ -56,11 +57,13 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         expect_replies: False if the service answers no calls, such as one driven by timers.
         network: "ordered", or "unreliable" to also lose, repeat and reorder the agents' messages.
         require_replies: Fail, instead of warning, if a call goes unanswered without any fault.
+        strict: Fail if a handler or task of an application never ran, or was always refused.
 
     Invariants and workloads run in other processes, on copies of the variables that they use.
 
     Raises:
-        SimulationFailure: An invariant failed, or an agent raised or is not deterministic.
+        SimulationFailure: An invariant failed, or an agent raised or is not deterministic;
+            or `strict` has found a gap.
         AssertionError: No call was answered in any run, despite `expect_replies`.
         ValueError: The file or an argument is invalid.
         TypeError: An argument has the wrong type.
@@ -74,6 +77,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         options += ["--network", str(network)]
     if require_replies:
         options.append("--require-replies")
+    if strict:
+        options.append("--strict")
     if seconds is not None:
         options += ["--seconds", str(seconds)]
     if isinstance(file, Cluster) and not file.takes_calls and not workloads:

@@ -167,6 +167,17 @@ def test_a_run_in_which_every_call_is_refused_is_a_warning(tmp_path):
     assert "refused-calls" in [each["kind"] for each in json.loads(done.stdout)["findings"]]
 
 
+def test_a_pass_names_what_it_has_not_covered_and_strict_fails_for_that(tmp_path):
+    options = "--seeds 1..2 --seconds 3 --faults none --json"
+    for strict, status, kinds in ("", 0, []), (" --strict", 1, ["not-covered"]):
+        done = sim(tmp_path, options + strict)
+        result = json.loads(done.stdout)
+        assert (done.returncode, [each["kind"] for each in result["findings"]]) == (status, kinds)
+        assert result["not_covered"] == ["never ran: Shelf.failed"]
+        assert "never ran: Shelf.failed\n" in result["report"]
+        assert "use no fake outside service (weigh)" in result["report"]
+
+
 def test_a_timer_that_outlasts_the_run_is_a_warning(tmp_path):
     done = sim(tmp_path, "--seeds 1..1 --seconds 8 --faults none --json",
                ON_SEND="self.after(600, self.weighed, 1)")

@@ -11,5 +11,6 @@ unit_entities = files(
   'signature_test.cpp',
   'table_test.cpp',
   'tasks_test.cpp',
+  'trace_test.cpp',
   'workload_test.cpp',
 )

@@ -1,4 +1,5 @@
 unit_app += files(
+  'application_run_test.cpp',
   'box_simulation_test.cpp',
   'explorer_model_test.cpp',
   'redis_history_test.cpp',

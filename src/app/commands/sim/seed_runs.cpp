@@ -21,7 +21,7 @@ struct SeedResult {
     auto& coverage = self.verdict.coverage;
     return std::tie(self.verdict.violation, self.verdict.trace_hash, self.verdict.delivered,
                     self.verdict.faults, coverage.operations, coverage.states, coverage.warnings,
-                    coverage.skipped, coverage.liveness, self.checked);
+                    coverage.skipped, coverage.liveness, coverage.handlers, self.checked);
   }
 };
 
@@ -34,6 +34,8 @@ void add_verdict(SeedRuns& sum, const sim::Verdict& verdict) {
   add_counts(&sim::Coverage::warnings);
   add_counts(&sim::Coverage::skipped);
   add_counts(&sim::Coverage::liveness);
+  for (const auto& [type, encoded] : verdict.coverage.handlers)
+    sum.handlers[type].add(cluster::decode<entities::HandlerCoverage>(encoded).value());
   sum.coverage.operations += verdict.coverage.operations;
   sum.hash = (sum.hash ^ verdict.trace_hash) * 0x100000001b3;  // FNV-1a's step
   sum.delivered += verdict.delivered;

@@ -3,10 +3,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
 #include "app/commands/sim/workers.hpp"
+#include "entities/check/handler_coverage.hpp"
 #include "sim/campaign.hpp"
 
 namespace ovid::app {
@@ -23,6 +25,8 @@ struct SeedRuns {
   std::uint64_t delivered = 0;
   std::uint64_t faults = 0;
   sim::Coverage coverage;
+  /// These are by the type of the application.
+  std::map<std::string, entities::HandlerCoverage> handlers;
   std::optional<std::uint64_t> failed;  ///< the lowest seed that breaks a promise; if there is
                                         ///< one, the other figures are incomplete
   sim::Verdict failure{};               ///< of that seed

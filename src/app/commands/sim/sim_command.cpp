@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "app/commands/sim/report.hpp"
@@ -135,6 +136,20 @@ SeedRuns run_with_progress(const SimOptions& options) {
       [&](std::uint64_t seed) { return sim::run_seed(options.campaign, seed); }, tell, interpreter);
 }
 
+/// Prints what no seed has covered in the applications, and returns those lines.
+std::vector<std::string> print_gaps(const SimOptions& options, const SeedRuns& runs,
+                                    RunReport& report) {
+  std::vector<std::string> gaps;
+  for (const auto& [type, application] : options.applications)
+    if (const auto covered = runs.handlers.find(type); covered != runs.handlers.end())
+      for (const std::string& line : covered->second.gaps(application->schema()))
+        gaps.push_back(options.applications.size() > 1 ? fmt::format("{} (in {})", line, type)
+                                                       : line);
+  for (const std::string& line : gaps) print_result(base::printable_lines(line + "\n"));
+  if (!options.applications.empty()) report.fields["not_covered"] = gaps;
+  return gaps;
+}
+
 int run_range(const SimOptions& options, RunReport& report) {
   keep_freed_memory();
   const SeedRuns runs = run_with_progress(options);
@@ -165,6 +180,7 @@ int run_range(const SimOptions& options, RunReport& report) {
     print_result(fmt::format("{} completed\n{}{}",
                              base::counted(runs.coverage.operations, "operation"), options.checks,
                              skipped_in(runs.coverage, runs.seeds)));
+  const std::vector<std::string> gaps = print_gaps(options, runs, report);
   if (has_workload) report.fields["operations"] = runs.coverage.operations;
   print_warnings(runs.coverage, runs.seeds, report);
   if (has_workload && runs.coverage.operations == 0) report.warn(no_replies_warning());
@@ -186,7 +202,11 @@ int run_range(const SimOptions& options, RunReport& report) {
     sim::run_seed(campaign, options.seeds.first);
     print_result(recording.tell(report));
   }
-  return 0;
+  if (!options.strict || gaps.empty()) return 0;
+  report.add(
+      {"not-covered", base::Finding::Severity::Error, fmt::format("{}", fmt::join(gaps, "; "))});
+  print_result("--strict: the seeds have not covered every handler and task\n");
+  return 1;
 }
 
 void print_line(const std::string& line) {

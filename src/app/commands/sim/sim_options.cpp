@@ -137,6 +137,7 @@ std::string_view service_option_in(const RawSim& raw) {
   if (raw.faults == "delay") return "--faults delay";
   if (raw.mix != sim::Mix::None) return "--mix";
   if (raw.require_replies) return "--require-replies";
+  if (raw.strict) return "--strict";
   return raw.reduction.empty() ? "" : "--case";
 }
 
@@ -176,7 +177,13 @@ void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
   if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
   for (const config::Configuration& file : files)
     options.has_programs |= maelstrom::has_programs(file);
+  for (const config::Configuration& file : files)
+    for (const auto& [id, plan] : file.agents)
+      if (const auto& application = kind_of(raw.kinds, plan).application)
+        options.applications.emplace(plan.type, application);
   std::string skipped;
+  for (const auto& [type, application] : options.applications)
+    skipped += entities::unchecked_tasks_line(application->schema());
   for (const auto& [id, plan] : files.front().agents) {
     if (!loader_of(raw.kinds, plan.type)) continue;
     const AgentKind& kind = kind_of(raw.kinds, plan);
@@ -257,6 +264,9 @@ void declare_service_options(CLI::App& sim, RawSim& raw) {
            "check that a store with a healthy majority answers every request within 3 s");
   add_flag(sim, "--require-replies", raw.require_replies,
            "fail, instead of warning, if a call goes unanswered although there was no fault");
+  add_flag(sim, "--strict", raw.strict,
+           "fail if, in all seeds, a handler or task of an application never ran or never "
+           "succeeded");
   add_text(sim, "--case", "CASE", raw.reduction,
            "run only the calls, message faults and time that a failure's report has kept");
   add_flag(sim, "--links", raw.links,
@@ -348,6 +358,8 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   if (const std::string_view option = service_option_in(raw);
       !option.empty() && !std::holds_alternative<sim::ServiceMode>(campaign.mode))
     return fmt::format("{} needs a service file", option);
+  if (raw.strict && (raw.trace || !raw.script.empty()))
+    return "--strict cannot be combined with --trace or --script";
   if (const auto wrong = choose_faults(raw, campaign)) return *wrong;
   campaign.nodes = raw.nodes == 0 && !raw.script.empty() ? kScriptNodes : raw.nodes;
   campaign.length = std::chrono::microseconds(static_cast<std::int64_t>(raw.seconds * 1e6));
@@ -379,6 +391,7 @@ std::variant<SimOptions, std::string> sim_options_of(const RawSim& raw) {
   options.script = raw.script;
   options.trace = raw.trace;
   options.json = raw.json;
+  options.strict = raw.strict;
   options.coverage = raw.coverage;
   options.record = raw.record;
   options.shrink = !raw.no_shrink;

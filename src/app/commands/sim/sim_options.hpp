@@ -2,6 +2,8 @@
 // Turns the command line of `ovid sim` into a campaign.
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
 #include <variant>
 
@@ -36,6 +38,7 @@ struct RawSim {
   sim::Delivery delivery = sim::Delivery::Ordered;
   sim::Mix mix = sim::Mix::None;
   bool require_replies = false;
+  bool strict = false;
   int fault_count = 0;
   SimAgents agents = SimAgents::Both;
   Lab lab = Lab::None;  // whose agents run instead
@@ -67,6 +70,9 @@ struct SimOptions {
   bool coverage = false;
   bool json = false;
   bool shrink = true;
+  bool strict = false;
+  /// These are the applications of all files, by type.
+  std::map<std::string, std::shared_ptr<entities::Application>> applications;
   bool has_programs = false;  ///< some agents are processes
   bool has_workers = false;   ///< the handlers of some applications run in processes
   std::string checks;         ///< lines for the summary of a configuration
