@@ -185,7 +185,7 @@ TEST_F(ApplicationRunTest, FindsADoubleChargeUnlessTheIdOfTheTaskIsItsKey) {
 TEST_F(ApplicationRunTest, AnAttemptMayBeCutOffBetweenItsCalls) {
   code_->body = [](const Attempt&, const std::string& bank) { return calling(bank, "()"); };
   after_fakes_ = [](const CountersView& seen) { return seen.bank.ends_with(')'); };
-  EXPECT_EQ(violation(20, "crash"), "app: the invariant fails");
+  EXPECT_EQ(violation(20, "crash"), "box a: app: the invariant fails");
 }
 
 TEST_F(ApplicationRunTest, AnAttemptMayComeAfterItsTaskHasEndedButNeverBeforeItsStart) {
@@ -193,7 +193,7 @@ TEST_F(ApplicationRunTest, AnAttemptMayComeAfterItsTaskHasEndedButNeverBeforeIts
   after_fakes_ = [](const CountersView& seen) { return seen.tasks > 0; };
   EXPECT_EQ(violation(2), "");
   const sim::Verdict verdict = run(20, "crash");
-  EXPECT_EQ(verdict.violation, "app: the invariant fails");
+  EXPECT_EQ(verdict.violation, "box a: app: the invariant fails");
   EXPECT_TRUE(verdict.coverage.states.contains("task attempt came late"));
 }
 
@@ -208,13 +208,14 @@ TEST_F(ApplicationRunTest, AnExceptionIsRetriedButNotForeverAndAMistakeIsNot) {
   at_end_ = [](const CountersView& seen) { return seen.sum == 1 && seen.bank.size() == 21; };
   EXPECT_EQ(violation(1), "");
   failures = 1000;
-  EXPECT_EQ(violation(1),
-            "app: a task never ends: work() of Counter/a has failed 100 times in a row: down");
+  EXPECT_EQ(
+      violation(1),
+      "box a: app: a task never ends: work() of Counter/a has failed 100 times in a row: down");
   code_->body = [](const Attempt&, const std::string&) {
     return entities::AttemptRun{.mistake = "it opens a socket"};
   };
   EXPECT_EQ(violation(1),
-            "app: the body of the task work() of Counter/a is wrong: it opens a socket");
+            "box a: app: the body of the task work() of Counter/a is wrong: it opens a socket");
 }
 
 TEST_F(ApplicationRunTest, FinalChecksWaitForAChainOfTimersButNotForARecurringOne) {
@@ -240,8 +241,9 @@ TEST_F(ApplicationRunTest, EndlessMessagesAreAViolationAndALongChainIsNot) {
   EXPECT_EQ(violation(1), "");
   last = 0;
   for (copies = 1; copies <= 2; ++copies)
-    EXPECT_EQ(violation(1),
-              "app: the messages never end: the send Counter/a next() keeps causing further ones");
+    EXPECT_EQ(
+        violation(1),
+        "box a: app: the messages never end: the send Counter/a next() keeps causing further ones");
 }
 
 TEST_F(ApplicationRunTest, ALoopThatATimerEndsIsNoViolation) {
