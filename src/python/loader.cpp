@@ -14,6 +14,7 @@
 #include "python/simulation.hpp"
 #include <unistd.h>
 
+#include "app/commands/explore/previous_release.hpp"
 #include "app/commands/sim/interpreter.hpp"
 #include "app/commands/sim/report.hpp"
 #include "core/base/cannot_start.hpp"
@@ -79,7 +80,7 @@ void copy_environment_to_python() {
   copy.attr("update")(changed);
 }
 
-class Loader final : public app::Interpreter, public PythonLanguage {
+class Loader final : public app::Interpreter, public app::PreviousPython, public PythonLanguage {
  public:
   explicit Loader(const py::object& runtime)
       : PythonLanguage(hold(runtime)), runtime_(hold(runtime)) {
@@ -117,6 +118,22 @@ class Loader final : public app::Interpreter, public PythonLanguage {
     const py::object needs = runtime_->attr("needs")(py::bytes(type));
     return {needs.attr("files").cast<std::map<std::string, std::string>>(),
             needs.attr("packages").cast<std::set<std::string>>()};
+  }
+
+  Workload workload_source(const config::Configuration& service,
+                           const config::AgentPlan& plan) const override {
+    std::vector<std::string> agents;
+    for (const auto& [id, each] : service.agents) agents.push_back(each.name);
+    const Gil gil;
+    return static_cast<Workload>(
+        runtime_->attr("workload_source")(plan.type, plan.name, agents).cast<int>());
+  }
+
+  std::vector<std::string> previous_command(const std::string& type, const std::string& directory,
+                                            const std::string& module) const override {
+    const Gil gil;
+    return runtime_->attr("previous_command")(type, py::bytes(directory), module)
+        .cast<std::vector<std::string>>();
   }
 
   void exec_interpreter(const std::vector<std::string>& arguments) const override {

@@ -14,6 +14,7 @@
 #include "core/agent/caveats.hpp"
 #include "core/base/check.hpp"
 #include "entities/check/application_state.hpp"
+#include "explore/application/worker_checks.hpp"
 #include "explore/language.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -247,9 +248,10 @@ void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
   kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](
                    const app::WorkloadContext& context) -> app::TerminalWorkload {
     const Gil gil;
-    const Reference next =
-        hold(runtime->attr("requests")(type, context.grid.agents.at(context.agent).name,
-                                       context.random(std::numeric_limits<std::int64_t>::max())));
+    const py::cpp_function number([&context] { return explore::caller_number(context); });
+    const Reference next = hold(
+        runtime->attr("requests")(type, context.grid.agents.at(context.agent).name,
+                                  context.random(std::numeric_limits<std::int64_t>::max()), number));
     if (!next->is_none())
       return {[next] {
         const Gil inner;

@@ -81,7 +81,8 @@ std::string missing_program_advice(const std::filesystem::path& path) {
          path.filename().string() + "`";
 }
 
-/// Throws base::CannotStart.
+}  // namespace
+
 std::vector<std::string> worker_command_for(const std::string& name,
                                             const std::filesystem::path& path) {
   const auto refuse = [&](const std::string& why) {
@@ -103,8 +104,6 @@ std::vector<std::string> worker_command_for(const std::string& name,
   return {std::filesystem::absolute(node), path};
 }
 
-}  // namespace
-
 bool is_node_script(const std::filesystem::path& program) {
   const std::filesystem::path extension = program.extension();
   return extension == ".js" || extension == ".mjs" || extension == ".cjs";
@@ -115,8 +114,8 @@ struct WorkerApplication::OwnChild {
   std::optional<DirectWorker> worker{};
 };
 
-WorkerApplication::WorkerApplication(std::string name, std::vector<std::string> command)
-    : name_(std::move(name)), program_{.command = std::move(command)} {
+WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program)
+    : name_(std::move(name)), program_(std::move(program)) {
   const WorkerProcess::Setup setup{.program = program_,
                                    .role = WorkerProcess::Role::Handlers,
                                    .log = [](base::Severity, std::string_view) {}};
@@ -198,7 +197,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
                                                entities::Environment& environment) {
   entities::HandlerInput input{event, state ? std::optional(*state) : std::nullopt,
                                environment.peek_time()};
-  if (std::string why = signatures_.bind(input.event); !why.empty())
+  if (std::string why = program_.checks_json ? "" : signatures_.bind(input.event); !why.empty())
     return {entities::Outcome::End::Invalid, std::move(why)};
   std::string line;
   write_handle_request(line, input);
@@ -207,7 +206,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
   const nlohmann::json reply = ask(
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
   if (has_used_time(reply)) environment.now();
-  return outcome_in(reply, event.cause);
+  return outcome_in(reply, event.cause, program_.checks_json);
 }
 
 std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
@@ -276,7 +275,8 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   const auto& directory = is_outside ? code_.service_directory() : code_.directory();
   try {
     const auto code = std::make_shared<WorkerApplication>(
-        name, worker_command_for(name, (directory / name).lexically_normal()));
+        name,
+        entities::WorkerProgram{worker_command_for(name, (directory / name).lexically_normal())});
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     programs_[type] = code;

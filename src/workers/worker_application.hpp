@@ -26,6 +26,9 @@ inline constexpr const char* kWorkerPrefix = "worker:";
 
 /// Returns whether `node` runs this program, or the program of this type.
 bool is_node_script(const std::filesystem::path& program);
+/// Returns the command that runs the program at `path`. Throws base::CannotStart, with `name`.
+std::vector<std::string> worker_command_for(const std::string& name,
+                                            const std::filesystem::path& path);
 
 /// Every call blocks, so a box runs the handlers in a worker of its own (box_workers.hpp). Any
 /// thread may call, also in a forked process: each starts its own children when it first needs
@@ -38,7 +41,7 @@ class WorkerApplication final : public entities::Application {
 
   /// Runs the program once, for its description. `name` is what messages call it. Throws
   /// base::CannotStart.
-  WorkerApplication(std::string name, std::vector<std::string> command);
+  WorkerApplication(std::string name, entities::WorkerProgram program);
   WorkerApplication(const WorkerApplication&) = delete;
   WorkerApplication& operator=(const WorkerApplication&) = delete;
   ~WorkerApplication() override;

@@ -102,7 +102,8 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "web": set(),
     **_COMMANDS,
     "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore", "explore/stepper", "maelstrom", "web"},
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/sim", "explore", "maelstrom"},
+    "python": {*_BELOW_COMMANDS, "app", "app/commands/explore", "app/commands/sim", "explore",
+               "maelstrom"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 

@@ -282,13 +282,6 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   int workload_rounds_ = 0;
 };
 
-/// A unique word ends with ".COUNT", and the number before that differs between callers.
-std::uint64_t caller_number(const app::WorkloadContext& context) {
-  std::string word = context.unique();
-  word.erase(word.rfind('.'));
-  return std::stoull(word.substr(word.rfind('.') + 1));
-}
-
 app::TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
                                       const app::WorkloadContext& context) {
   struct Progress {
@@ -334,6 +327,20 @@ class CheckedWorkerLoader final : public workers::WorkerLoader {
 };
 
 }  // namespace
+
+std::uint64_t caller_number(const app::WorkloadContext& context) {
+  // A unique word ends with ".COUNT", and the number before that differs between callers.
+  std::string word = context.unique();
+  word.erase(word.rfind('.'));
+  return std::stoull(word.substr(word.rfind('.') + 1));
+}
+
+decltype(app::AgentKind::calls) workload_of(std::shared_ptr<workers::WorkerApplication> code,
+                                            FailureReport report) {
+  const auto worker = std::make_shared<CheckedWorker>(std::move(code), report);
+  if (!worker->has_workload) return {};
+  return [worker](const app::WorkloadContext& context) { return worker_workload(worker, context); };
+}
 
 app::AgentKind checked_worker_kinds(FailureReport report, std::string obstacle) {
   return workers::worker_kinds(std::make_shared<CheckedWorkerLoader>(report, std::move(obstacle)));

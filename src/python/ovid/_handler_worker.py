@@ -6,6 +6,7 @@ import time
 from typing import Any
 
 from ._application import Application, Outcome
+from ._entity_step import Environment
 from ._errors import handler_stack, write
 from ._features import Features
 from ._native import End, Question
@@ -45,11 +46,22 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
 
 
 class HandlerWorker:
-    def __init__(self, application: Application, features: Features) -> None:
-        self._application, self._features = application, features
+    def __init__(self, application: Application, features: Features, is_tested: bool) -> None:
+        self._application, self._features, self._is_tested = application, features, is_tested
         self._random = random.Random()
         self._request: dict[str, Any] = {}  # empty between handlers
         self._used_time = False
+        self._bounds: list[int] = []  # of the request's random numbers, if a test decides them
+
+    def begin(self, request: dict[str, Any]) -> Environment:
+        """Returns the environment of a request other than `handle`. Call `end` after it."""
+        self._request, self._used_time = request, False
+        return self._ask
+
+    def end(self) -> dict[str, Any]:
+        """Returns the fields of a reply that say what the code has taken from its environment."""
+        self._request, bounds, self._bounds = {}, self._bounds, []
+        return {"used_time": self._used_time, **({"choices": bounds} if bounds else {})}
 
     def answer(self, request: dict[str, Any]) -> bytes:
         """Runs the handler, and returns the line of the reply."""
@@ -64,13 +76,12 @@ class HandlerWorker:
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
         if isinstance(text, str) and not (
-                deletes or sends or timers or tasks or cancellations or log):
+                deletes or sends or timers or tasks or cancellations or log or self._bounds):
             used_time = ',"used_time":true' if self._used_time else ""
             line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
                     f'{used_time}}}')
         else:
-            line = json.dumps({"id": request["id"], "used_time": self._used_time,
-                               **_fields(outcome)})
+            line = json.dumps({"id": request["id"], **self.end(), **_fields(outcome)})
         if len(line) > _LINE_BYTES_MAX:
             line = json.dumps({"id": request["id"], "used_time": self._used_time, "error": (
                 f"its state, result, effects and log have {len(line)} bytes, far over the limits")})
@@ -78,10 +89,18 @@ class HandlerWorker:
 
     def _ask(self, question: Question, count: int) -> int:
         if question == Question.CHOOSE:
-            return self._random.randrange(count)
+            return self._choose(count)
         self._used_time = True
         seconds: float = self._request["now" if question == Question.NOW else "unix_time"]
         return round(seconds * 1e9)
+
+    def _choose(self, count: int) -> int:
+        if self._is_tested:
+            self._bounds.append(count)
+            choices: list[int] = self._request["choices"]
+            if len(self._bounds) <= len(choices):
+                return choices[len(self._bounds) - 1]
+        return self._random.randrange(count)
 
     def watch(self) -> None:
         """Starts a thread that prints where a slow handler is, since the box can only kill it."""
@@ -93,6 +112,6 @@ class HandlerWorker:
             time.sleep(_TICK_SECONDS)
             ticks = ticks + 1 if watched is self._request else 0
             watched = self._request
-            if watched and ticks == _SLOW_TICKS:
+            if "method" in watched and ticks == _SLOW_TICKS:
                 write(2, "{entity_type}/{entity_key}/{method}".format_map(watched)
                       + f" has blocked its application for over a second, at:\n{handler_stack()}")

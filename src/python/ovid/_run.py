@@ -17,6 +17,13 @@ from ._world import Call, Caller, Invariant, Workload, World
 ByPort = list[tuple[int, bytes]]
 
 
+def requests_of(workload: Workload, caller: Caller) -> Iterator[bytes]:
+    if (requests := workload(caller)) is None:
+        raise TypeError("it must yield each request, as in `yield caller.call(...)`")
+    for request in requests:
+        yield encode_at_most(request, MESSAGE_BYTES_MAX)
+
+
 class Run:
     def __init__(self, agents: dict[int, str], invariants: list[Invariant],
                  steps: list[Step] | None, watchers: Iterable[Invariant] = ()) -> None:
@@ -111,14 +118,13 @@ class Run:
         failure, self._failure = self._failure, None
         return failure
 
-    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+    def requests(self, workload: Workload, agent: str, seed: int, own: int) -> Iterator[bytes]:
+        """`own` is the caller's number. With 0, callers are numbered as they begin."""
         self._callers += 1
+        caller = Caller(agent, own or self._callers, seed)
         label = f"{agent} (its workload)"
         try:
-            if (requests := workload(Caller(agent, self._callers, seed))) is None:
-                raise TypeError("it must yield each request, as in `yield caller.call(...)`")
-            for number, request in enumerate(requests, 1):
-                data = encode_at_most(request, MESSAGE_BYTES_MAX)
+            for number, data in enumerate(requests_of(workload, caller), 1):
                 if self.steps is not None:
                     self.steps.append((label, number, "yield", (data,), []))
                 yield data

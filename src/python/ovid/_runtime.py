@@ -20,6 +20,7 @@ from ._host import Host
 from ._kind import Kind, LoadError
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode, enter_environment
 from ._needs import Needs
+from ._previous_imports import previous_command
 from ._run import Run
 from ._search import ExploredRun, Search, watchers
 from ._world import Invariant, Workload
@@ -191,11 +192,23 @@ class Runtime:
         names = [name for name in self._test.workloads if agent in _called(name, agents)]
         return self._test.workloads.get(max(names, default=agent), kind.workload if kind else None)
 
-    def requests(self, type_name: str, agent: str, seed: int) -> Callable[[], object] | None:
+    def workload_source(self, type_name: str, agent: str, agents: list[str]) -> int:
+        """Returns a PreviousPython::Workload for an application."""
+        workload = self.workload_of(type_name, agent, agents)
+        return 0 if not workload else 1 if workload is self._applications[type_name].workload else 2
+
+    def previous_command(self, type_name: str, directory: bytes, module: str) -> list[bytes]:
+        return list(map(os.fsencode, previous_command(
+            self._applications[type_name], self._library_path, os.fsdecode(directory), module)))
+
+    def requests(self, type_name: str, agent: str, seed: int,
+                 caller_number: Callable[[], int]) -> Callable[[], object] | None:
+        """A caller of an exploration has the same number before and after an upgrade."""
         workload = self.workload_of(type_name, agent, self._agents)
         if not workload or not self.run:
             return None
-        return functools.partial(next, self.run.requests(workload, agent, seed), None)
+        number = caller_number() if self._exploring else 0
+        return functools.partial(next, self.run.requests(workload, agent, seed, number), None)
 
     def stuck(self, problem: str) -> None:
         """Called by the watchdog's thread. Ends the process."""

@@ -139,9 +139,9 @@ class ExploredRun(Run):
     def _running(self) -> dict[str, Any]:
         return self._shown
 
-    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+    def requests(self, workload: Workload, agent: str, seed: int, own: int) -> Iterator[bytes]:
         """Exits if the workload raises. No schedule would show that, since they hold requests."""
-        yield from super().requests(workload, agent, seed)
+        yield from super().requests(workload, agent, seed, own)
         if self._failure and self._failure.startswith("the workload of"):
             give_up(f"{self._failure}\n{self.traceback}")
 
@@ -186,12 +186,12 @@ class Search(ExploredRun):
         self._loaded: int | None = None  # the number of what the world holds
         self._has_others = False  # agents that have crashed, or are not written in Python
 
-    def requests(self, workload: Workload, agent: str, seed: int) -> Iterator[bytes]:
+    def requests(self, workload: Workload, agent: str, seed: int, own: int) -> Iterator[bytes]:
         def watched(caller: Caller) -> Iterable[object]:
             self._generators.append((caller, caller.random.getstate()))
             return workload(caller)
 
-        return super().requests(watched, agent, seed)
+        return super().requests(watched, agent, seed, own)
 
     def add_application(self, name: str, application: Application, read: Reader) -> None:
         super().add_application(name, application, read)

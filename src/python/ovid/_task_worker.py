@@ -131,16 +131,18 @@ class TaskWorker:
             self._running[attempt.task.id].remove(attempt)
             if not self._running[attempt.task.id]:
                 del self._running[attempt.task.id]
-        self._reply(attempt.request, **self._fields(result))
+        self._reply(attempt.request, **fields_of(result, self._features))
 
-    def _fields(self, result: TaskResult) -> dict[str, object]:
-        end, text, retry_after_ns, traceback = result
-        if end == TaskEnd.UNSTORABLE and (lack := self._features.lack(
-                "unstorable_results", "parking a task whose result cannot be stored")):
-            return {"error": f"{text}; {lack}"}
-        if retry_after_ns is not None:
-            lack = self._features.lack("retry_after", "the delay of ovid.RetryAfter")
-            return ({"error": f"{text}; {lack}"} if lack else
-                    {"error": text, "retry_after": retry_after_ns / 1e9})
-        details = {"traceback": traceback} if traceback else {}
-        return {_FIELD_OF_END[end]: json.loads(text) if end == TaskEnd.REFUSED else text, **details}
+
+def fields_of(result: TaskResult, features: Features) -> dict[str, object]:
+    """Returns the fields of the reply that ends an attempt."""
+    end, text, retry_after_ns, traceback = result
+    if end == TaskEnd.UNSTORABLE and (lack := features.lack(
+            "unstorable_results", "parking a task whose result cannot be stored")):
+        return {"error": f"{text}; {lack}"}
+    if retry_after_ns is not None:
+        lack = features.lack("retry_after", "the delay of ovid.RetryAfter")
+        return ({"error": f"{text}; {lack}"} if lack else
+                {"error": text, "retry_after": retry_after_ns / 1e9})
+    details = {"traceback": traceback} if traceback else {}
+    return {_FIELD_OF_END[end]: json.loads(text) if end == TaskEnd.REFUSED else text, **details}

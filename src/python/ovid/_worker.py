@@ -1,6 +1,7 @@
 """Runs the handlers or the tasks of an application, as ``python -m ovid._worker DIRECTORY MODULE``.
 
 The protocol is in docs/internals/worker-protocol.md. The box replaces a worker that hangs or dies.
+A third argument, from _previous_imports.py, makes it run the previous code for ``ovid explore``.
 """
 import faulthandler
 import json
@@ -9,6 +10,7 @@ import socket
 import sys
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from typing import Any, NoReturn
 
 from . import _errors, _launch
@@ -17,6 +19,8 @@ from ._errors import explain, write
 from ._features import Features
 from ._handler_worker import HandlerWorker
 from ._import_record import reproduced
+from ._kind import LoadError
+from ._previous_imports import PreviousImports
 from ._task_worker import TaskWorker
 
 _PROTOCOL = 1
@@ -24,10 +28,17 @@ _DESCRIPTOR = 3
 
 
 class _Worker:
-    def __init__(self, application: Application, box: socket.socket, hello: dict[str, Any]) -> None:
+    def __init__(self, application: Application, box: socket.socket, hello: dict[str, Any],
+                 previous: PreviousImports | None) -> None:
         self._application, self._box, self._hello = application, box, hello
         self._features = Features(hello)
-        self._handlers = HandlerWorker(application, self._features)
+        self._handlers = HandlerWorker(application, self._features, is_tested=bool(previous))
+        self._tests: object = None
+        self._description: dict[str, Any] = {}
+        if previous:
+            from ._test_worker import TestWorker, description_of  # A box's worker starts faster.
+            self._tests = TestWorker(application, self._features, self._handlers)
+            self._description = description_of(application) | {"shared": previous.shared}
         self._tasks = TaskWorker(application, self._features, self._reply)
         self._sending = threading.Lock()
 
@@ -43,6 +54,8 @@ class _Worker:
                 self._tasks.cancel(request)
             elif request["type"] == "ping":
                 self._tasks.ping(request)
+            elif self._tests and request["type"] in ("attempt", "decode", "fake", "workload"):
+                self._reply(request, **getattr(self._tests, request["type"])(request))
             else:
                 self._reply(request, error=f"unknown request {request['type']}")
 
@@ -54,7 +67,8 @@ class _Worker:
         if self._hello["role"] == "handlers":
             self._handlers.watch()
         self._reply(self._hello, protocol=_PROTOCOL, code_version=self._application.version,
-                    code_hash=self._application.code_hash, pipelining=True)
+                    code_hash=self._application.code_hash, pipelining=True,
+                    **self._description)
 
     def _reply(self, request: dict[str, Any], **fields: object) -> None:
         line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
@@ -69,9 +83,21 @@ def _requests(box: socket.socket) -> Iterator[dict[str, Any]]:
         yield parse(line.decode(errors="surrogateescape"))[0]
 
 
+@contextmanager
+def _testing(box: socket.socket, hello: dict[str, Any]) -> Iterator[None]:
+    """Drops what the code prints, as a search does, and replies with a failure of its import."""
+    sys.stdout = open(os.devnull, "w", errors="replace")
+    try:
+        yield
+    except BaseException as error:
+        why = str(error) if isinstance(error, LoadError) else explain(error)[0]
+        box.sendall(json.dumps({"id": hello["id"], "error": why}).encode() + b"\n")
+        os._exit(1)
+
+
 def main() -> NoReturn:
     """Exits without waiting for any thread."""
-    directory, module = sys.argv[1:]
+    directory, module, *setup = sys.argv[1:]
     os.set_inheritable(_DESCRIPTOR, False)
     box = socket.socket(fileno=_DESCRIPTOR)
     sys.stdout = sys.stderr  # It has a line buffer, and accepts any text.
@@ -84,9 +110,10 @@ def main() -> NoReturn:
     try:
         requests = _requests(box)
         hello = next(requests)
-        with reproduced(hello.get("sources")):
+        previous = PreviousImports(directory, module, *setup) if setup else None
+        with reproduced(hello.get("sources")), _testing(box, hello) if setup else nullcontext():
             application = Application(module, directory)
-        _Worker(application, box, hello).serve(requests)
+        _Worker(application, box, hello, previous).serve(requests)
     except BaseException as error:
         write(2, explain(error)[1])
         os._exit(1)

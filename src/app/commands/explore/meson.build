@@ -3,4 +3,5 @@ app_commands_explore_files = files(
   'explore_report.cpp',
   'explore_serve.cpp',
   'findings.cpp',
+  'previous_release.cpp',
 )
