@@ -70,7 +70,7 @@ class _Worker:
                     code_hash=self._application.code_hash, pipelining=True,
                     **self._description)
 
-    def _reply(self, request: dict[str, Any], **fields: object) -> None:
+    def _reply(self, request: dict[str, Any], /, **fields: object) -> None:
         line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
         with self._sending:
             self._box.sendall(line.encode(errors="replace"))
