@@ -74,7 +74,7 @@ class HandlerTrace {
     for (const TimerChange& timer : handled_.outcome.timers) {
       std::string text = handler(entity_, timer.method, timer.arguments);
       if (timer.delay)
-        text += fmt::format(" in {:g} s", std::chrono::duration<double>(*timer.delay).count());
+        text += fmt::format(" in {:.10g} s", std::chrono::duration<double>(*timer.delay).count());
       add(Traced::Note, timer.delay ? "schedules" : "cancels", std::move(text));
     }
     for (const auto& [task, arguments] : handled_.outcome.cancellations)

@@ -2,22 +2,54 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 namespace ovid::entities {
 namespace {
+
+constexpr double kDrawnNumberMax = 1e15;
+constexpr std::size_t kShownNumbersMax = 24;
+
+/// What a workload draws from.
+struct ValuePool {
+  std::size_t keys = 2;
+  std::vector<double> numbers{};  ///< besides the smallest ones
+};
+
+/// Returns -1, and each constant with the integers on both sides of it.
+std::vector<std::vector<double>> unusual_numbers(const Schema& schema) {
+  std::vector<std::vector<double>> groups{{-1}};
+  for (const double constant : schema.constants)
+    if (std::abs(constant) < kDrawnNumberMax && constant != 0 && constant != 1)
+      groups.push_back({std::ceil(constant) - 1, constant, std::floor(constant) + 1});
+  return groups;
+}
+
+/// Each walk has its own few values, so that its calls often agree on them.
+ValuePool draw_pool(const Schema& schema, const app::RandomBelow& random) {
+  ValuePool pool{.keys = 2 + random(2)};
+  const auto groups = unusual_numbers(schema);
+  const std::size_t wanted = random(5);  // The last of these stands for all.
+  for (std::size_t i = 0; i < (wanted == 4 ? groups.size() : wanted); ++i)
+    for (const double each : groups[wanted == 4 ? i : random(groups.size())])
+      pool.numbers.push_back(each);
+  return pool;
+}
 
 /// Draws values that satisfy one JSON Schema, or parts of it.
 class ValueSampler {
  public:
   using Json = nlohmann::json;
 
-  ValueSampler(const std::string& schema, const app::RandomBelow& random)
-      : root_(Json::parse(schema, nullptr, false)), random_(random) {}
+  ValueSampler(const std::string& schema, const ValuePool& pool, const app::RandomBelow& random)
+      : root_(Json::parse(schema, nullptr, false)), pool_(pool), random_(random) {}
 
   std::string arguments() { return object(root_.is_object() ? root_ : Json::object(), 0).dump(); }
 
@@ -28,7 +60,7 @@ class ValueSampler {
   static constexpr std::uint64_t kItemsMax = 2;
 
   std::size_t below(std::uint64_t bound) { return bound > 1 ? random_(bound) : 0; }
-  std::string key() { return std::string(kWorkloadKeys.at(below(kWorkloadKeys.size()))); }
+  std::string key() { return std::string(kWorkloadKeys.at(below(pool_.keys))); }
 
   static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
   /// Such a schema may stand for a type that contains itself, so the sampler avoids it.
@@ -57,11 +89,18 @@ class ValueSampler {
     return number(schema);
   }
 
-  /// Returns one of the first integers from 0 on, or of the nearest ones that the bounds allow.
+  /// Returns one of the pool's numbers, or of the first integers from 0 on, or of the nearest ones
+  /// that the bounds allow.
   Json number(const Json& schema) {
-    constexpr double kUnbounded = 1e15;
-    const double least = std::ceil(schema.value("minimum", -kUnbounded));
-    const double most = std::floor(schema.value("maximum", kUnbounded));
+    const double least = std::ceil(schema.value("minimum", -kDrawnNumberMax));
+    const double most = std::floor(schema.value("maximum", kDrawnNumberMax));
+    if (!pool_.numbers.empty() && below(3) > 0)
+      if (const double drawn = pool_.numbers[below(pool_.numbers.size())];
+          drawn >= least && drawn <= most) {
+        if (drawn == std::floor(drawn)) return static_cast<std::int64_t>(drawn);
+        if (member(schema, "type") == "number" || member(schema, "format") == "decimal")
+          return drawn;
+      }
     const double first = std::max(least, std::min(0.0, most - (kNumbers - 1)));
     const double count = std::clamp(most - first + 1, 1.0, double{kNumbers});
     return static_cast<std::int64_t>(first + static_cast<double>(below(std::uint64_t(count))));
@@ -70,7 +109,7 @@ class ValueSampler {
   Json string(const Json& schema) {
     if (member(schema, "contentEncoding") == "base64") return below(2) == 0 ? "YQ==" : "Yg==";
     const Json format = member(schema, "format");
-    if (format == "decimal") return std::to_string(below(kNumbers));
+    if (format == "decimal") return number(schema).dump();
     if (format == "uuid") return "00000000-0000-4000-8000-00000000000" + std::to_string(below(2));
     if (format == "date" || format == "date-time")
       return std::string(below(2) == 0 ? "2000-01-01" : "2050-01-01") +
@@ -110,6 +149,7 @@ class ValueSampler {
   }
 
   const Json root_;
+  const ValuePool& pool_;
   const app::RandomBelow& random_;
 };
 
@@ -123,56 +163,67 @@ std::vector<TypedMethod> methods_with(const Schema& schema, Schema::Access acces
   return found;
 }
 
-Call call_of(const TypedMethod& target, std::string_view key, const app::RandomBelow& random) {
+Call call_of(const TypedMethod& target, std::string_view key, const ValuePool& pool,
+             const app::RandomBelow& random) {
   return {{target.first->name, std::string(key)},
           target.second->name,
-          ValueSampler(target.second->parameters, random).arguments()};
+          ValueSampler(target.second->parameters, pool, random).arguments()};
+}
+
+std::optional<Call> draw_call_from(const Schema& schema, const ValuePool& pool,
+                                   const app::RandomBelow& random) {
+  const std::vector<TypedMethod> methods = methods_with(schema, Schema::Access::Public);
+  if (methods.empty()) return std::nullopt;
+  const TypedMethod& target = methods[random(methods.size())];
+  return call_of(target, kWorkloadKeys.at(random(pool.keys)), pool, random);
+}
+
+app::TerminalWorkload workload_from(const std::shared_ptr<Application>& application, ValuePool pool,
+                                    const app::RandomBelow& random) {
+  return {[application, pool = std::move(pool), random]() -> std::optional<std::string> {
+    const auto call = draw_call_from(application->schema(), pool, random);
+    return call ? std::optional(text_of(*call)) : std::nullopt;
+  }};
 }
 
 }  // namespace
 
 std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random) {
-  const std::vector<TypedMethod> methods = methods_with(schema, Schema::Access::Public);
-  if (methods.empty()) return std::nullopt;
-  const TypedMethod& target = methods[random(methods.size())];
-  return call_of(target, kWorkloadKeys.at(random(kWorkloadKeys.size())), random);
+  return draw_call_from(schema, {}, random);
 }
 
 app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
                                        const app::RandomBelow& random) {
-  app::TerminalWorkload workload{[application, random]() -> std::optional<std::string> {
-    const auto call = draw_call(application->schema(), random);
-    return call ? std::optional(text_of(*call)) : std::nullopt;
-  }};
+  const ValuePool pool;
+  app::TerminalWorkload workload = workload_from(application, pool, random);
   for (const TypedMethod& query : methods_with(application->schema(), Schema::Access::Query))
-    for (const std::string_view key : kWorkloadKeys)
-      workload.final_lines.push_back(text_of(call_of(query, key, random)));
+    for (std::size_t key = 0; key < pool.keys; ++key)
+      workload.final_lines.push_back(text_of(call_of(query, kWorkloadKeys.at(key), pool, random)));
   return workload;
 }
 
 app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
                                       const app::RandomBelow& random) {
-  return default_workload(application, random);
+  return workload_from(application, draw_pool(application->schema(), random), random);
 }
 
-std::string varied_values_text(const Schema& /*schema*/) {
-  return {};
+std::string varied_values_text(const Schema& schema) {
+  std::set<double> all{0, 1, 2};
+  for (const std::vector<double>& group : unusual_numbers(schema))
+    all.insert(group.begin(), group.end());
+  std::vector<double> shown(all.begin(), all.end());
+  shown.resize(std::min(shown.size(), kShownNumbersMax));
+  return fmt::format(
+      "the keys {}, and the numbers {}{}", fmt::join(kWorkloadKeys, ", "), fmt::join(shown, ", "),
+      all.size() > shown.size() ? fmt::format(" and {} more", all.size() - shown.size()) : "");
 }
 
 std::vector<Call> default_queries(const Schema& schema) {
   std::vector<Call> calls;
   for (const TypedMethod& query : methods_with(schema, Schema::Access::Query))
     for (const std::string_view key : kWorkloadKeys)
-      calls.push_back(call_of(query, key, [](std::uint64_t) { return std::uint64_t{0}; }));
+      calls.push_back(call_of(query, key, {}, [](std::uint64_t) { return std::uint64_t{0}; }));
   return calls;
-}
-
-std::vector<std::uint32_t> searched_jumps(const Schema& /*schema*/) {
-  return {1, 400 * 86400};
-}
-
-std::vector<std::uint32_t> walked_jumps(const Schema& schema) {
-  return searched_jumps(schema);
 }
 
 base::Finding refused_calls_warning() {

@@ -1,11 +1,10 @@
 #pragma once
 
 // The workload of an application that defines none, for simulations and searches. Its calls are
-// drawn from the JSON Schemas of the public methods. Entities have two keys, numbers are small, and
-// strings are those keys, so that an argument often names another entity.
+// drawn from the JSON Schemas of the public methods. Entities have few keys, and strings are those
+// keys, so that an argument often names another entity.
 
 #include <array>
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,10 +17,11 @@
 
 namespace ovid::entities {
 
-inline constexpr std::array<std::string_view, 2> kWorkloadKeys{"a", "b"};
+/// Only the varied workload uses the last key.
+inline constexpr std::array<std::string_view, 3> kWorkloadKeys{"a", "b", "c"};
 
-/// Draws a call of a public method that is not a query; nullopt if there is none. The bounds that
-/// `random` gets are small, so a search can enumerate all calls.
+/// Draws a call of a public method that is not a query; nullopt if there is none. It has one of two
+/// keys and the numbers 0 to 2, so a search can enumerate all calls.
 std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random);
 
 /// Returns an endless sequence of such calls. Its final lines are every query, with each key.
@@ -37,11 +37,6 @@ app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& applic
 std::string varied_values_text(const Schema& schema);
 /// Returns every query with each key that either workload draws, and one set of arguments.
 std::vector<Call> default_queries(const Schema& schema);
-
-/// These return the seconds by which the clock may jump between two steps, in ascending order: a
-/// few for a search, and more for walks.
-std::vector<std::uint32_t> searched_jumps(const Schema& schema);
-std::vector<std::uint32_t> walked_jumps(const Schema& schema);
 
 /// This is the type of TerminalWorkload::next in the default workload of an application's kind. The
 /// simulator may end such a workload after any call.
