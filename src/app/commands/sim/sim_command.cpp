@@ -26,7 +26,8 @@ namespace {
 
 /// A longer `--case` goes into a file.
 constexpr std::size_t kCaseBytesMax = 72;
-/// Each attempt starts all processes again, which the shrinker's own budget does not count.
+/// The shrinker's own budget counts neither the start of processes, nor the time of users'
+/// handlers.
 constexpr double kProgramShrinkSeconds = 20;
 
 /// If the seed decides the size of the grid, a grid of one node may have no faults.
@@ -100,7 +101,7 @@ int report_failure(const SimOptions& options, std::uint64_t seed, RunReport& rep
   sim::CampaignOptions campaign = options.campaign;
   const Stopwatch clock;
   const auto go_on = [&] {
-    return !(options.has_programs || options.has_workers) ||
+    return (!options.has_programs && options.applications.empty()) ||
            clock.seconds() < kProgramShrinkSeconds;
   };
   if (options.shrink && std::holds_alternative<sim::ServiceMode>(campaign.mode))
