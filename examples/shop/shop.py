@@ -13,6 +13,8 @@ class Stock(ovid.Entity):
     @ovid.public
     def add(self, count: int) -> None:
         """Makes more items available."""
+        if count < 0:
+            raise ovid.Refused("the count must not be negative")
         self.free += count
 
     def reserve(self, order: str) -> None:

@@ -15,7 +15,7 @@ def test_an_expired_order_returns_its_item() -> None:
 
 
 def test_every_order_of_events() -> None:
-    ovid.explore(SERVICE, exhaustive=True)
+    assert ovid.explore(SERVICE, exhaustive=True).complete
 
 
 def test_crashes_and_partitions() -> None:

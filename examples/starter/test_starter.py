@@ -14,7 +14,8 @@ def test_a_transfer_sends_the_money() -> None:
 
 
 def test_every_order_of_events() -> None:
-    ovid.explore(SERVICE, exhaustive=True, calls=3)
+    found = ovid.explore(SERVICE, exhaustive=True)
+    assert found.complete, str(found)
 
 
 def test_crashes_and_partitions() -> None:

@@ -26,9 +26,11 @@ class Choices final : public cluster::Chooser {
     given_ = given;
     random_ = random;
     rewind(0);
+    repeated_.clear();
   }
-  /// Forgets all but the first `kept` choices.
+  /// Goes back to after the first `kept` choices. The later ones then take the same options again.
   void rewind(std::size_t kept) {
+    if (random_ != nullptr) repeated_ = options_;
     options_.resize(kept);
     counts_.resize(kept);
   }
@@ -43,6 +45,8 @@ class Choices final : public cluster::Chooser {
   std::uint32_t take(std::uint32_t count) {
     std::uint64_t option = random_ ? random_->below(count) : 0;
     if (options_.size() < given_.size()) option = std::min(given_[options_.size()], count - 1);
+    if (options_.size() < repeated_.size())
+      option = std::min(repeated_[options_.size()], count - 1);
     counts_.push_back(count);
     return options_.emplace_back(static_cast<std::uint32_t>(option));
   }
@@ -63,6 +67,7 @@ class Choices final : public cluster::Chooser {
   std::span<const std::uint32_t> given_;
   sim::SeededRandom* random_ = nullptr;
   Options options_;
+  Options repeated_;                   // the random options before the last rewind
   std::vector<std::uint32_t> counts_;  // how many options each choice had
 };
 

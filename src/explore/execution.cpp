@@ -8,6 +8,7 @@
 
 #include "cluster/machine/tracer.hpp"
 #include "core/base/shown.hpp"
+#include "explore/application/clock_jumps.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -52,7 +53,8 @@ bool Execution::take(const Step& step) {
     state_.left.crashes = 1;  // The bound applies only to random schedulers.
   // A default workload has no order to keep, so its calls stay the same while others are removed.
   const bool is_literal =
-      step.action == Action::Call && (step.id == 0 || model_.has_default_workload(step.subject));
+      step.action == Action::Call &&
+      (step.id == 0 || model_.has_default_workload(step.subject, state_.is_old));
   if (!make(*move, &step.choices, step.id, is_literal ? &step.text : nullptr)) return false;
   substitutions_ += substitutes || step.choices != choices_.options() ? 1 : 0;
   return true;
@@ -73,13 +75,17 @@ std::optional<Move> Execution::find_move(const Step& step) const {
     move.subject = *found;
   } else if (is_pending(step.action)) {
     const std::vector<Timer>& all = processes_[step.subject].timers();
-    auto found = std::ranges::find(all, step.text, &Timer::name);
-    if (found == all.end() && is_work(step.action))  // Other arguments may stand in.
+    auto found = std::ranges::find_if(all, [&](const Timer& each) {
+      return each.action == step.action && each.name == step.text;
+    });
+    if (found == all.end() && step.action != Action::Timer)  // Other arguments may stand in.
       found = std::ranges::find_if(all, [&](const Timer& each) {
         return each.action == step.action &&
                each.name.starts_with(step.text.substr(0, step.text.find('(')) + '(');
       });
     move.timer = static_cast<std::uint32_t>(found - all.begin());
+  } else if (step.action == Action::Wait) {
+    move.timer = static_cast<std::uint32_t>(std::stoul(step.text));
   }
   return move;
 }
@@ -207,6 +213,13 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
   const std::size_t first_event = events_.size();
   if (traced_ && (move.action == Action::Connect || move.action == Action::Disconnect))
     trace_link(move);
+  if (traced_ && (move.action == Action::Wait || move.action == Action::Upgrade))
+    events_.push_back({Event::Kind::Fault,
+                       {},
+                       move.action == Action::Wait ? "wait" : "upgrade",
+                       move.action == Action::Wait
+                           ? fmt::format("the clock advances by {}", jump_text(move.timer))
+                           : "the new code takes over"});
   choices_.begin(options ? std::span(*options) : std::span<const std::uint32_t>(),
                  options ? nullptr : &random_);
   apply(state_, move, request);
@@ -229,8 +242,15 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
   return true;
 }
 
+void Execution::abandon(std::string why, std::size_t shown) {
+  if (!why.empty()) events_.resize(std::min(shown, events_.size()));
+  abandoned_ = std::move(why);
+}
+
 void Execution::finish(FinalChecks which) {
   schedule_.settles = !violation_;
+  if (abandoned_ && !abandoned_->empty()) fail(*abandoned_, {});
+  if (abandoned_ || state_.is_old) return;
   if (auto why = violation_ ? std::nullopt : invariants_.finish(which)) fail(*std::move(why), {});
 }
 
@@ -275,14 +295,15 @@ const Rules::Output* Execution::run(State& state, Index agent, const Input& inpu
     fail(fmt::format("agent {} at \"{}\": {}", name, describe(agent, input),
                      performed.step.failure.empty() ? "crashed" : performed.step.failure),
          name);
-  } else if (const auto why = invariants_.observe(performed)) {
+  } else if (const auto why = state.is_old ? std::nullopt : invariants_.observe(performed)) {
     fail(name + ": " + *why, is_application ? "" : name);
   }
   return violation_ ? nullptr : &output_;
 }
 
-const std::vector<Timer>& Execution::timers(const State& /*state*/, Index agent) const {
-  return processes_[agent].timers();
+const Timer* Execution::timer(const State& /*state*/, Index agent, std::uint32_t position) const {
+  const std::vector<Timer>& all = processes_[agent].timers();
+  return position < all.size() ? &all[position] : nullptr;
 }
 
 MessageId Execution::add_message(Message message) {
@@ -308,7 +329,7 @@ void Execution::trace_message(Event::Kind kind, MessageId id) {
 void Execution::name_caller(std::size_t first_event) {
   const Step& step = schedule_.steps.back();
   for (Event& each : std::span(events_).subspan(first_event))
-    if (each.kind == Event::Kind::Call || each.kind == Event::Kind::Reply)
+    if ((each.kind == Event::Kind::Call || each.kind == Event::Kind::Reply) && each.peer.empty())
       each.peer = step.action == Action::Call ? caller_name(step.subject) : "caller";
 }
 

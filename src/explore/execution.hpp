@@ -39,6 +39,10 @@ class Execution final : public Rules {
   /// Returns the deliveries that an unreliable network may duplicate now.
   std::vector<Step> repeatable();
   void lift_bounds() { state_.left = {}; }
+  /// Gives up settling, because the work of an application does not end. The final checks then do
+  /// not run, and finish() fails with `why` unless that is empty. A trace keeps `shown` events.
+  void abandon(std::string why, std::size_t shown);
+  bool is_abandoned() const { return abandoned_.has_value(); }
   /// Runs the final checks. No step may follow.
   void finish(FinalChecks which);
   /// Evaluates all checks for display. No step may follow.
@@ -96,7 +100,7 @@ class Execution final : public Rules {
 
   void show_agents();
   const Output* run(State& state, Index agent, const Input& input) override;
-  const std::vector<Timer>& timers(const State& state, Index agent) const override;
+  const Timer* timer(const State& state, Index agent, std::uint32_t position) const override;
   MessageId add_message(Message message) override;
   void sent(MessageId id, bool lost) override;
 
@@ -119,6 +123,7 @@ class Execution final : public Rules {
   std::uint32_t last_id_ = 0;
   std::uint64_t digest_ = 0;
   std::optional<std::string> violation_;
+  std::optional<std::string> abandoned_;
 
   std::vector<observe::AgentEvent> events_;
   std::vector<agent::Describing::Fields> fields_;                         // by agent

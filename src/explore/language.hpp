@@ -39,7 +39,12 @@ struct Judgement {
 };
 
 /// Selects final checks by their value of agent::SearchConditions::allows_further_calls().
-enum class FinalChecks : std::uint8_t { All, ForbiddingCalls, Undeclared };
+enum class FinalChecks : std::uint8_t {
+  All,
+  ForbiddingCalls,
+  Undeclared,
+  UndeclaredWithWorkloads,  ///< Only the workloads that a user has written make further calls.
+};
 
 /// The status of one check in one state, for display.
 struct CheckStatus {

@@ -63,7 +63,7 @@ class FairActions {
   /// Returns nullopt for a move that is not fair.
   std::optional<Index> action_of(const State& state, const Move& move) {
     const bool is_fair =
-        is_pending(move.action) || move.action == Action::Connect ||
+        is_work(move.action) || move.action == Action::Timer || move.action == Action::Connect ||
         (move.action == Action::Deliver && !is_lossy_) ||
         (move.action == Action::Disconnect && state.links[move.subject] == Link::Stale);
     if (!is_fair) return std::nullopt;
@@ -334,6 +334,8 @@ class PendingStates {
 
 std::optional<Move> move_for(StateSpace& space, const State& state, const Step& step) {
   if (step.action == Action::Call) return Move{step.action, step.subject};
+  if (step.action == Action::Wait)
+    return Move{step.action, 0, static_cast<std::uint32_t>(std::stoul(step.text))};
   for (const Move& move : space.moves(state))
     if (const Step each = space.step_for(state, move);
         std::tie(each.action, each.subject, each.text, each.port) ==

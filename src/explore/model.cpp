@@ -8,7 +8,9 @@
 
 #include "config/kind_loader.hpp"
 #include "config/registry.hpp"
+#include "entities/workload.hpp"
 #include "explore/application/application_checks.hpp"
+#include "explore/application/clock_jumps.hpp"
 #include "explore/application/handlers.hpp"
 #include "kinds/service_spec.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -21,6 +23,8 @@ void Coverage::add(const Coverage& other) {
   has_acted |= other.has_acted;
   has_refused |= other.has_refused;
   has_returned |= other.has_returned;
+  has_read_clock |= other.has_read_clock;
+  for (const auto& [label, covered] : other.handlers) handlers[label].add(covered);
   has_called |= other.has_called;
   has_replied |= other.has_replied;
   if (needed_calls.empty()) needed_calls = other.needed_calls;
@@ -29,7 +33,7 @@ void Coverage::add(const Coverage& other) {
 }
 
 Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
-             int callers_per_agent)
+             int callers_per_agent, const Releases& previous)
     : grid(std::move(service)), network(on), kinds_(std::move(kinds)) {
   for (const app::AgentKind& kind : kinds_)
     if (auto* found = dynamic_cast<Language*>(kind.loader.get())) language = found;
@@ -44,6 +48,7 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
   }
   own_language_ = with_application_checks(*this, language);
   if (own_language_) language = own_language_.get();
+  std::vector<double> constants;
   for (Index from = 0; from < agents.size(); ++from) {
     Actor& actor = agents[from];
     for (const auto& [route, targets] : spec.agents.at(actor.name).routes)
@@ -58,13 +63,10 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
         actor.reserved_ports.insert(route);
         agents[to].reserved_ports.insert(target.port);
       }
-    if (actor.kind->application) {
-      actor.handlers = std::make_shared<Handlers>(actor.kind->application, actor.kind->version,
-                                                  coverage.nondeterminism);
-      if (!language || !language->has_workload(*this, from)) actor.handlers->use_default_workload();
-    }
+    if (actor.kind->application) add_application(from, previous, constants);
     // One caller of the default workload can make every sequence of calls.
-    const bool is_default = actor.handlers && actor.handlers->has_default_workload;
+    const bool is_default = actor.handlers && actor.handlers->has_default_workload &&
+                            actor.code(true)->has_default_workload;
     const int count = actor.kind->talks_to_person || is_default       ? 1
                       : app::has_callers(grid, actor.id, *actor.kind) ? callers_per_agent
                                                                       : 0;
@@ -73,6 +75,31 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
       callers.push_back(from);
     }
   }
+  if (std::ranges::none_of(agents, [](const Actor& each) { return each.handlers != nullptr; }))
+    return;
+  searched_jumps = jumps_for_search(constants);
+  walked_jumps = jumps_for_walks(constants);
+}
+
+void Model::add_application(Index agent, const Releases& previous, std::vector<double>& constants) {
+  Actor& actor = agents[agent];
+  const auto make = [&](const auto& application, std::uint32_t version, bool has_workload,
+                        const std::string& label) {
+    auto made = std::make_shared<Handlers>(application, version, label, coverage);
+    if (!has_workload) made->use_default_workload();
+    constants.insert(constants.end(), made->schema().constants.begin(),
+                     made->schema().constants.end());
+    return made;
+  };
+  actor.handlers = make(actor.kind->application, actor.kind->version,
+                        language && language->has_workload(*this, agent), actor.name);
+  const auto found = previous.find(actor.name);
+  if (found == previous.end()) return;
+  const Release& release = found->second;
+  actor.previous = make(release.application, release.version, release.calls != nullptr,
+                        actor.name + " before the upgrade");
+  actor.previous_calls = release.calls;
+  upgrades = true;
 }
 
 Index Model::agent_named(std::string_view name) const {
@@ -90,8 +117,8 @@ bool Model::has_only_applications() const {
   return std::ranges::all_of(agents, [](const Actor& each) { return each.handlers != nullptr; });
 }
 
-bool Model::has_default_workload(Index caller) const {
-  const auto& handlers = agents[callers[caller]].handlers;
+bool Model::has_default_workload(Index caller, bool is_old) const {
+  const Handlers* const handlers = agents[callers[caller]].code(is_old);
   return handlers && handlers->has_default_workload;
 }
 
@@ -107,8 +134,16 @@ void Model::note_sometimes(const std::string& name, bool holds) const {
 }
 
 bool Model::note_reading(const entities::Reading& reading) const {
-  return reading.kind != entities::ApplicationState::Kind::Call ||
-         std::exchange(compares_calls, true);
+  readings.insert(reading);
+  if (reading.kind == entities::ApplicationState::Kind::Call)
+    lacks_calls |=
+        compared_calls.insert(reduces ? reading : entities::Reading{reading.kind}).second;
+  return !lacks_calls;
+}
+
+bool Model::compares(const entities::ApplicationState::Item& call) const {
+  return !call.idempotency_key.empty() ||
+         std::ranges::any_of(compared_calls, [&](const auto& each) { return each.covers(call); });
 }
 
 Index Model::add_channel(Index from, Index to) {
@@ -120,32 +155,40 @@ Index Model::add_channel(Index from, Index to) {
 
 Workloads::Workloads(const Model& model, std::uint64_t seed) {
   sim::SeededRandom seeds(seed);
-  for (const Index agent : model.callers) {
-    const Actor& actor = model.agents[agent];
-    const app::WorkloadContext context{
-        model.grid, actor.id,
-        [this, random = std::make_shared<sim::SeededRandom>(seeds.next())](std::uint64_t bound) {
-          sampled_ |= bound > 1;
-          return random->below(bound);
-        },
-        [caller = callers_.size() + 1, count = std::make_shared<int>()] {
-          return fmt::format("{}.{}", caller, ++*count);
-        }};
-    const bool types = actor.kind->talks_to_person;
-    const config::Attributes& attributes = model.grid.agents.at(actor.id).attributes;
-    if (types && attributes.has("script")) {
-      callers_.push_back({nullptr, false, attributes.texts("script")});
-      continue;
-    }
-    const auto& make = types ? actor.kind->workload : actor.kind->calls;
-    app::TerminalWorkload workload = make ? make(context) : app::TerminalWorkload{context.unique};
-    callers_.push_back({std::move(workload.next), !types || workload.awaits_replies});
+  for (Index caller = 0; caller < model.callers.size(); ++caller) {
+    const std::uint64_t own_seed = seeds.next();
+    callers_.push_back(make_caller(model, caller, own_seed, false));
+    if (model.upgrades) previous_.push_back(make_caller(model, caller, own_seed, true));
   }
   if (model.language) sampled_ = false;  // The language has only drawn seeds for its generators.
 }
 
-const std::string* Workloads::request(Index caller, std::uint32_t number) {
-  Caller& from = callers_[caller];
+Workloads::Caller Workloads::make_caller(const Model& model, Index caller, std::uint64_t seed,
+                                         bool is_old) {
+  const Actor& actor = model.agents[model.callers[caller]];
+  const app::WorkloadContext context{
+      model.grid, actor.id,
+      [this, random = std::make_shared<sim::SeededRandom>(seed)](std::uint64_t bound) {
+        sampled_ |= bound > 1;
+        return random->below(bound);
+      },
+      [caller, count = std::make_shared<int>()] {
+        return fmt::format("{}.{}", caller + 1, ++*count);
+      }};
+  if (model.has_default_workload(caller, is_old))
+    return {entities::varied_workload(actor.code(is_old)->application(), context.random).next};
+  const bool types = actor.kind->talks_to_person;
+  const config::Attributes& attributes = model.grid.agents.at(actor.id).attributes;
+  if (types && attributes.has("script")) return {nullptr, false, attributes.texts("script")};
+  const auto& make = is_old && actor.previous ? actor.previous_calls
+                     : types                  ? actor.kind->workload
+                                              : actor.kind->calls;
+  app::TerminalWorkload workload = make ? make(context) : app::TerminalWorkload{context.unique};
+  return {std::move(workload.next), !types || workload.awaits_replies};
+}
+
+const std::string* Workloads::request(Index caller, std::uint32_t number, bool is_old) {
+  Caller& from = (is_old ? previous_ : callers_)[caller];
   while (from.next && from.requests.size() <= number) {
     if (auto next = from.next())
       from.requests.push_back(*std::move(next));

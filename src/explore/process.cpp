@@ -108,7 +108,6 @@ Performed Process::run(const agent::Event& event, base::Duration now, cluster::C
 
 Performed Process::run_application(const agent::Event& event, base::Duration now,
                                    cluster::Chooser& chooser) {
-  using Kind = entities::ApplicationState::Kind;
   ++steps_;
   const std::vector<Timer> former = std::exchange(timers_, {});
   if (const auto* move = std::get_if<agent::Timer>(&event);
@@ -119,19 +118,44 @@ Performed Process::run_application(const agent::Event& event, base::Duration now
                  .event = event,
                  .step = application_->run(event, time_at(now), chooser),
                  .application = &application_->state()};
-  const auto moves = application_->moves();
-  timers_.reserve(moves.size());
-  for (const entities::ApplicationState::Item* item : moves) {
-    const Action action = item->kind == Kind::Timer  ? Action::Timer
-                          : item->kind == Kind::Task ? Action::EndTask
-                                                     : Action::Receive;
-    std::string name = model_.agents[index_].handlers->name_of(*item);
-    while (std::ranges::count(timers_, name, &Timer::name) > 0) name += '\'';
-    const agent::TimerId id{static_cast<std::uint32_t>(item->sequence)};
-    timers_.push_back({std::move(name), id, item->due, item->due, item->due, true, action});
-  }
+  list_moves();
   if (deadlines_) order_timers(former, now);
   return done;
+}
+
+Performed Process::upgrade(base::Duration now, cluster::Chooser& chooser) {
+  if (model_.on_step) model_.on_step();
+  ++steps_;
+  const std::vector<Timer> former = timers_;
+  Performed done{.agent = index_,
+                 .step = application_.value().upgrade(time_at(now), chooser),
+                 .application = &application_->state()};
+  list_moves();
+  if (deadlines_) order_timers(former, now);
+  return done;
+}
+
+void Process::load(entities::ApplicationState state, bool is_old, bool lists_timers) {
+  application_.value().load(std::move(state), is_old);
+  if (lists_timers) list_moves();
+}
+
+void Process::list_moves() {
+  using Kind = entities::ApplicationState::Kind;
+  const auto moves = application_->moves();
+  timers_.clear();
+  timers_.reserve(moves.size());
+  std::map<std::string_view, std::size_t> namesakes;
+  for (const entities::ApplicationState::Item* item : moves) {
+    const Action action = item->kind == Kind::Timer         ? Action::Timer
+                          : item->kind == Kind::Task        ? Action::EndTask
+                          : item->kind == Kind::LateAttempt ? Action::LateAttempt
+                                                            : Action::Receive;
+    const std::string& name = model_.agents[index_].handlers->name_of(*item);
+    const agent::TimerId id{static_cast<std::uint32_t>(item->sequence)};
+    timers_.push_back({name + std::string(namesakes[name]++, '\''), id, item->due, item->due,
+                       item->due, true, action});
+  }
 }
 
 /// Tells deadlines_ which timers a step of an application has set or removed.

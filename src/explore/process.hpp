@@ -19,7 +19,7 @@
 
 namespace ovid::explore {
 
-/// A pending timer. An application also has one for each message and task that can be next.
+/// A pending timer. An application also has one for each message and attempt that can be next.
 struct Timer {
   std::string name;  ///< unique within its agent and, unlike `id`, free of history
   agent::TimerId id;
@@ -59,7 +59,10 @@ class Process {
 
   /// Returns null unless the agent is an application.
   const ApplicationProcess* application() const { return application_ ? &*application_ : nullptr; }
-  // These two are only for an application.
+  // These four are only for an application.
+  Performed upgrade(base::Duration now, cluster::Chooser& chooser);
+  /// See ApplicationProcess::load(). Without `lists_timers`, only checks may use the process.
+  void load(entities::ApplicationState state, bool is_old, bool lists_timers);
   std::unique_ptr<Process> copy() const;
   void trace_to(std::vector<observe::AgentEvent>& events) { application_.value().trace = &events; }
 
@@ -79,6 +82,7 @@ class Process {
   void name_timers(base::Duration now);
   Performed run_application(const agent::Event& event, base::Duration now,
                             cluster::Chooser& chooser);
+  void list_moves();
   void order_timers(const std::vector<Timer>& former, base::Duration now);
 
   const Model& model_;

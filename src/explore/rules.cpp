@@ -1,6 +1,7 @@
 #include "explore/rules.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -10,6 +11,8 @@ namespace ovid::explore {
 namespace {
 
 constexpr int kCrashesPerMoveMax = 100;
+/// The clock jumps no further than this, so that it stays far from overflowing.
+constexpr base::Duration kJumpedTimeMax = std::chrono::hours(24 * 365 * 50);
 
 bool is_up(Link link) {
   return link == Link::Up || link == Link::Stale;
@@ -29,8 +32,11 @@ Workloads& Rules::workloads() {
 }
 
 const std::string* Rules::request_of(const State& state, const Move& call) {
-  if (call.timer == 0) return workloads().request(call.subject, state.callers[call.subject].calls);
-  return &model_.agents[model_.callers[call.subject]].handlers->default_calls.at(call.timer - 1);
+  if (call.timer == 0)
+    return workloads().request(call.subject, state.callers[call.subject].calls, state.is_old);
+  return &model_.agents[model_.callers[call.subject]]
+              .code(state.is_old)
+              ->default_calls.at(call.timer - 1);
 }
 
 MessageId Rules::store(Message message) {
@@ -41,6 +47,7 @@ MessageId Rules::store(Message message) {
 
 State Rules::initial_state(const Bounds& bounds) const {
   return {.agents = std::vector<std::uint32_t>(model_.agents.size()),
+          .is_old = model_.upgrades,
           .left = bounds,
           .links = std::vector<Link>(model_.channels.size()),
           .callers = std::vector<State::Caller>(model_.callers.size())};
@@ -70,11 +77,16 @@ bool Rules::allows(const State& state, const Move& move) {
              request_of(state, move) != nullptr;
     case Action::Timer:
     case Action::Receive:
-    case Action::EndTask: {
-      const std::vector<Timer>& own = timers(state, move.subject);
-      return (state.left.timers > 0 || is_work(move.action)) && move.timer < own.size() &&
-             own[move.timer].action == move.action && own[move.timer].may_fire;
+    case Action::EndTask:
+    case Action::LateAttempt: {
+      const Timer* const pending = timer(state, move.subject, move.timer);
+      return (state.left.timers > 0 || move.action != Action::Timer) && pending != nullptr &&
+             pending->action == move.action && pending->may_fire;
     }
+    case Action::Wait:
+      return may_wait(state, std::chrono::seconds(move.timer));
+    case Action::Upgrade:
+      return state.is_old;
     case Action::Restart:
     case Action::Crash:
       return (move.action == Action::Crash ? state.left.crashes : state.left.restarts) > 0 &&
@@ -90,6 +102,15 @@ bool Rules::allows(const State& state, const Move& move) {
               (!ordered || !is_up(state.links[model_.channels[move.subject].reverse])));
   }
   return false;
+}
+
+bool Rules::may_wait(const State& state, base::Duration time) const {
+  if (!keeps_time_ || state.left.jumps == 0 || time > kJumpedTimeMax - state.now) return false;
+  // Ordered timers fire on time.
+  for (Index agent = 0; model_.orders_timers && agent < state.agents.size(); ++agent)
+    for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
+      if (each->action == Action::Timer && each->due < state.now + time) return false;
+  return true;
 }
 
 void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_calls) {
@@ -110,8 +131,9 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_cal
       moves.push_back({Action::Deliver, id});
   }
   for (Index caller = 0; state.left.calls > 0 && caller < state.callers.size(); ++caller) {
-    if (all_calls && model_.has_default_workload(caller)) {
-      const auto& requests = model_.agents[model_.callers[caller]].handlers->default_calls;
+    if (all_calls && model_.has_default_workload(caller, state.is_old)) {
+      const auto& requests =
+          model_.agents[model_.callers[caller]].code(state.is_old)->default_calls;
       for (std::uint32_t i = 1; i <= requests.size(); ++i)
         moves.push_back({Action::Call, caller, i});
     } else if (state.callers[caller].port == 0) {
@@ -120,13 +142,16 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_cal
   }
   for (Index agent = 0; agent < state.agents.size(); ++agent) {
     if (state.has_crashed(agent)) continue;
-    const std::vector<Timer>& own = timers(state, agent);
-    for (std::uint32_t i = 0; i < own.size(); ++i)
-      if (own[i].may_fire && (state.left.timers > 0 || is_work(own[i].action)))
-        moves.push_back({own[i].action, agent, i});
+    for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
+      if (each->may_fire && (state.left.timers > 0 || each->action != Action::Timer))
+        moves.push_back({each->action, agent, i});
     if (state.left.restarts > 0) offer({Action::Restart, agent});
     if (state.left.crashes > 0) offer({Action::Crash, agent});
   }
+  if (state.is_old) moves.push_back({Action::Upgrade});
+  // A jump of the clock matters only if another step can follow.
+  if (all_calls && keeps_time_ && model_.coverage.has_read_clock && !moves.empty())
+    for (const std::uint32_t seconds : model_.searched_jumps) offer({Action::Wait, 0, seconds});
   if (all_up && state.left.disconnects == 0) return;
   for (Index channel = 0; channel < state.links.size(); ++channel)
     if (const Link link = state.links[channel]; link != Link::Up || state.left.disconnects > 0)
@@ -148,14 +173,21 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
       std::erase(state.messages, move.subject);
       return;
     case Action::Call:
-      return call(state, move.subject, request ? *request : *request_of(state, move));
+      return call(state, move, request ? *request : *request_of(state, move));
     case Action::Timer:
       spend(state.left.timers);
-      if (keeps_time_) state.now = std::max(state.now, timers(state, move.subject)[move.timer].due);
+      if (keeps_time_) state.now = std::max(state.now, timer(state, move.subject, move.timer)->due);
       [[fallthrough]];
     case Action::Receive:
     case Action::EndTask:
+    case Action::LateAttempt:
       return step(state, move.subject, {Input::Kind::Timer, move.timer});
+    case Action::Wait:
+      spend(state.left.jumps);
+      state.now += std::chrono::seconds(move.timer);
+      return;
+    case Action::Upgrade:
+      return upgrade(state);
     case Action::Restart:
       spend(state.left.restarts);
       return restart(state, move.subject);
@@ -185,7 +217,11 @@ Step Rules::step_of(const State& state, const Move& move) {
     case Action::Timer:
     case Action::Receive:
     case Action::EndTask:
-      return {move.action, move.subject, timers(state, move.subject)[move.timer].name};
+    case Action::LateAttempt:
+      return {move.action, move.subject, timer(state, move.subject, move.timer)->name};
+    case Action::Wait:
+      return {move.action, 0, std::to_string(move.timer)};
+    case Action::Upgrade:
     case Action::Start:
     case Action::StartDisconnected:
     case Action::Restart:
@@ -230,7 +266,8 @@ void Rules::send(State& state, MessageId id) {
   }
 }
 
-void Rules::call(State& state, Index caller, std::string request) {
+void Rules::call(State& state, const Move& move, std::string request) {
+  const Index caller = move.subject;
   spend(state.left.calls);
   model_.coverage.has_called = true;
   const Actor& actor = model_.agents[model_.callers[caller]];
@@ -242,8 +279,19 @@ void Rules::call(State& state, Index caller, std::string request) {
     if (reserved >= agent::kFirstCallPort && reserved <= port) ++port;
   if (actor.kind->talks_to_person) port = kTerminalPort;
   const MessageId id = add_message({kNone, static_cast<std::uint16_t>(port), std::move(request)});
-  own = {own.calls + 1, workloads().awaits_replies(caller) ? port : 0};
+  // A request of the default workload that a search has chosen has no position in a sequence.
+  own = {own.calls + (move.timer == 0 ? 1 : 0), workloads().awaits_replies(caller) ? port : 0};
   step(state, model_.callers[caller], {Input::Kind::Message, id});
+}
+
+/// A workload continues where its previous version has stopped, if it has one.
+void Rules::upgrade(State& state) {
+  state.is_old = false;
+  for (Index caller = 0; caller < state.callers.size(); ++caller)
+    if (model_.has_default_workload(caller, true) && !model_.has_default_workload(caller))
+      state.callers[caller] = {};
+  for (Index agent = 0; agent < state.agents.size(); ++agent)
+    if (model_.agents[agent].handlers) step(state, agent, {Input::Kind::Upgrade});
 }
 
 /// As on a box, an agent reaches nobody during its start.
@@ -322,6 +370,8 @@ Performed Rules::perform(Process& process, const Input& input, base::Duration no
       break;
     case Input::Kind::Stop:
       return process.stop();
+    case Input::Kind::Upgrade:
+      return process.upgrade(now, choices);
     case Input::Kind::Message: {
       const Message& message = messages_[input.subject];
       if (message.channel == kNone && message.port == kTerminalPort)

@@ -25,6 +25,7 @@ struct Bounds {
   std::uint32_t restarts = kUnbounded;
   std::uint32_t disconnects = kUnbounded;
   std::uint32_t crashes = 0;
+  std::uint32_t jumps = kUnbounded;  ///< of the clock
 };
 
 using MessageId = std::uint32_t;
@@ -53,10 +54,12 @@ struct State {
     std::uint32_t port = 0;  ///< of the call for which it waits; 0 if there is none
   };
 
-  std::vector<std::uint32_t> agents{};  ///< Only Transitions uses this and the next two.
+  std::vector<std::uint32_t> agents{};  ///< Only Transitions uses this and the next three.
+  std::vector<std::uint32_t> parts{};   ///< see application/entity_parts.hpp
   std::uint32_t checks = 0;
   std::uint32_t memory = 0;
   bool started = false;
+  bool is_old = false;  ///< The applications still run their previous code, and no check runs.
   Bounds left{};
   base::Duration now{};
   std::vector<Link> links{};  ///< by channel
@@ -77,7 +80,7 @@ struct Move {
   Action action = Action::Start;
   Index subject = 0;  ///< the message, caller, agent or channel
   /// Its position among the agent's timers. For a call, 0 stands for the workload's next request,
-  /// and other numbers count Handlers::default_calls from 1.
+  /// and other numbers count Handlers::default_calls from 1. For a wait, it is the seconds.
   std::uint32_t timer = 0;
   std::uint32_t choices = 0;  ///< in a search, the id of a combination of choices
 };
@@ -98,7 +101,7 @@ class Rules {
 
  protected:
   struct Input {
-    enum class Kind : std::uint8_t { Start, Message, Timer, Reach, Stop };
+    enum class Kind : std::uint8_t { Start, Message, Timer, Reach, Stop, Upgrade };
     Kind kind = Kind::Start;
     std::uint32_t subject = 0;  ///< the message, the position of the timer, or the route
     std::uint32_t reached = 0;
@@ -137,7 +140,8 @@ class Rules {
   /// Steps an agent and runs the checks. The output is valid until the next call. It is null after
   /// a violation, and may be null if it is empty.
   virtual const Output* run(State& state, Index agent, const Input& input) = 0;
-  virtual const std::vector<Timer>& timers(const State& state, Index agent) const = 0;
+  /// Returns one of the agent's Process::timers(), or null past the last one.
+  virtual const Timer* timer(const State& state, Index agent, std::uint32_t position) const = 0;
   virtual MessageId add_message(Message message) = 0;
   /// Announces that a message has entered the network, or was lost at once.
   virtual void sent(MessageId /*id*/, bool /*lost*/) {}
@@ -154,7 +158,9 @@ class Rules {
   const std::string* request_of(const State& state, const Move& call);
   void step(State& state, Index agent, const Input& input);
   void send(State& state, MessageId id);
-  void call(State& state, Index caller, std::string request);
+  bool may_wait(const State& state, base::Duration time) const;
+  void call(State& state, const Move& move, std::string request);
+  void upgrade(State& state);
   void start(State& state, bool connected);
   void restart(State& state, Index agent);
   void crash(State& state, Index agent);

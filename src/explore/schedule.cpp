@@ -15,10 +15,16 @@ namespace ovid::explore {
 namespace {
 
 /// In the order of Action.
-constexpr std::array<std::string_view, 12> kVerbs{
-    "start",   "start-disconnected", "deliver", "lose",  "call",    "timer",
-    "restart", "disconnect",         "connect", "crash", "deliver", "task"};
+constexpr std::array<std::string_view, 15> kVerbs{"start",   "start-disconnected",
+                                                  "deliver", "lose",
+                                                  "call",    "timer",
+                                                  "restart", "disconnect",
+                                                  "connect", "crash",
+                                                  "deliver", "task",
+                                                  "attempt", "wait",
+                                                  "upgrade"};
 constexpr std::string_view kOrderedTimers = "ordered-timers";
+constexpr std::string_view kAttempts = "attempts";
 
 constexpr std::size_t kReadingsMax = 16;
 constexpr std::string_view kBlanks = " \t\r";
@@ -164,9 +170,12 @@ Step parse_step(const Model& model, std::string_view verb, std::string_view line
     step.subject = parse_caller(model, line);
   else if (is_local(step.action))
     step.subject = parse_agent(model, take(line));
-  else if (step.action != Action::Start && step.action != Action::StartDisconnected)
+  else if (!is_global(step.action))
     parse_channel(model, line, step);
   parse_text(line, step);
+  if (step.action == Action::Wait) step.text = std::to_string(parse_number(step.text, 1, kNone));
+  if (step.action == Action::Upgrade && !model.upgrades)
+    throw std::invalid_argument("this step needs --upgrade-from");
   return step;
 }
 
@@ -196,7 +205,7 @@ std::string text_of(const Model& model, const Step& step) {
                         model.agents[model.callers[step.subject]].name);
   } else if (is_local(step.action)) {
     line += " " + model.agents[step.subject].name;
-  } else if (step.action != Action::Start && step.action != Action::StartDisconnected) {
+  } else if (!is_global(step.action)) {
     const Channel& channel = model.channels[step.subject];
     line +=
         fmt::format(" {} -> {}", model.agents[channel.from].name, model.agents[channel.to].name);
@@ -212,6 +221,7 @@ std::string text_of(const Model& model, const Step& step) {
 std::string text_of(const Model& model, const Schedule& schedule) {
   std::string file = fmt::format("network {}\nseed {}\n", text_of(model.network), schedule.seed);
   if (model.orders_timers) file += fmt::format("{}\n", kOrderedTimers);
+  if (model.attempts != kDefaultAttempts) file += fmt::format("{} {}\n", kAttempts, model.attempts);
   for (std::size_t i = 0; i < schedule.steps.size(); ++i)
     file += text_of(model, schedule.steps[i]) + (schedule.cycle == i + 1 ? "\ncycle\n" : "\n");
   return schedule.settles ? file + "settle\n" : file;
@@ -231,6 +241,13 @@ bool orders_timers(std::string_view file) {
   return false;
 }
 
+std::optional<std::uint32_t> attempts_in(std::string_view file) {
+  while (!file.empty())
+    if (std::string_view line = take(file, "\n"); take(line) == kAttempts)
+      return base::read_integer<std::uint32_t>(value_of(line), 1, kAttemptsMax);
+  return std::nullopt;
+}
+
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
@@ -247,7 +264,9 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
         throw std::invalid_argument(fmt::format("{} takes no value", verb));
       if (verb == kOrderedTimers && !model.orders_timers)
         return "the schedule needs --ordered-timers";
-      if (verb == kOrderedTimers) continue;
+      if (verb == kAttempts && parse_number(value_of(line), 1, kAttemptsMax) != model.attempts)
+        return fmt::format("the schedule needs --attempts {}", value_of(line));
+      if (verb == kOrderedTimers || verb == kAttempts) continue;
       if (verb == "seed" || verb == "network") line = value_of(line);
       if (verb == "seed")
         schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());

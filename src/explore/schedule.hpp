@@ -26,9 +26,12 @@ enum class Action : std::uint8_t {
   Restart,
   Disconnect,  ///< the sender of a channel is told that it does not reach the receiver
   Connect,
-  Crash,    ///< for good
-  Receive,  ///< An entity of an application gets a message from another.
-  EndTask,  ///< An entity gets the result of a task.
+  Crash,        ///< for good
+  Receive,      ///< An entity of an application gets a message from another.
+  EndTask,      ///< An entity gets the result of a task, or an attempt against fakes fails.
+  LateAttempt,  ///< An attempt reaches the fakes after its task has ended.
+  Wait,         ///< The clock jumps.
+  Upgrade,      ///< The applications switch from their previous code to the current one.
 };
 
 inline bool is_message(Action action) {
@@ -42,12 +45,18 @@ inline bool is_work(Action action) {
 
 /// Whether it takes one of Process::timers().
 inline bool is_pending(Action action) {
-  return action == Action::Timer || is_work(action);
+  return action == Action::Timer || action == Action::LateAttempt || is_work(action);
 }
 
 /// Whether its subject is an agent.
 inline bool is_local(Action action) {
   return is_pending(action) || action == Action::Restart || action == Action::Crash;
+}
+
+/// Returns whether it has no subject.
+inline bool is_global(Action action) {
+  return action == Action::Start || action == Action::StartDisconnected || action == Action::Wait ||
+         action == Action::Upgrade;
 }
 
 struct Step {
@@ -83,6 +92,8 @@ std::string text_of(const Model& model, const Schedule& schedule);
 sim::Delivery network_of(std::string_view file);
 /// Whether a file needs Model::orders_timers.
 bool orders_timers(std::string_view file);
+/// Returns the Model::attempts that a file needs, if it names a valid number.
+std::optional<std::uint32_t> attempts_in(std::string_view file);
 /// The schedule, or an error that names the line.
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file);
 

@@ -1,6 +1,8 @@
 #include "explore/search.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <iterator>
 #include <map>
 #include <new>
 #include <tuple>
@@ -12,7 +14,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
-#include "entities/workload.hpp"
+#include "explore/application/clock_jumps.hpp"
 #include "explore/state_set.hpp"
 #include "explore/transitions.hpp"
 #include "explore/walk.hpp"
@@ -26,6 +28,15 @@ constexpr std::uint64_t kStatesAtFirstCycleCheck = 4096;
 constexpr std::uint64_t kCycleCheckFactor = 4;
 /// A channel with fewer messages does not count as growing.
 constexpr std::uint32_t kGrowingChannelMin = 4;
+/// A trial of settling takes at most this many steps, or more if it waits for the final checks.
+constexpr int kTrialStepsMax = 256;
+constexpr int kFinalTrialStepsMax = 2048;
+/// While work remains, a trial fires a timer, or else lets the clock jump, once in so many steps.
+constexpr int kTrialStepsPerTimer = 16;
+constexpr base::Duration kTrialJump = std::chrono::hours(24 * 400);
+/// Endless work whose states never repeat makes a search ever deeper. So the first few states with
+/// work at each depth get a trial, and so does each that has a longer queue than all before it.
+constexpr int kTrialsPerDepth = 4;
 
 class Search final : Transitions, public StateSpace {
  public:
@@ -33,6 +44,8 @@ class Search final : Transitions, public StateSpace {
       : Transitions(model, options.seed, keeps_time), options_(options) {
     for (Index agent = 0; agent < model.agents.size(); ++agent)
       if (model.agents[agent].handlers) applications_.push_back(agent);
+    visited_.subsume_smaller_bounds(model.reduces && model.has_only_applications());
+    result_.bounds = options.bounds;
   }
 
   SearchResult finish() && {
@@ -51,13 +64,19 @@ class Search final : Transitions, public StateSpace {
       // result_ says why the search stopped.
     } catch (const std::bad_alloc&) {
       visited_ = {};
+      result_.is_at_limit = true;
       result_.omissions.try_emplace("out of memory");
     }
+    result_.work += work_;
+    result_.has_jumps = keeps_time_ && model_.coverage.has_read_clock;
+    if (result_.has_jumps && options_.bounds.jumps > 0) describe_jumps();
     if (!model_.coverage.needed_calls.empty())
       result_.omissions.try_emplace("a final check held only after further calls");
     if (workloads_ && workloads_->sampled())
       result_.omissions.try_emplace("a workload's random choices were sampled");
-    for (const Index agent : applications_) describe_workload(model_.agents[agent]);
+    for (const Index agent : applications_)
+      for (const auto& code : {model_.agents[agent].previous, model_.agents[agent].handlers})
+        if (code) describe_workload(*code);
     return std::move(result_);
   }
 
@@ -68,21 +87,27 @@ class Search final : Transitions, public StateSpace {
     Move move;
     std::size_t end = 0;  // in bytes_
     std::uint64_t hash = 0;
+    bool continues_work = false;  // The move is work of an application, and leaves more.
   };
 
-  void describe_workload(const Actor& application) {
-    const Handlers& handlers = *application.handlers;
+  void describe_jumps() {
+    std::vector<std::string> texts;
+    std::ranges::transform(model_.searched_jumps, std::back_inserter(texts), jump_text);
+    result_.remarks.try_emplace(fmt::format("the clock jumps by {}", fmt::join(texts, " or ")));
+  }
+
+  void describe_workload(const Handlers& handlers) {
     if (handlers.has_sampled)
-      result_.omissions["random choices were sampled"].insert(application.name);
+      result_.omissions["random choices were sampled"].insert(handlers.label);
     if (!handlers.has_all_default_calls)
       result_.omissions["the default workload has too many calls, so they were sampled"].insert(
-          application.name);
+          handlers.label);
     if (handlers.has_default_workload)
       result_
-          .remarks[fmt::format("default workload: {}, with the keys {}, and small arguments",
-                               base::counted(handlers.default_calls.size(), "distinct call"),
-                               fmt::join(entities::kWorkloadKeys, " and "))]
-          .insert(application.name);
+          .remarks[fmt::format(
+              "default workload: {}, with the keys a and b, and the numbers 0 to 2",
+              base::counted(handlers.default_calls.size(), "distinct call"))]
+          .insert(handlers.label);
   }
 
   /// At a limit, this looks for fair cycles among the states so far before it passes Stop on.
@@ -94,7 +119,7 @@ class Search final : Transitions, public StateSpace {
     } catch (const Stop&) {
       if (result_.counterexample) throw;
       save_examples();
-      if (is_at_limit_ && !result_.examined) check_properties(false);
+      if (result_.is_at_limit && !result_.examined) check_properties(false);
       throw;
     }
   }
@@ -105,14 +130,13 @@ class Search final : Transitions, public StateSpace {
     visited_.insert(bytes_, visited_.hash(bytes_), 0);
     Position level_end = 0;
     for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
-      if (compares_calls_ != model_.compares_calls) throw Stop();  // The search starts again.
+      stop_if_calls_are_missing();
       decode(visited_.at(position_), state);
-      if (depth == 1)
-        for (const auto& [name, holds] : properties(state))
-          result_.leads_to[name] = unfinished_line(name);
+      if (depth == 1) find_properties(state);
       watch_channels(state, depth);
-      if (state.started) check_end(state, depth == options_.depth);
+      if (state.started && !state.is_old) check_end(state, depth == options_.depth);
       if (depth < options_.depth) expand(state, depth + 1);
+      if (!applications_.empty()) watch_work(state);
       if (result_.states >= next_cycle_check_ && position_ != visited_.last()) {
         next_cycle_check_ = result_.states * kCycleCheckFactor;
         check_properties(false);
@@ -121,7 +145,15 @@ class Search final : Transitions, public StateSpace {
       if (position_ != level_end) continue;
       level_end = visited_.last();
       ++depth;
+      trials_ = 0;
     }
+  }
+
+  /// A fair cycle must return to exactly the same state, so each must be visited.
+  void find_properties(const State& state) {
+    for (const auto& [name, holds] : properties_in(state))
+      result_.leads_to[name] = unfinished_line(name);
+    if (!result_.leads_to.empty()) visited_.subsume_smaller_bounds(false);
   }
 
   void expand(const State& state, std::uint32_t depth) {
@@ -131,13 +163,18 @@ class Search final : Transitions, public StateSpace {
       throw Stop();
     }
     std::size_t begin = 0;
+    bool may_close_loop = false;
     for (const Successor& each : successors_) {
-      if (visited_.insert(bytes_of(begin, each), each.hash, position_)) result_.depth = depth;
+      const auto known = visited_.insert(bytes_of(begin, each), each.hash, position_);
+      if (!known) result_.depth = depth;
+      // Each cycle has a move that leads to no later state.
+      may_close_loop |= each.continues_work && known && *known <= position_;
       begin = each.end;
     }
     result_.states = visited_.size() - 1;  // The state before the start does not count.
     last_expanded_ = position_;
     if (!examples_.empty()) save_examples();
+    if (may_close_loop) check_work_ends(state);
   }
 
   /// Returns the most messages that one channel holds.
@@ -146,23 +183,22 @@ class Search final : Transitions, public StateSpace {
     std::uint32_t longest = 0;
     for (const MessageId id : state.messages)
       longest = std::max(longest, ++lengths_[channel_of(id)]);
-    for (const Index agent : applications_)
-      if (const ApplicationProcess* application = application_in(state, agent))
-        longest = std::max(longest, application->state().longest_queue());
-    return longest;
+    return applications_.empty() ? longest : std::max(longest, longest_queue(state));
   }
 
-  /// Returns whether an application has a message in flight or an open task.
-  bool has_work(const State& state) const {
-    using Kind = entities::ApplicationState::Kind;
-    return std::ranges::any_of(applications_, [&](Index agent) {
-      const entities::ApplicationState& own = application_in(state, agent)->state();
-      return !own.items(Kind::Message).empty() || !own.items(Kind::Task).empty();
-    });
+  /// Returns whether an application has a pending step for which the predicate holds.
+  bool has_pending(const State& state, const auto& is_wanted) const {
+    for (const Index agent : applications_)
+      for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
+        if (is_wanted(each->action)) return true;
+    return false;
   }
+  /// Returns whether an application has a message in flight or an open task.
+  bool has_work(const State& state) const { return has_pending(state, is_work); }
 
   bool exceeds_in_flight(const State& state) override {
-    return (state.messages.size() > options_.in_flight || !applications_.empty()) &&
+    return options_.in_flight != kUnbounded &&
+           (state.messages.size() > options_.in_flight || !applications_.empty()) &&
            longest_channel(state) > options_.in_flight;
   }
 
@@ -196,6 +232,8 @@ class Search final : Transitions, public StateSpace {
     moves_.clear();
     successors_.clear();
     add_moves(state, moves_);
+    result_.has_cut_timers |= state.left.timers == 0 &&
+                              has_pending(state, [](Action each) { return each == Action::Timer; });
     add_work(moves_.size() + 1);
     bool is_copy = false;
     for (std::size_t i = 0; i < moves_.size(); ++i) {
@@ -216,11 +254,18 @@ class Search final : Transitions, public StateSpace {
       const std::size_t begin = successors_.empty() ? 0 : successors_.back().end;
       successors_.push_back({move, encode(next_, bytes_, begin)});
       successors_.back().hash = visited_.hash(bytes_of(begin, successors_.back()));
+      successors_.back().continues_work = is_work(move.action) && has_work(next_);
     }
     return std::nullopt;
   }
 
+  /// A check has read calls that the states so far do not tell apart, so the search starts again.
+  void stop_if_calls_are_missing() const {
+    if (model_.lacks_calls) throw Stop();
+  }
+
   Schedule path_to(Position position) override {
+    stop_if_calls_are_missing();
     const bool ignored_limits = std::exchange(ignores_limits_, true);
     Schedule path{seed_};
     State state = initial_state({});
@@ -267,7 +312,10 @@ class Search final : Transitions, public StateSpace {
     return step_with_choices(state, move);
   }
   std::optional<Move> alternative(const Move& move) override { return next_alternative(move); }
-  const Properties& properties(const State& state) override { return properties_in(state); }
+  const Properties& properties(const State& state) override {
+    static const Properties none;
+    return state.is_old ? none : properties_in(state);
+  }
   bool is_expanded(Position position) const override { return position <= last_expanded_; }
   void count_examined() override { result_.examined = result_.examined.value_or(0) + 1; }
   void lift_limits() override { ignores_limits_ = true; }
@@ -292,8 +340,8 @@ class Search final : Transitions, public StateSpace {
   }
 
   void add_work(std::uint64_t work) override {
-    if ((work_ += work) < kPollWork || !options_.poll) return;
-    work_ = 0;
+    if ((work_ += work) < kPollWork) return;
+    result_.work += std::exchange(work_, 0);
     std::size_t growth = growth_bytes();
     if (!result_.examined) {
       growth += visited_.growth_bytes();
@@ -301,9 +349,10 @@ class Search final : Transitions, public StateSpace {
       if (!result_.leads_to.empty())
         growth += leads_to_bytes(visited_) * (visited_.growth_bytes() > 0 ? 2 : 1);
     }
-    const std::string reason = options_.poll(result_, growth);
+    std::string reason = options_.poll ? options_.poll(result_, growth) : "";
+    if (result_.work > options_.work_max) reason = "the budget was spent";
     if (reason.empty() || ignores_limits_) return;
-    is_at_limit_ = true;
+    result_.is_at_limit = true;
     result_.omissions.try_emplace(reason);
     throw Stop();
   }
@@ -316,14 +365,74 @@ class Search final : Transitions, public StateSpace {
     if (((ordered && !state.messages.empty()) || has_work(state)) && !is_deepest) return;
     has_ended_ = true;
     if (holds_at_end(state) && !(language_ && language_->has_final_checks())) return;
-    State rest = state;
-    if (!ordered) rest.messages.clear();
-    std::string key;
-    key.resize(encode(rest, key, 0));
-    if (!ended_.insert(key, ended_.hash(key), 0)) return;
-    add_work(kUserCodeWork);
-    if (holds_at_end(state) && language_->holds_at_end(state.memory, state.agents)) return;
-    add_work(kPollWork);
+    if (model_.has_only_applications()) {
+      if (holds_at_end(state) &&
+          (language_holds_at_end(state) || (state.memory == 0 && settles_in_trial(state, true))))
+        return;
+    } else {
+      State rest = state;
+      if (!ordered) rest.messages.clear();
+      std::string key;
+      key.resize(encode(rest, key, 0));
+      if (ended_.insert(key, ended_.hash(key), 0)) return;
+      add_work(kUserCodeWork);
+      if (holds_at_end(state) && language_->holds_at_end(state.memory, state.agents)) return;
+    }
+    settle_live();
+  }
+
+  void watch_work(const State& state) {
+    if (const std::uint32_t length = longest_queue(state); length > longest_tried_)
+      longest_tried_ = length;
+    else if (trials_ < kTrialsPerDepth && has_work(state))
+      ++trials_;
+    else
+      return;
+    check_work_ends(state);
+  }
+
+  void check_work_ends(const State& state) {
+    if (!settles_in_trial(state, false)) settle_live();
+  }
+
+  /// Takes memoized steps of the applications until no work is left, and if `needs_checks`, fires
+  /// timers until the final checks hold. That is far cheaper than settle_live(), and mostly spares
+  /// it.
+  bool settles_in_trial(State state, bool needs_checks) {
+    sim::SeededRandom random(seed_);
+    // A state may lack the deadlines of its timers. The search itself tries the other orders,
+    // unless its bound forbids that.
+    const bool may_guess_order = !needs_checks || keeps_time_ || state.left.timers > 0;
+    state.left = {};
+    if (state.is_old && !make_unchecked(state, {Action::Upgrade}, random)) return false;
+    for (int step = 1; step <= (needs_checks ? kFinalTrialStepsMax : kTrialStepsMax); ++step) {
+      add_work(1);
+      moves_.clear();
+      std::vector<Move> timers;
+      for (const Index agent : applications_)
+        for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
+          if (is_work(each->action) || (each->action == Action::Timer && each->may_fire))
+            (is_work(each->action) ? moves_ : timers).push_back({each->action, agent, i});
+      if (moves_.empty() && (!needs_checks || language_holds_at_end(state))) return true;
+      if (keeps_time_ && !needs_checks && timers.empty() && step % kTrialStepsPerTimer == 0)
+        state.now += kTrialJump;
+      const bool fires = moves_.empty() || (!timers.empty() && step % kTrialStepsPerTimer == 0);
+      if (fires && (timers.empty() || (timers.size() > 1 && !may_guess_order))) return false;
+      const auto due = [&](const Move& each) {
+        return timer(state, each.subject, each.timer)->due;
+      };
+      if (!make_unchecked(
+              state,
+              fires ? std::ranges::min(timers, {}, due) : moves_[random.below(moves_.size())],
+              random))
+        return false;
+    }
+    return false;
+  }
+
+  /// Settles the current state on live agents, and stops the search if that fails.
+  void settle_live() {
+    add_work(4 * kPollWork);
     const Schedule path = path_to(position_);
     if (model_.language) model_.language->set_searching(false);
     const Trial trial = run_schedule(model_, with_losses(path));
@@ -342,7 +451,6 @@ class Search final : Transitions, public StateSpace {
   }
 
   const SearchOptions& options_;
-  const bool compares_calls_ = model_.compares_calls;
   std::vector<Index> applications_;
 
   StateSet visited_;
@@ -352,9 +460,10 @@ class Search final : Transitions, public StateSpace {
   std::uint64_t next_cycle_check_ = kStatesAtFirstCycleCheck;
   std::uint32_t longest_ = 0;  // the most messages in one channel so far
   std::uint32_t depth_of_longest_ = 0;
+  std::uint32_t longest_tried_ = 0;  // the longest queue that has had a trial
+  int trials_ = 0;                   // at the current depth
   bool ignores_limits_ = false;
-  bool is_at_limit_ = false;  // A poll has stopped the search.
-  bool has_ended_ = false;    // some state has had the final checks
+  bool has_ended_ = false;  // some state has had the final checks
 
   std::optional<std::vector<MessageId>> sent_;  // only in advance()
   // Reused buffers.
@@ -397,10 +506,10 @@ LassoVerdict verify_once(const Model& model, const Schedule& lasso, bool keeps_t
 auto with_all_that_is_read(const Model& model, const auto& attempt) {
   const auto examples = model.coverage.examples;
   for (bool keeps_time = false;;) {
-    const bool compared_calls = model.compares_calls;
+    model.lacks_calls = false;
     try {
       auto result = attempt(keeps_time);
-      if (compared_calls == model.compares_calls) return result;
+      if (!model.lacks_calls) return result;
       model.coverage.examples = examples;
     } catch (const ReadsClock&) {
       keeps_time = true;

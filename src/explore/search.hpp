@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,6 +28,11 @@ struct SearchResult {
   /// Without a bound on them, this is the most messages in one channel if that number keeps growing
   /// with the depth, and otherwise 0.
   std::uint32_t growing_channel = 0;
+  Bounds bounds{};
+  std::uint64_t work = 0;       ///< in the unit of kPollWork, which does not depend on the machine
+  bool is_at_limit = false;     ///< A poll, the budget or the memory has stopped the search.
+  bool has_cut_timers = false;  ///< The bound on timers has kept one from firing.
+  bool has_jumps = false;       ///< An application reads the clock, so that has jumped.
 };
 
 struct SearchOptions {
@@ -39,6 +45,8 @@ struct SearchOptions {
   std::function<std::string(const SearchResult&, std::size_t growth_bytes)> poll{};
   /// A state with more messages in one channel is checked, but neither counted nor expanded.
   std::uint32_t in_flight = kUnbounded;
+  /// The search stops when SearchResult::work exceeds this.
+  std::uint64_t work_max = std::numeric_limits<std::uint64_t>::max();
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);

@@ -58,8 +58,8 @@ class Shrinker {
       steps.front().action = Action::Start;
       attempt(std::move(steps));
     }
-    for (const Action action :
-         {Action::Lose, Action::Disconnect, Action::Restart, Action::Crash, Action::Call})
+    for (const Action action : {Action::Lose, Action::Disconnect, Action::Restart, Action::Crash,
+                                Action::Wait, Action::LateAttempt, Action::Call})
       remove([&](std::size_t, const Step& step) { return step.action == action; });
   }
 

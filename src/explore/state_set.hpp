@@ -31,8 +31,11 @@ class StateSet {
   std::uint64_t size() const { return size_; }
   /// Hashes a state, and prefetches the slot that insert() will read.
   std::uint64_t hash(std::string_view state) const;
-  /// Adds the state, or returns false if the set already contains it.
-  bool insert(std::string_view state, std::uint64_t hash, Position parent);
+  /// Adds the state, or returns the position of one that the set already has in its place.
+  std::optional<Position> insert(std::string_view state, std::uint64_t hash, Position parent);
+  /// If this is on, a state also stands for those that differ from it only in having fewer calls,
+  /// timers or jumps left. They can reach nothing that it cannot.
+  void subsume_smaller_bounds(bool on);
   /// Returns how many bytes the next few insertions may allocate at once.
   std::size_t growth_bytes() const;
 
@@ -49,13 +52,15 @@ class StateSet {
  private:
   /// Returns the slot that holds the state, or else the free one that it would take.
   Slot probe(std::string_view state, std::uint64_t hash) const;
-  void grow();
+  bool stands_for(std::string_view stored, std::string_view state) const;
+  void rehash(std::size_t count);
   const char* address(Position position) const;
 
   std::vector<std::string> chunks_;  // records: parent, size, state
   std::vector<std::uint64_t> slots_ = std::vector<std::uint64_t>(1024);  // hash bits, position + 1
   std::uint64_t size_ = 0;
   Position last_ = 0;
+  int subsumed_bounds_ = 0;  // so many numbers at the front of a state
 };
 
 }  // namespace ovid::explore

@@ -52,13 +52,57 @@ Transitions::Transitions(const Model& model, std::uint64_t seed, bool keeps_time
   keeps_time_ = keeps_time;
   add_agent_state({}, nullptr);
   checker_states_.emplace_back();
+  // The order of timers is a property of all entities together.
+  if (!model.reduces || model.agents.size() > 1 || !model.has_only_applications() ||
+      model.orders_timers || has_checkers_)
+    return;
+  parts_.emplace(model, keeps_time);
+  stepper_.emplace(model, 0, seed);
+  agent_states_.push_back({.shown = std::make_unique<Process>(model, 0, seed)});
+  if (model.language) model.language->add_state(agent_states_.back().shown.get());
 }
 
 void Transitions::make(State& state, const Move& move, const Step* step) {
+  if (move.action == Action::Wait && !keeps_time_) throw ReadsClock();
   violated_ = changed_ = false;
   in_bounds_ = true;
   choices_.begin(step ? step->choices : *combinations_[move.choices]);
   apply(state, move, step ? &step->text : nullptr);
+}
+
+bool Transitions::make_unchecked(State& state, const Move& move, sim::SeededRandom& random) {
+  violated_ = runs_checks_ = false;
+  choices_.begin({}, &random);
+  apply(state, move);
+  runs_checks_ = true;
+  return !violated_;
+}
+
+std::uint32_t Transitions::recall(Memo& memo, EntityParts::View& view, const State& state,
+                                  std::uint32_t input, const auto& evaluate) {
+  const auto slot = [&]() -> std::uint32_t& {
+    key_.assign(state.agents.begin(), state.agents.end());
+    if (parts_) key_.front() = parts_->identify(view, state.parts);
+    key_.push_back(state.memory);
+    key_.push_back(input);
+    return memo[key_];
+  };
+  std::uint32_t& known = slot();
+  if (known != kNone) return known;
+  work_ += kUserCodeWork;
+  if (!parts_) return known = evaluate();
+  agent_states_.back().shown->load(parts_->state_of(state.parts), false, false);
+  model_.readings.clear();
+  const std::uint32_t result = evaluate();
+  // The view may grow, which changes the key. Earlier entries stay true, since they read less.
+  view.add(model_.readings);
+  return slot() = result;
+}
+
+bool Transitions::language_holds_at_end(const State& state) {
+  if (!language_ || !language_->has_final_checks()) return true;
+  return recall(final_memo_, final_view_, state, 0,
+                [&] { return language_->holds_at_end(state.memory, state.agents) ? 1U : 0U; }) != 0;
 }
 
 std::optional<Move> Transitions::next_alternative(Move move) {
@@ -83,27 +127,30 @@ bool Transitions::holds_at_end(const State& state) {
   return *holds;
 }
 
-const ApplicationProcess* Transitions::application_in(const State& state, Index agent) const {
-  const auto& process = agent_states_[state.agents[agent]].shown;
-  return process ? process->application() : nullptr;
+std::uint32_t Transitions::longest_queue(const State& state) const {
+  if (parts_) return parts_->longest_queue(state.parts);
+  std::uint32_t longest = 0;
+  for (const std::uint32_t id : state.agents)
+    if (const auto& process = agent_states_[id].shown; process && process->application())
+      longest = std::max(longest, process->application()->state().longest_queue());
+  return longest;
 }
 
 std::size_t Transitions::growth_bytes() const {
   return transition_memo_.growth_bytes(kPollWork) + checker_step_memo_.growth_bytes(kPollWork) +
-         judgement_memo_.growth_bytes(kPollWork);
+         judgement_memo_.growth_bytes(kPollWork) + (parts_ ? parts_->growth_bytes(kPollWork) : 0);
 }
 
-std::uint32_t Transitions::find_transition(const State& state, Index agent, const Input& input) {
-  static_assert(static_cast<int>(Input::Kind::Stop) < 1 << kInputKindBits);
-  // All agents share state 0, so the key of a start names the agent.
-  const std::uint32_t subject = input.kind == Input::Kind::Start ? agent : input.subject;
-  const std::uint32_t reached_and_kind =
-      input.reached << kInputKindBits | static_cast<std::uint32_t>(input.kind);
-  const auto now = static_cast<std::uint64_t>(state.now.count());
-  const auto now_low = static_cast<std::uint32_t>(now);
-  const auto now_high = static_cast<std::uint32_t>(now >> 32);
-  std::uint32_t* slot = &transition_memo_[TransitionKey{state.agents[agent], subject,
-                                                        reached_and_kind, now_low, now_high}];
+TransitionKey Transitions::key_of(std::uint32_t from, const Input& input, base::Duration now) {
+  static_assert(static_cast<int>(Input::Kind::Upgrade) < 1 << kInputKindBits);
+  const auto time = static_cast<std::uint64_t>(now.count());
+  return {from, input.subject,
+          input.reached << kInputKindBits | static_cast<std::uint32_t>(input.kind),
+          static_cast<std::uint32_t>(time), static_cast<std::uint32_t>(time >> 32)};
+}
+
+std::uint32_t Transitions::find_step(const TransitionKey& key, Index agent, const auto& add) {
+  std::uint32_t* slot = &transition_memo_[key];
   // The key of a choice begins with its node, so it cannot collide with the key of an input.
   const auto follow = [&](std::uint32_t option) {
     slot = &transition_memo_[TransitionKey{*slot, option, kNone, 0U, 0U}];
@@ -116,9 +163,8 @@ std::uint32_t Transitions::find_transition(const State& state, Index agent, cons
   // The transition is new. Its step must make the choices that are already known, and may add more.
   const std::vector<std::uint32_t> known = choices_.counts();
   choices_.rewind(first);
-  const std::uint32_t number = add_transition(agent, state.agents[agent], input, state.now);
-  if (!summaries_[number].failed &&
-      std::ranges::mismatch(known, choices_.counts()).in1 != known.end()) {
+  const auto [number, has_failed] = add();
+  if (!has_failed && std::ranges::mismatch(known, choices_.counts()).in1 != known.end()) {
     result_.omissions[kStepsDiffer].insert(model_.agents[agent].name);
     throw Stop();
   }
@@ -133,7 +179,13 @@ std::uint32_t Transitions::find_transition(const State& state, Index agent, cons
 
 const Rules::Output* Transitions::run(State& state, Index agent, const Input& input) {
   if (violated_) return nullptr;
-  const std::uint32_t number = find_transition(state, agent, input);
+  if (parts_) return run_entities(state, input);
+  // All agents share state 0, so the key of a start names the agent.
+  const Input keyed = input.kind == Input::Kind::Start ? Input{.subject = agent} : input;
+  const std::uint32_t number = find_step(key_of(state.agents[agent], keyed, state.now), agent, [&] {
+    const std::uint32_t added = add_transition(agent, state.agents[agent], input, state.now);
+    return std::pair(added, summaries_[added].failed);
+  });
   const TransitionSummary summary = summaries_[number];
   violated_ = summary.failed;
   if (violated_) return nullptr;
@@ -141,9 +193,65 @@ const Rules::Output* Transitions::run(State& state, Index agent, const Input& in
   changed_ |= std::exchange(state.agents[agent], summary.to) != summary.to ||
               (output && (!output->replies.empty() || output->crashed));
   in_bounds_ = true;  // Only the last step of a move decides this.
+  if (!runs_checks_ || state.is_old) return output;
   if (has_checkers_) run_checkers(state, number);
   if (language_ && !violated_) run_language_checks(state, summary.has_call ? number : kNone);
   return violated_ ? nullptr : output;
+}
+
+const Rules::Output* Transitions::run_entities(State& state, const Input& input) {
+  EntityParts::Owner owner = EntityParts::kNobody;
+  Input local = input;
+  state.agents.front() = 1;
+  if (input.kind == Input::Kind::Message) {
+    receivers_.resize(2 * std::size_t{next_message()});
+    auto& receiver = receivers_[2 * std::size_t{input.subject} + (state.is_old ? 1 : 0)];
+    if (!receiver) receiver = parts_->receiver_of(message(input.subject).text, state.is_old);
+    owner = *receiver;
+  } else if (input.kind == Input::Kind::Timer) {
+    auto part = state.parts.begin();
+    for (; local.subject >= parts_->moves(*part).size(); ++part)
+      local.subject -= static_cast<std::uint32_t>(parts_->moves(*part).size());
+    owner = parts_->owner_of(*part);
+  } else if (input.kind == Input::Kind::Upgrade) {
+    for (const std::uint32_t part : EntityParts::Parts(state.parts))
+      if (parts_->owner_of(part) != EntityParts::kShared &&
+          !step_entity(state, parts_->owner_of(part), input))
+        return nullptr;
+  }
+  const Output* const output = step_entity(state, owner, local);
+  if (language_ && output && runs_checks_ && !state.is_old) run_language_checks(state, kNone);
+  return violated_ ? nullptr : output;
+}
+
+const Rules::Output* Transitions::step_entity(State& state, EntityParts::Owner owner,
+                                              const Input& input) {
+  const std::uint32_t own = parts_->part_of(state.parts, owner);
+  const std::uint32_t shared = parts_->part_of(state.parts, EntityParts::kShared);
+  base::check(shared < kReachedMax / 2, "the shared part fits the key of a step");
+  const Input keyed{input.kind, input.subject, 2 * shared + (state.is_old ? 1 : 0)};
+  const std::uint32_t number = find_step(key_of(own, keyed, state.now), 0, [&] {
+    work_ += kUserCodeWork;
+    stepper_->load(parts_->state_of({own, shared}), state.is_old, true);
+    const Performed performed = perform(*stepper_, input, state.now, choices_);
+    note_clock(performed);
+    entity_steps_.push_back({performed.failed(), parts_->change_to(*performed.application, owner),
+                             output_of(performed)});
+    return std::pair(static_cast<std::uint32_t>(entity_steps_.size() - 1), performed.failed());
+  });
+  const EntityStep& step = entity_steps_[number];
+  violated_ = step.failed;
+  if (violated_) return nullptr;
+  parts_->apply(step.change, state.parts);
+  return &step.output;
+}
+
+void Transitions::note_clock(const Performed& performed) {
+  if (!performed.step.asked_time) return;
+  if (!keeps_time_) throw ReadsClock();
+  // The jumps of an application's clock are among the bounds of the search.
+  if (const Actor& actor = model_.agents[performed.agent]; !actor.handlers)
+    result_.omissions["the values of the clock were sampled"].insert(actor.name);
 }
 
 std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const Input& input,
@@ -160,9 +268,7 @@ std::uint32_t Transitions::add_transition(Index agent, std::uint32_t from, const
       Transition{from, input, now, perform(*process, input, now, choices_)}));
   added.choices.assign(choices_.options().begin() + first_choice, choices_.options().end());
   const auto number = static_cast<std::uint32_t>(transitions_.size() - 1);
-  if (added.performed.step.asked_time && !keeps_time_) throw ReadsClock();
-  if (added.performed.step.asked_time)
-    result_.omissions["the values of the clock were sampled"].insert(model_.agents[agent].name);
+  note_clock(added.performed);
   added.output = output_of(added.performed);
   const Output& output = added.output;
   TransitionSummary& summary = summaries_.emplace_back(TransitionSummary{
@@ -314,24 +420,25 @@ Invariants Transitions::restore_invariants(std::uint32_t checker) {
 }
 
 void Transitions::run_language_checks(State& state, std::uint32_t call) {
-  key_.assign(state.agents.begin(), state.agents.end());
-  key_.push_back(state.memory);
-  key_.push_back(call);
-  std::uint32_t& packed = judgement_memo_[key_];
-  if (packed == kNone) {
-    base::check(!violated_, "no check runs after a violation");
-    work_ += kUserCodeWork;
-    packed = pack_judgement(language_->judge(
-        state.memory, state.agents, call == kNone ? nullptr : &transitions_[call]->performed));
-  }
-  const Judgement judgement = unpack_judgement(packed);
+  const Judgement judgement =
+      unpack_judgement(recall(judgement_memo_, step_view_, state, call, [&] {
+        base::check(!violated_, "no check runs after a violation");
+        return pack_judgement(language_->judge(
+            state.memory, state.agents, call == kNone ? nullptr : &transitions_[call]->performed));
+      }));
   changed_ |= std::exchange(state.memory, judgement.memory) != judgement.memory;
   in_bounds_ &= judgement.in_bounds;
   violated_ = judgement.violated;
 }
 
-const std::vector<Timer>& Transitions::timers(const State& state, Index agent) const {
-  return agent_states_[state.agents[agent]].timers;
+const Timer* Transitions::timer(const State& state, Index agent, std::uint32_t position) const {
+  for (const std::uint32_t part : state.parts) {
+    const std::vector<Timer>& own = parts_->moves(part);
+    if (position < own.size()) return &own[position];
+    position -= static_cast<std::uint32_t>(own.size());
+  }
+  const std::vector<Timer>& all = agent_states_[state.agents[agent]].timers;
+  return position < all.size() ? &all[position] : nullptr;
 }
 
 MessageId Transitions::add_message(Message message) {
@@ -342,16 +449,13 @@ MessageId Transitions::add_message(Message message) {
 
 const Properties& Transitions::properties_in(const State& state) {
   add_work(1);
-  key_.assign(state.agents.begin(), state.agents.end());
-  key_.push_back(state.memory);
-  key_.push_back(state.checks);
-  std::uint32_t& number = properties_memo_[key_];
-  if (number != kNone) return *properties_[number];
-  work_ += kUserCodeWork;
-  Properties all = has_checkers_ ? restore_invariants(state.checks).leads_to() : Properties();
-  if (language_) all.merge(language_->leads_to(state.memory, state.agents));
-  number = static_cast<std::uint32_t>(properties_.size());
-  return *properties_.emplace_back(&*distinct_properties_.insert(std::move(all)).first);
+  const std::uint32_t number = recall(properties_memo_, property_view_, state, state.checks, [&] {
+    Properties all = has_checkers_ ? restore_invariants(state.checks).leads_to() : Properties();
+    if (language_) all.merge(language_->leads_to(state.memory, state.agents));
+    properties_.push_back(&*distinct_properties_.insert(std::move(all)).first);
+    return static_cast<std::uint32_t>(properties_.size() - 1);
+  });
+  return *properties_[number];
 }
 
 std::optional<std::string> Transitions::show_step(Invariants& invariants,

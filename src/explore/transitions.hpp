@@ -17,6 +17,9 @@
 // 5. The clock stands still unless keeps_time_ is set. The first step that reads such a clock
 //    throws ReadsClock, and the search starts again.
 // 6. A violation ends its move: no further step or check of that move runs.
+//
+// If the only agent is an application, it keeps the agent state 1 after its start, and its state is
+// in State::parts instead. Checks are then memoized on what they read.
 
 #include <array>
 #include <cstddef>
@@ -29,6 +32,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "explore/application/entity_parts.hpp"
 #include "explore/memo.hpp"
 #include "explore/search.hpp"
 
@@ -51,19 +55,23 @@ class Transitions : public Rules {
   /// Applies the move, and sets violated_, in_bounds_ and changed_. If `step` is given, its request
   /// and choices replace those of the move.
   void make(State& state, const Move& move, const Step* step = nullptr);
+  /// Applies the move with random choices, and runs no check. Returns false if a step fails.
+  bool make_unchecked(State& state, const Move& move, sim::SeededRandom& random);
   /// Returns the move that make() has just applied with its next combination of choices, if any.
   std::optional<Move> next_alternative(Move move);
   Step step_with_choices(const State& state, const Move& move);
   /// Returns whether the final checks of the C++ checkers hold. It omits those of the language.
   bool holds_at_end(const State& state);
+  bool language_holds_at_end(const State& state);
   /// Evaluates the leads-to properties in this state.
   const Properties& properties_in(const State& state);
   /// Replays transitions with other values of Start::incarnation, and records an omission if that
   /// changes a step or a state. The incarnation is the only source of randomness that a C++ agent
   /// has, and the search cannot observe whether an agent reads it.
   void vary_incarnations();
-  /// Returns null unless the agent is an application that has started.
-  const ApplicationProcess* application_in(const State& state, Index agent) const;
+  /// Returns the most messages that one entity has in flight to another.
+  std::uint32_t longest_queue(const State& state) const;
+  const Timer* timer(const State& state, Index agent, std::uint32_t position) const override;
   /// Returns how many bytes the memo tables may allocate at once before the next poll.
   std::size_t growth_bytes() const;
   /// Counts work towards the next poll, which may throw Stop.
@@ -111,11 +119,22 @@ class Transitions : public Rules {
     std::optional<bool> holds_at_end{};   // computed on demand
   };
 
-  /// Returns the transition for this input and the current move's choices, adding it if it is new.
-  std::uint32_t find_transition(const State& state, Index agent, const Input& input);
+  /// One step of an entity.
+  struct EntityStep {
+    bool failed = false;
+    EntityParts::Change change{};
+    Output output{};
+  };
+
+  static TransitionKey key_of(std::uint32_t from, const Input& input, base::Duration now);
+  /// Returns the number of the step with this key and the current move's choices. If it is new,
+  /// `add` runs it, and returns its number and whether it has failed.
+  std::uint32_t find_step(const TransitionKey& key, Index agent, const auto& add);
   /// Lets the checkers observe the step that leads to `checker`, and returns their violation.
   std::optional<std::string> show_step(Invariants& invariants, const CheckerState& checker) const;
   const Output* run(State& state, Index agent, const Input& input) override;
+  /// Restarts the search, or records an omission, if the step has read the clock.
+  void note_clock(const Performed& performed);
   /// Runs the step on a live agent, and records its transition and the state that it reaches.
   std::uint32_t add_transition(Index agent, std::uint32_t from, const Input& input,
                                base::Duration now);
@@ -135,7 +154,13 @@ class Transitions : public Rules {
   Invariants restore_invariants(std::uint32_t checker);
   /// Advances State::memory. `call` is the step's transition if it has a call, and otherwise kNone.
   void run_language_checks(State& state, std::uint32_t call);
-  const std::vector<Timer>& timers(const State& state, Index agent) const override;
+  /// Returns the memoized result of `evaluate`, which runs checks on the state. `input` is what
+  /// else they depend on.
+  std::uint32_t recall(Memo& memo, EntityParts::View& view, const State& state, std::uint32_t input,
+                       const auto& evaluate);
+  const Output* run_entities(State& state, const Input& input);
+  /// `input` is relative to the owner's part. Returns null after a violation.
+  const Output* step_entity(State& state, EntityParts::Owner owner, const Input& input);
   MessageId add_message(Message message) override;
 
   std::map<Message, MessageId> id_of_;  // Equal messages share an id.
@@ -162,6 +187,17 @@ class Transitions : public Rules {
   Memo properties_memo_{model_.agents.size() + 2};
   std::vector<const Properties*> properties_;
   std::set<Properties> distinct_properties_;
+  Memo final_memo_{model_.agents.size() +
+                   2};  // Maps (agents, memory, 0) to the final checks' result.
+  bool runs_checks_ = true;
+
+  // These are only for a model whose only agent is an application.
+  std::optional<EntityParts> parts_;
+  std::optional<Process> stepper_;  // It runs each new step on the parts that the step reads.
+  std::vector<EntityStep> entity_steps_;
+  std::vector<std::optional<EntityParts::Owner>> receivers_;  // by request, and by State::is_old
+  EntityParts::View step_view_, final_view_, property_view_;
+
   std::vector<std::uint32_t> key_;  // a reused buffer
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "explore/application/endless_work.hpp"
 #include "explore/random.hpp"
 #include "sim/shrinker.hpp"
 
@@ -46,17 +47,8 @@ std::optional<Move> next_timer(const Execution& execution) {
   return next;
 }
 
-/// Takes the oldest message or task of an application. Returns false if there is none.
-bool take_oldest_work(Execution& execution, Index agent) {
-  const std::vector<Timer>& all = execution.process(agent).timers();
-  const auto oldest = std::ranges::min_element(
-      all, {}, [](const Timer& each) { return std::pair(!is_work(each.action), each.id.value); });
-  return oldest != all.end() && is_work(oldest->action) &&
-         execution.make({oldest->action, agent, static_cast<Index>(oldest - all.begin())});
-}
-
-/// Repairs one link, or delivers the oldest message and the oldest work of each application.
-/// Returns false if none of that is possible.
+/// Repairs one link, or delivers the oldest message and all work of each application. Returns false
+/// if none of that is possible.
 bool make_progress(Execution& execution) {
   const State& state = execution.state();
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -70,7 +62,7 @@ bool make_progress(Execution& execution) {
       oldest = std::min(oldest, id);
   bool has_moved = execution.make({Action::Deliver, oldest});
   for (Index agent = 0; agent < state.agents.size(); ++agent)
-    if (execution.process(agent).application()) has_moved |= take_oldest_work(execution, agent);
+    if (execution.process(agent).application()) has_moved |= finish_work(execution, agent);
   return has_moved;
 }
 
@@ -89,6 +81,7 @@ class Walker : Random {
     execution_.make({Action::Start});
     const int steps = chance(0.05) ? 1500 : 300;
     for (; step_ < steps && !execution_.violation() && should_continue(); ++step_) {
+      if (is_overloaded(execution_)) return;
       sort_moves();
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
@@ -129,11 +122,12 @@ class Walker : Random {
     if (!ordered_ && isolation_loses_)
       for (const MessageId id : std::vector(execution_.state().messages))
         if (isolated_[execution_.channel_of(id)]) execution_.make({Action::Lose, id});
-    for (auto* each : {&moves_, &arrivals_, &timers_, &calls_}) each->clear();
+    for (auto* each : {&moves_, &arrivals_, &timers_, &calls_, &late_attempts_}) each->clear();
     execution_.add_moves(moves_);
     for (const Move& move : moves_) {
       if (move.action == Action::Timer) timers_.push_back(move);
       if (move.action == Action::Call) calls_.push_back(move);
+      if (move.action == Action::LateAttempt) late_attempts_.push_back(move);
       if (is_arrival(move)) arrivals_.push_back(move);
     }
   }
@@ -177,7 +171,10 @@ class Walker : Random {
                              restart_,
                              has_channels ? disconnect_ : 0,
                              model_.callers.empty() ? 0 : timeout_,
-                             crash_};
+                             crash_,
+                             late_attempts_.empty() ? 0 : late_attempt_,
+                             wait_,
+                             execution_.state().is_old ? upgrade_ : 0};
     const std::size_t kind = weighted(weights);
     if (kind == 0) execution_.make(timers_in_order_ ? *next_timer(execution_) : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
@@ -186,6 +183,9 @@ class Walker : Random {
     if (kind == 4) execution_.make({Action::Disconnect, below(model_.channels.size())});
     if (kind == 5) execution_.make({Action::Call, below(model_.callers.size())});
     if (kind == 6) execution_.make({Action::Crash, restart_victim()});
+    if (kind == 7) execution_.make(any(late_attempts_));
+    if (kind == 8) execution_.make({Action::Wait, 0, model_.walked_jumps[below(jump_choices_)]});
+    if (kind == 9) execution_.make({Action::Upgrade});
   }
 
   /// Prefers the agent that has just acted, which may not have saved what it has sent.
@@ -229,13 +229,19 @@ class Walker : Random {
   const double timeout_ = fault_rate(0.01, 0.1);  // a caller stops waiting, and calls again
   const bool timers_in_order_ = chance(0.25);
   const double crash_ = execution_.state().left.crashes > 0 ? log_uniform(0.01, 1) : 0;
+  const double late_attempt_ = model_.has_applications() ? log_uniform(0.05, 2) : 0;
+  const double wait_ = model_.has_applications() ? fault_rate(0.05, 1) : 0;
+  const double upgrade_ = model_.upgrades ? log_uniform(0.01, 1) : 0;
+  // A walk draws only from its shortest jumps, because one long jump lets everything expire.
+  const std::size_t jump_choices_ =
+      model_.has_applications() ? 1 + below(model_.walked_jumps.size()) : 0;
 
   int step_ = 0;
   std::unordered_map<MessageId, double> due_;  // the step from which each may arrive
   std::vector<bool> isolated_;                 // by channel
   bool isolation_loses_ = false;               // If false, isolation only delays messages.
   std::vector<Move> copies_;                   // deliveries to repeat
-  std::vector<Move> moves_, arrivals_, timers_, calls_;
+  std::vector<Move> moves_, arrivals_, timers_, calls_, late_attempts_;
 };
 
 /// Settles, and runs the final checks.
@@ -243,7 +249,8 @@ Trial conclude(Execution& execution, int stages, FinalChecks checks) {
   const std::size_t steps = execution.schedule().steps.size();
   if (stages > 0) settle(execution, stages, checks);
   if (stages > 0) execution.finish(checks);
-  Trial trial{execution.schedule(), execution.violation(), execution.digest(), checks};
+  Trial trial{execution.schedule(), execution.violation(), execution.digest(), checks,
+              execution.is_abandoned()};
   if (trial.schedule.settles) trial.schedule.steps.resize(steps);
   return trial;
 }
@@ -255,7 +262,8 @@ std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, 
     Execution execution(model, schedule.seed);
     for (const Step& step : schedule.steps) execution.take(step);
     Trial trial = conclude(execution, schedule.settles ? stages : 0, checks);
-    if (trial.violation && trial.schedule.settles && stages < stages_max) continue;
+    if (trial.violation && trial.schedule.settles && !trial.is_endless && stages < stages_max)
+      continue;
     const auto added = std::span(execution.schedule().steps).subspan(trial.schedule.steps.size());
     return {std::move(trial), std::ranges::count(added, Action::Call, &Step::action) > 0};
   }
@@ -270,16 +278,21 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
     return count > 0;
   };
   execution.seed_choices(execution.schedule().seed);
-  for (int number = 0; number < stages; ++number) {
+  if (stages > 0) execution.make({Action::Upgrade});
+  const auto calls_on = [&](Index caller) {
+    return checks == FinalChecks::All || (checks == FinalChecks::UndeclaredWithWorkloads &&
+                                          !execution.model().has_default_workload(caller));
+  };
+  for (int number = 0; number < stages && !execution.is_abandoned(); ++number) {
     const Stage& stage = kStages.at(static_cast<std::size_t>(number));
     const std::size_t end = execution.schedule().steps.size() + kStageStepsMax;
     drain();
-    for (int round = 0; checks == FinalChecks::All && round < stage.calls; ++round)
+    for (int round = 0; round < stage.calls && !execution.is_abandoned(); ++round)
       for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
-        if (execution.make({Action::Call, caller})) drain();
+        if (calls_on(caller) && execution.make({Action::Call, caller})) drain();
     const base::Duration until = execution.state().now + stage.time;
     for (int i = 0; i < stage.timers || execution.state().now < until; ++i) {
-      if (execution.schedule().steps.size() >= end) break;
+      if (execution.schedule().steps.size() >= end || execution.is_abandoned()) break;
       const auto timer = next_timer(execution);
       const bool fired = timer && execution.make(*timer);
       if (!drain() && !fired) break;
@@ -297,6 +310,14 @@ Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max)
     return run_stages(model, schedule, stages_max, FinalChecks::All).first;
   }
   if (trial.violation || !has_called) return trial;
+  if (std::ranges::any_of(model.agents, [](const Actor& each) {
+        return each.handlers && each.handlers->has_default_workload;
+      })) {
+    // Calls that nobody has asked for do not count as a repair, unless a check allows them.
+    Trial uninvented =
+        run_stages(model, schedule, stages_max, FinalChecks::UndeclaredWithWorkloads).first;
+    if (uninvented.violation) return uninvented;
+  }
   if (model.coverage.needed_calls.empty() && stages_max == kSettleStages) {
     Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).first;
     if (!undeclared.schedule.settles) return undeclared;  // an invariant has failed on the way

@@ -18,6 +18,7 @@ struct Trial {
   std::optional<std::string> violation{};
   std::uint64_t digest = 0;
   FinalChecks checks = FinalChecks::All;  ///< the final checks that were selected
+  bool is_endless = false;                ///< The work of an application has not ended.
 };
 
 /// Settling has stages: the first only reconnects and delivers, and later ones add more and more

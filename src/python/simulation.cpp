@@ -249,9 +249,9 @@ void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
                    const app::WorkloadContext& context) -> app::TerminalWorkload {
     const Gil gil;
     const py::cpp_function number([&context] { return explore::caller_number(context); });
-    const Reference next = hold(
-        runtime->attr("requests")(type, context.grid.agents.at(context.agent).name,
-                                  context.random(std::numeric_limits<std::int64_t>::max()), number));
+    const Reference next = hold(runtime->attr("requests")(
+        type, context.grid.agents.at(context.agent).name,
+        context.random(std::numeric_limits<std::int64_t>::max()), number));
     if (!next->is_none())
       return {[next] {
         const Gil inner;

@@ -43,6 +43,9 @@ type AddArgs struct {
 
 // Add makes more items available.
 func (s *Stock) Add(_ *ovid.Context, args AddArgs) error {
+	if args.Count < 0 {
+		return ovid.Refused("the count must not be negative")
+	}
 	s.Free += args.Count
 	return nil
 }

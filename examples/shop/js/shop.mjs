@@ -17,6 +17,7 @@ export class Stock extends ovid.Entity {
 
   /** @param {number} count */
   add(count) {
+    if (count < 0) throw new ovid.Refused("the count must not be negative");
     this.free += count;
   }
 

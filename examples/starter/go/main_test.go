@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"os/exec"
 	"testing"
@@ -23,15 +24,19 @@ func TestATransferSendsTheMoney(t *testing.T) {
 }
 
 func TestEveryOrderOfEvents(t *testing.T) {
-	runOvid(t, "explore", "starter.toml", "--exhaustive", "--calls", "3")
+	output := runOvid(t, "explore", "starter.toml", "--exhaustive", "--json")
+	var found struct{ Search struct{ Complete bool } }
+	if err := json.Unmarshal(output, &found); err != nil || !found.Search.Complete {
+		t.Errorf("the search is not complete: %s", output)
+	}
 }
 
 func TestCrashesAndPartitions(t *testing.T) {
 	runOvid(t, "sim", "starter.toml", "--seeds", "1..5", "--seconds", "10")
 }
 
-// runOvid builds the program, and runs $OVID or else ovid.
-func runOvid(t *testing.T, args ...string) {
+// runOvid builds the program, runs $OVID or else ovid, and returns its standard output.
+func runOvid(t *testing.T, args ...string) (output []byte) {
 	t.Helper()
 	program := os.Getenv("OVID")
 	if program == "" {
@@ -39,8 +44,11 @@ func runOvid(t *testing.T, args ...string) {
 	}
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "starter")
 	for _, command := range []*exec.Cmd{build, exec.Command(program, args...)} {
-		if output, err := command.CombinedOutput(); err != nil {
+		var err error
+		command.Stderr = os.Stderr
+		if output, err = command.Output(); err != nil {
 			t.Fatalf("%v: %v\n%s", command, err, output)
 		}
 	}
+	return output
 }

@@ -1,8 +1,9 @@
 #pragma once
 
 // What a Process runs in the place of an application's agent. Its steps are those of the entities:
-// a call, the oldest message from one entity to another, a timer, or the end of a task. Entities
-// cannot observe restarts, duplicates or the failed attempts of tasks, so those are no steps.
+// a call, the oldest message from one entity to another, a timer, or an attempt of a task. Entities
+// cannot observe restarts or duplicates, so those are no steps. A failed attempt is one only if the
+// task uses fakes of outside services, which can observe it.
 
 #include <cstdint>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "cluster/machine/instance.hpp"
 #include "core/observe/agent_event.hpp"
+#include "explore/application/attempt_ends.hpp"
 #include "explore/application/handlers.hpp"
 #include "explore/model.hpp"
 
@@ -22,14 +24,26 @@ class ApplicationProcess {
   using Item = entities::ApplicationState::Item;
 
   ApplicationProcess(const Model& model, Index agent, std::uint64_t seed)
-      : model_(model), handlers_(*model.agents[agent].handlers), seed_(seed) {}
+      : model_(model),
+        actor_(model.agents[agent]),
+        seed_(seed),
+        is_old_(actor_.previous != nullptr) {}
 
   /// Takes a start, the delivery of a call, or a timer whose id is the sequence number of one of
-  /// moves(). The step fails if a handler throws, or if its event would be parked.
+  /// moves(). The step fails if a handler throws, or if its event would be parked. Before the
+  /// upgrade it then only has no effect, because the new code may be the repair.
   cluster::Step run(const agent::Event& event, agent::StepTime time, cluster::Chooser& chooser);
+  /// Switches to the current code. The step fails if that cannot read the state of an entity.
+  cluster::Step upgrade(agent::StepTime time, cluster::Chooser& chooser);
+  /// Replaces the state by one whose items have sequence numbers below kFirstLoadedSequence.
+  void load(entities::ApplicationState state, bool is_old);
+  static constexpr std::uint64_t kFirstLoadedSequence = std::uint64_t{1} << 31;
 
+  /// Returns the sequence number that the next message, task or timer gets.
+  std::uint64_t next_sequence() const { return next_sequence_; }
   const entities::ApplicationState& state() const { return state_; }
-  /// Returns the messages, tasks and timers that can be next, in an order that equal states share.
+  /// Returns the messages, tasks, timers and late attempts that can be next, in an order that equal
+  /// states share.
   std::vector<const Item*> moves() const;
   /// The calls so far count only if checks read them, and deadlines only `with_deadlines`.
   std::string comparable_state(bool with_deadlines) const;
@@ -42,19 +56,30 @@ class ApplicationProcess {
 
   void call(Turn& turn, const agent::Delivery& request);
   void take(Turn& turn, const Item& item);
-  void end_task(Turn& turn, const Item& task);
+  /// `task` is an open task or a late attempt.
+  void attempt(Turn& turn, const Item& task);
+  void end_task(Turn& turn, const Item& task, const entities::TaskResult& result, bool gives_up);
+  /// Keeps a task that is no longer open as a late attempt, if it has an attempt left.
+  void allow_late_attempt(const Item& task);
+  /// Returns the value of a counter, and adds `increment` to it.
+  std::uint32_t count(const Item& counted, std::uint32_t increment);
   /// Runs a handler and applies its outcome, or fails the turn.
   entities::Reply handle(Turn& turn, entities::Observation step);
   /// Runs the default queries of this entity, or of all if it is null.
   void run_queries(Turn& turn, const entities::EntityId* entity);
   void trace_handler(const entities::Observation& step) const;
+  void trace_attempt(const Item& task, const AttemptEnd& end,
+                     const entities::TaskResult& result) const;
+  Handlers& code() const { return *actor_.code(is_old_); }
+  /// The current code names and numbers all items.
+  Handlers& names() const { return *actor_.handlers; }
 
   const Model& model_;
-  Handlers& handlers_;
+  const Actor& actor_;
   const std::uint64_t seed_;
+  bool is_old_;
   entities::ApplicationState state_;
   std::uint64_t next_sequence_ = 1;
-  std::uint64_t samples_ = 0;  // choices that had too many options, and took a random one
 };
 
 }  // namespace ovid::explore

@@ -25,33 +25,55 @@ constexpr std::uint64_t kRecheckFactor = 8;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kFakeChoicesMax = 1000;
-/// A fake that keeps asking for a delay gets at most this many attempts.
-constexpr std::uint32_t kFakeAttemptsMax = 10;
+/// Of a choice with more options, the fake of an outside service gets the first, middle and last.
+constexpr std::uint32_t kFakeOptionsMax = 16;
 
 /// Gives a fake the time of another environment, and one combination of choices. It borrows both.
 class FakeEnvironment final : public entities::Environment {
  public:
-  FakeEnvironment(entities::Environment& outer, Choices& choices)
-      : outer_(outer), choices_(choices) {}
+  FakeEnvironment(entities::Environment& outer, Choices& choices, bool* has_sampled)
+      : outer_(outer), choices_(choices), has_sampled_(has_sampled) {}
 
   base::Duration now() override { return outer_.now(); }
   base::Duration unix_time() override { return outer_.unix_time(); }
   agent::StepTime peek_time() override { return outer_.peek_time(); }
-  std::uint32_t choose(std::uint32_t count) override { return choices_.choose(count); }
+  std::uint32_t choose(std::uint32_t count) override {
+    if (!has_sampled_ || count <= kFakeOptionsMax) return choices_.choose(count);
+    *has_sampled_ = true;
+    return static_cast<std::uint32_t>(choices_.choose(3) * std::uint64_t{count - 1} / 2);
+  }
 
  private:
   entities::Environment& outer_;
   Choices& choices_;
+  bool* const has_sampled_;  // If it is null, all options are tried.
 };
 
-bool is_failure(const std::vector<entities::TaskResult>& results) {
-  return !results.empty() && !results.front().is_final();
+/// Texts for people do not count, because they may contain addresses.
+bool have_same_effect(const entities::AttemptRun& one, const entities::AttemptRun& other) {
+  const auto effect_of = [](const entities::OutsideCall& call) {
+    return std::tie(call.fake, call.state);
+  };
+  return one.result.end == other.result.end &&
+         (!one.result.ends_task() || one.result.text == other.result.text) &&
+         std::ranges::equal(one.calls, other.calls, {}, effect_of, effect_of);
 }
 
-std::string results_text(const std::vector<entities::TaskResult>& results) {
+std::string runs_text(const std::vector<entities::AttemptRun>& runs) {
   std::string text;
-  for (const entities::TaskResult& each : results) text += (text.empty() ? "" : " or ") + each.text;
+  for (const entities::AttemptRun& run : runs) {
+    if (&run != runs.data()) text += " or ";
+    for (const entities::OutsideCall& call : run.calls)
+      text += fmt::format("{}.{}; ", call.fake, call.request);
+    text += run.result.text;
+  }
   return text;
+}
+
+/// An id that depended on the schedule would keep equal states apart.
+std::string task_id(const std::string& name, std::uint32_t ordinal) {
+  return fmt::format("{:016x}",
+                     base::text_hash(ordinal == 1 ? name : fmt::format("{} {}", name, ordinal)));
 }
 
 /// Describes what a handler has done on one line, without its log.
@@ -86,10 +108,12 @@ std::string nondeterminism_text(const entities::Schema& schema, const entities::
 }
 
 Handlers::Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,
-                   std::string& nondeterminism)
+                   std::string name, Coverage& coverage)
     : version(code_version),
+      label(std::move(name)),
       application_(std::move(application)),
-      nondeterminism_(nondeterminism) {}
+      nondeterminism_(coverage.nondeterminism),
+      covered_(coverage.handlers[label]) {}
 
 void Handlers::use_default_workload() {
   has_default_workload = true;
@@ -111,14 +135,19 @@ void Handlers::use_default_workload() {
     calls.insert(text_of(entities::draw_call(schema(), choose).value()));
   }
   default_calls.assign(calls.begin(), calls.end());
-  choices.begin({});
-  for (const std::string& line : entities::default_workload(application_, choose).final_lines)
-    default_queries.push_back(std::get<entities::Event>(
-        entities::event_of(std::get<entities::Call>(entities::parse_call(line)), schema())));
+  for (const entities::Call& query : entities::default_queries(schema()))
+    default_queries.push_back(std::get<entities::Event>(entities::event_of(query, schema())));
 }
 
 entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
                                 entities::Environment& environment) {
+  entities::Outcome outcome = outcome_of(event, state, environment);
+  covered_.note(event, outcome);
+  return outcome;
+}
+
+entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item* state,
+                                       entities::Environment& environment) {
   const entities::StoredState stored =
       state ? entities::StoredState{state->version, state->json} : entities::StoredState{};
   entities::RecordingEnvironment recorded(environment);
@@ -128,10 +157,10 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
   if (!is_cached) return run_once();
   if (known_bytes_ > kKnownBytesMax) {
     known_.clear();
-    results_.clear();
+    runs_.clear();
     known_bytes_ = 0;
   }
-  const auto [at, is_new] = known_.try_emplace(cluster::encode(event) + stored.json);
+  const auto [at, is_new] = known_.try_emplace(cluster::encode(event) + cluster::encode(stored));
   if (is_new) known_bytes_ += 2 * at->first.size() + kKnownOverheadBytes;
   Known& known = at->second;
   const bool is_due = ++known.uses >= known.next_check;
@@ -147,58 +176,75 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
   return outcome;
 }
 
-std::vector<entities::TaskResult> Handlers::results_of(const Item& task,
-                                                       entities::Environment& environment) {
-  const std::string& name = name_of(task);
-  if (const auto known = results_.find(number_of(task)); known != results_.end())
-    return known->second;
-  entities::RecordingEnvironment recorded(environment);
-  std::vector<entities::TaskResult> results = enumerate_results(task, recorded);
-  if (!is_cached || is_failure(results)) return results;
-  if (const auto again = enumerate_results(task, recorded); again != results)
-    return {{entities::TaskResult::End::Failed,
-             note_difference(difference_text("the fake of " + name, results_text(results),
-                                             results_text(again)))}};
-  known_bytes_ += name.size() + kKnownOverheadBytes;
-  if (!recorded.was_asked()) results_[number_of(task)] = results;
-  return results;
+bool Handlers::uses_fakes(const Item& task) const {
+  const entities::Schema::Task* const declared = schema().stored_task(task.name);
+  return declared != nullptr && declared->uses_fakes;
 }
 
-/// A fake that fails in any of its choices has only that failure as its result.
-std::vector<entities::TaskResult> Handlers::enumerate_results(const Item& task,
-                                                              entities::Environment& environment) {
-  // An id that depended on the schedule would keep equal states apart.
-  entities::TaskAttempt attempt{fmt::format("{:016x}", base::text_hash(name_of(task))), task.entity,
-                                task.name, task.json};
+Handlers::Runs Handlers::runs_of(const Item& task, const std::string& name, std::uint32_t ordinal,
+                                 const entities::FakeStates& fakes,
+                                 entities::Environment& environment) {
+  std::string key = fmt::format("{} {} {}", ordinal, task.count, name);
+  if (uses_fakes(task)) key += cluster::encode(fakes);
+  if (const auto known = runs_.find(key); known != runs_.end()) return known->second;
+  entities::RecordingEnvironment recorded(environment);
+  const auto run_as = [&](std::uint32_t number) {
+    return enumerate_runs(task, task_id(name, number), fakes, recorded);
+  };
+  Runs found{run_as(ordinal)};
+  if (!found.runs.empty() && !found.runs.front().mistake.empty()) return found;
+  // No task has the ordinal 0, so this run also shows whether the id matters.
+  found.depend_on_id = !std::ranges::equal(run_as(0), found.runs, have_same_effect);
+  if (const auto again = found.depend_on_id ? run_as(ordinal) : found.runs;
+      !std::ranges::equal(again, found.runs, have_same_effect))
+    return {{{.mistake = note_difference(
+                  difference_text((uses_fakes(task) ? "the task " : "the fake of ") + name,
+                                  runs_text(found.runs), runs_text(again)))}}};
+  for (const entities::AttemptRun& each : found.runs) covered_.note(task.name, each.result);
+  known_bytes_ += (found.runs.size() + 1) * (key.size() + kKnownOverheadBytes);
+  if (is_cached && !recorded.was_asked()) runs_[std::move(key)] = found;
+  return found;
+}
+
+std::vector<entities::AttemptRun> Handlers::enumerate_runs(const Item& task, std::string id,
+                                                           const entities::FakeStates& fakes,
+                                                           entities::Environment& environment) {
+  entities::TaskAttempt attempt{std::move(id), task.entity, task.name, task.json, task.count + 1};
   const entities::Schema::Task* const declared = schema().stored_task(task.name);
   if (declared) attempt.timeout = declared->timeout;
-  const std::uint32_t limit =
-      declared ? declared->attempts.value_or(kFakeAttemptsMax) : kFakeAttemptsMax;
-  std::vector<entities::TaskResult> results;
-  while (add_results(attempt, environment, results) &&
-         attempt.number < std::min(limit, kFakeAttemptsMax))
+  const std::uint32_t limit = declared ? declared->attempts.value_or(kAttemptsMax) : kAttemptsMax;
+  std::vector<entities::AttemptRun> runs;
+  while (add_runs(attempt, uses_fakes(task) ? &fakes : nullptr, environment, runs) &&
+         attempt.number < std::min(limit, kAttemptsMax))
     ++attempt.number;
-  return results;
+  return runs;
 }
 
-bool Handlers::add_results(const entities::TaskAttempt& attempt, entities::Environment& environment,
-                           std::vector<entities::TaskResult>& results) {
+bool Handlers::add_runs(const entities::TaskAttempt& attempt, const entities::FakeStates* fakes,
+                        entities::Environment& environment,
+                        std::vector<entities::AttemptRun>& runs) {
   bool is_repeated = false;
   Choices choices;
   std::optional<Options> next{std::in_place};
   for (std::size_t i = 0; next && i < kFakeChoicesMax; ++i, next = choices.next()) {
     choices.begin(*next);
-    FakeEnvironment enumerating(environment, choices);
-    entities::TaskResult result = application_->fake(attempt, enumerating);
-    if (result.ends_task()) result = checked_result(std::move(result));
-    if (result.retry_after) {
+    FakeEnvironment enumerating(environment, choices, fakes ? &has_sampled : nullptr);
+    entities::AttemptRun run = fakes
+                                   ? application_->run_with_fakes(attempt, *fakes, enumerating)
+                                   : entities::AttemptRun{application_->fake(attempt, enumerating)};
+    if (run.result.ends_task()) run.result = checked_result(std::move(run.result));
+    if (!fakes && run.result.retry_after) {
       is_repeated = true;
-    } else if (!result.is_final()) {
-      results = {std::move(result)};
-      return false;
-    } else if (std::ranges::count(results, result) == 0) {
-      results.push_back(std::move(result));
+      continue;
     }
+    if (!fakes && !run.result.is_final())
+      run.mistake = run.result.text.empty() ? "for no stated reason" : run.result.text;
+    if (!run.mistake.empty()) {
+      runs = {std::move(run)};
+      return false;
+    }
+    if (std::ranges::none_of(runs, [&](const auto& each) { return have_same_effect(each, run); }))
+      runs.push_back(std::move(run));
   }
   has_sampled |= next.has_value();
   return is_repeated;
@@ -229,10 +275,12 @@ std::string Handlers::entity_text(const entities::EntityId& entity) const {
 }
 
 std::string Handlers::invocation_text(const Item& item) const {
-  return entities::invocation_text(item.kind == entities::ApplicationState::Kind::Task
-                                       ? schema().shown_task(item.name)
-                                       : schema().shown_method(item.entity.type, item.name),
-                                   item.json);
+  return entities::invocation_text(
+      item.kind == entities::ApplicationState::Kind::Task ||
+              item.kind == entities::ApplicationState::Kind::LateAttempt
+          ? schema().shown_task(item.name)
+          : schema().shown_method(item.entity.type, item.name),
+      item.json);
 }
 
 std::string Handlers::invocation_text(const entities::Event& event) const {

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "entities/check/application_state.hpp"
+#include "explore/model.hpp"
 
 namespace ovid::explore {
 
@@ -25,23 +25,33 @@ class Handlers {
  public:
   using Item = entities::ApplicationState::Item;
 
-  /// Borrows `nondeterminism`, in which it describes the first case that it finds.
+  /// The distinct ways in which a whole attempt of a task can go.
+  struct Runs {
+    std::vector<entities::AttemptRun> runs{};
+    bool depend_on_id = false;
+  };
+
+  /// Borrows `coverage`, in which it notes what has run, and the first nondeterminism.
   Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,
-           std::string& nondeterminism);
+           std::string name, Coverage& coverage);
 
   /// Derives default_calls and default_queries from the application's schema.
   void use_default_workload();
   const entities::Schema& schema() const { return application_->schema(); }
+  const std::shared_ptr<entities::Application>& application() const { return application_; }
 
   /// Runs a handler, or recalls its outcome. The first use of an outcome, and ever fewer later
   /// ones, run the handler again; if the two differ, it fails.
   entities::Outcome run(const entities::Event& event, const Item* state,
                         entities::Environment& environment);
-  /// Returns the distinct ends that a task's fake can have, or else one failure. An entity cannot
-  /// observe failed, repeated or late attempts, but only the one result that counts. A fake that
-  /// always asks for another attempt has no end.
-  std::vector<entities::TaskResult> results_of(const Item& task,
-                                               entities::Environment& environment);
+  /// Runs the next attempt of a task against `fakes`, with all their choices. A mistake is the only
+  /// run. `name` is that of name_of(), and decides the task's id together with `ordinal`.
+  ///
+  /// If the task has only a fake of its own, this returns its distinct ends, or else one failure.
+  /// Such a fake has no end if it always asks for another attempt.
+  Runs runs_of(const Item& task, const std::string& name, std::uint32_t ordinal,
+               const entities::FakeStates& fakes, entities::Environment& environment);
+  bool uses_fakes(const Item& task) const;
 
   /// Returns a positive number that is equal exactly for items with equal fields.
   std::uint32_t number_of(const Item& item);
@@ -53,6 +63,7 @@ class Handlers {
   std::string invocation_text(const entities::Event& event) const;
 
   const std::uint32_t version;
+  const std::string label;  ///< for summaries
   /// If false, each step runs its handler exactly once, as a debugger needs it.
   bool is_cached = true;
   bool has_default_workload = false;
@@ -71,20 +82,24 @@ class Handlers {
     std::uint64_t next_check = 1;
   };
 
-  std::vector<entities::TaskResult> enumerate_results(const Item& task,
-                                                      entities::Environment& environment);
-  /// Adds the new ends of one attempt. Returns whether one of its choices asks for another.
-  bool add_results(const entities::TaskAttempt& attempt, entities::Environment& environment,
-                   std::vector<entities::TaskResult>& results);
+  entities::Outcome outcome_of(const entities::Event& event, const Item* state,
+                               entities::Environment& environment);
+  std::vector<entities::AttemptRun> enumerate_runs(const Item& task, std::string id,
+                                                   const entities::FakeStates& fakes,
+                                                   entities::Environment& environment);
+  /// Adds the new runs of one attempt. Returns whether the task's own fake asks for another.
+  bool add_runs(const entities::TaskAttempt& attempt, const entities::FakeStates* fakes,
+                entities::Environment& environment, std::vector<entities::AttemptRun>& runs);
   /// Keeps the first report, and returns the error of the step.
   std::string note_difference(std::string report);
 
   const std::shared_ptr<entities::Application> application_;
   std::string& nondeterminism_;
-  std::unordered_map<std::string, Known> known_;                        // by event and state
-  std::size_t known_bytes_ = 0;                                         // roughly, with results_
-  std::map<std::uint32_t, std::vector<entities::TaskResult>> results_;  // by task
-  std::unordered_map<std::string, std::uint32_t> numbers_;              // by item
+  entities::HandlerCoverage& covered_;
+  std::unordered_map<std::string, Known> known_;            // by event and state
+  std::unordered_map<std::string, Runs> runs_;              // by task and fakes
+  std::size_t known_bytes_ = 0;                             // roughly, of both
+  std::unordered_map<std::string, std::uint32_t> numbers_;  // by item
 };
 
 }  // namespace ovid::explore

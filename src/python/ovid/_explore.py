@@ -28,6 +28,11 @@ class Exploration:
     examples: Mapping[str, Path] = dataclasses.field(default_factory=dict, compare=False)
     """For each `sometimes` check, a schedule in which it holds."""
 
+    calls: int = 0
+    """The search's bound on calls. Unless it was given, that is as high as the budget allowed."""
+    not_covered: tuple[str, ...] = ()
+    """The lines that name the handlers and tasks that never ran, or never succeeded."""
+
     def __str__(self) -> str:
         return self.summary
 
@@ -37,7 +42,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             calls: int | None = None, timers: int | None = None, restarts: int | None = None,
             disconnects: int | None = None, depth: int | None = None,
             crashes: int | None = None, ordered_timers: bool = False,
-            in_flight: int | None = None,
+            in_flight: int | None = None, jumps: int | None = None, attempts: int | None = None,
+            upgrade_from: str | os.PathLike[str] | None = None, strict: bool = False,
             invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
             replay: str | os.PathLike[str] | None = None,
             options: Iterable[str] = ()) -> Exploration:
@@ -49,7 +55,13 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         seconds: The time limit; 10 by default, and none with `walks` or `exhaustive`.
         walks: Stops after this many random walks.
         exhaustive: Only searches breadth-first, until all states within the bounds are visited.
-        calls, timers, restarts, disconnects: The most steps of each kind in a schedule.
+        calls, timers, restarts, disconnects: The most steps of each kind in a schedule. For an
+            application, the search raises `calls` and `timers` until a fixed budget is spent.
+        jumps: The most jumps of an application's clock in a schedule; 1 in the search by default.
+        attempts: The most attempts of a task that uses fakes of outside services; 2 by default.
+        upgrade_from: The directory of the applications' previous code, with which each schedule
+            then begins.
+        strict: Fails if a handler or a task of an application never ran, or never succeeded.
         depth: The most steps in a schedule of the search.
         in_flight: The most messages in one channel during the search.
         crashes: The most agents that crash and never restart; 0 by default.
@@ -68,15 +80,17 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     __tracebackhide__ = True  # for pytest
     given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
              "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
-             "in-flight": in_flight, "crashes": crashes,
+             "in-flight": in_flight, "crashes": crashes, "jumps": jumps, "attempts": attempts,
+             "upgrade-from": upgrade_from and os.path.abspath(upgrade_from),
              "replay": replay and os.path.abspath(replay)}
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
-    arguments += ["--ordered-timers"] * bool(ordered_timers)
+    arguments += ["--ordered-timers"] * bool(ordered_timers) + ["--strict"] * bool(strict)
     result = run_test("explore", file, arguments, invariants, workloads)
     search = result.get("search", {})
     return Exploration(
         result["report"] + "".join(map("warning: {}\n".format, result["warnings"])),
         search.get("states", 0), search.get("depth", 0), search.get("complete", False),
         result.get("walks", 0), result.get("skipped", 0), result.get("substituted", 0),
-        {name: Path(path) for name, path in result.get("examples", {}).items()})
+        {name: Path(path) for name, path in result.get("examples", {}).items()},
+        search.get("calls", 0), tuple(result.get("not_covered", ())))

@@ -232,8 +232,8 @@ class Search(ExploredRun):
             self._load(number, copies_history=bool(step))
         self._show(states)
         if self.stepped(step[0], None, *step[1:]) if step else self._check(self._each_step):
-            if self._entities.is_incomplete:  # The search will start again.
-                self._failure, self._loaded, self.traceback = None, None, ""
+            # The search may still judge other states, to find the path to this one.
+            self._failure, self._loaded, self.traceback = None, None, ""
             return number, True, not self._entities.is_incomplete
         if step:
             after = _History(self._world.calls, self._world.replies, self._open, self._time)

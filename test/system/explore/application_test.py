@@ -24,6 +24,8 @@ class Stock(ovid.Entity):
 
     @ovid.public
     def add(self, count: int) -> None:
+        if count < 0:
+            raise ovid.Refused("negative")
         self.free += count
 
     def reserve(self, order: str) -> None:
@@ -179,13 +181,16 @@ def states_of_two_orders():
 
 
 def test_a_search_has_the_states_of_an_independent_model(service):
-    found = ovid.explore(service(SHOP, TWO_ORDERS, CONSERVED), exhaustive=True, **ONE_CALLER)
-    assert (found.states, found.complete) == (states_of_two_orders(), True)
+    for options in [], ["--unreduced"]:
+        found = ovid.explore(service(SHOP, TWO_ORDERS, CONSERVED), exhaustive=True, calls=3,
+                             options=["--callers", "1", *options])
+        assert (found.states, found.complete) == (states_of_two_orders(), True)
 
 
 def test_the_default_workload_is_searched_completely(service):
     found = ovid.explore(service(SHOP, CONSERVED_AT_END), exhaustive=True)
-    assert "complete within --calls 2\n  default workload: 18 distinct calls" in str(found)
+    assert found.complete and found.calls == 4 and not found.not_covered
+    assert "complete within --calls 4\n  default workload: 18 distinct calls" in str(found)
 
 
 def test_the_defaults_find_the_race_and_its_schedule_replays(service, tmp_path):
@@ -278,7 +283,7 @@ def test_bounds_end_a_search_of_an_endless_application(service):
     assert ovid.explore(service(endless), exhaustive=True, calls=1, timers=3).states == 5
     limit = "small = ovid.constraint(lambda world: all(b.count < 3 for b in world.all(Box)))"
     assert ovid.explore(service(endless, limit), exhaustive=True, calls=1).states == 3
-    flood = box('self.send(Box.poke, "a"); self.send(Box.poke, "a")')
+    flood = box('self.count += 1; [self.send(Box.poke, "a") for _ in (1, 2) if self.count < 9]')
     assert ovid.explore(service(flood), exhaustive=True, calls=1, in_flight=4).states == 4
 
 
@@ -355,10 +360,8 @@ def test_a_check_that_can_see_nothing_is_an_error(service, check, expected):
 
 def test_small_choices_are_searched_and_large_ones_are_sampled(service):
     assert final_counts(service, "self.count = self.random.randrange(3)") == {0, 1, 2}
-    for body, reason in [("self.count = self.random.randrange(10**6)", "random choices"),
-                         ("self.count = int(self.now)", "the values of the clock")]:
-        assert f"not exhaustive: {reason} were sampled" in str(
-            ovid.explore(service(box(body)), exhaustive=True))
+    assert "not exhaustive: random choices were sampled" in str(
+        ovid.explore(service(box("self.count = self.random.randrange(10**6)")), exhaustive=True))
 
 
 @pytest.mark.parametrize("body, before, expected", [
@@ -380,7 +383,7 @@ def test_small_choices_are_searched_and_large_ones_are_sampled(service):
      "@ovid.task(timeout=1, fake=[ovid.RetryAfter(1)])\ndef ask(task: ovid.Task) -> int: ...",
      "the task Box/a ask() never ends, because its fake fails: it always asks for another"),
     ("self.count += 1", "three = ovid.sometimes(lambda world: world.entities(Box)['a'].count == 3)",
-     "never held\n  It may need more calls than --calls 2 allows."),
+     "never held\n  It may need more calls than --calls 3 allows."),
     ("self.count = next(numbers)", "numbers = iter(range(99))",
      "Box/a poke() is not deterministic: two runs from the same state differ\n"
      "  first run:  count = 0"),

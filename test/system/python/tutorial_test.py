@@ -38,11 +38,15 @@ def edit(project, diff):
     file.write_text(file.read_text().replace(before, after))
 
 
-def follow(page, directory, project, shell_name="bash"):
+def page(name):
+    return (ROOT / "docs/start" / name).read_text()
+
+
+def follow(tutorial, directory, project, shell_name="bash"):
     """Returns all output."""
     output = ""
     with Shell(shell_name, directory) as shell:
-        for verb, name, kind, text in BLOCK.findall((ROOT / "docs/start" / page).read_text()):
+        for verb, name, kind, text in BLOCK.findall(tutorial):
             if kind == "console":
                 output += shell.follow(text)
             elif kind == "diff":
@@ -59,10 +63,12 @@ def follow(page, directory, project, shell_name="bash"):
 
 @pytest.mark.usefixtures("http")
 @pytest.mark.parametrize("shell", SHELLS)
-def test_the_shop_tutorial_is_true_and_ends_with_the_example(tmp_path, shell):
-    follow("shop-tutorial.md", tmp_path, tmp_path / "shop", shell)
+def test_the_shop_tutorial_is_true_and_builds_the_example(tmp_path, shell):
+    example, extension = page("shop-tutorial.md").split("## Find a double charge")
+    follow(example, tmp_path, tmp_path / "shop", shell)
     for name in "bank.py", "shop.py", "shop.toml", "test_shop.py":
         assert (tmp_path / "shop" / name).read_text() == (ROOT / "examples/shop" / name).read_text()
+    follow(extension, tmp_path / "shop", tmp_path / "shop", shell)
 
 
 @pytest.mark.parametrize("installation", ["build", "wheel"], indirect=True)
@@ -90,13 +96,13 @@ def test_a_new_application_answers_the_call_that_new_prints(tmp_path):
 @pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_agent_tutorial_is_true(tmp_path, shell):
-    follow("python-tutorial.md", tmp_path, tmp_path / "tickets", shell)
+    follow(page("python-tutorial.md"), tmp_path, tmp_path / "tickets", shell)
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_register_tutorial_is_true(tmp_path, shell):
-    output = follow("register-tutorial.md", tmp_path, tmp_path, shell)
+    output = follow(page("register-tutorial.md"), tmp_path, tmp_path, shell)
     if shell == "bash":
         assert 3 <= len(re.findall(r"\d\. caller\d+ -> ", output)) <= 5
 

@@ -8,10 +8,11 @@ import { Account } from "./starter.js";
 
 const service = fileURLToPath(new URL("../starter.toml", import.meta.url));
 
-function ovid(...args: string[]): void {
+function ovid(...args: string[]): string {
   const run = spawnSync(process.env.OVID ?? "ovid", args, { encoding: "utf8" });
   assert.ifError(run.error);
   assert.equal(run.status, 0, run.stdout + run.stderr);
+  return run.stdout;
 }
 
 test("a transfer sends the money", () => {
@@ -22,7 +23,8 @@ test("a transfer sends the money", () => {
 });
 
 test("every order of events", () => {
-  ovid("explore", service, "--exhaustive", "--calls", "3");
+  const output = ovid("explore", service, "--exhaustive", "--json");
+  assert.ok(JSON.parse(output).search.complete, output);
 });
 
 test("crashes and partitions", () => {

@@ -14,9 +14,12 @@
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/explore_serve.hpp"
 #include "app/commands/explore/findings.hpp"
+#include "app/commands/explore/previous_release.hpp"
 #include "app/commands/sim/seed_runs.hpp"
 #include "cli/results.hpp"
 #include "cluster/layout/codec.hpp"
+#include "config/registry.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
@@ -55,6 +58,13 @@ std::string search_progress(const WorkerCounters& counters) {
     return fmt::format("{}; looking for fair cycles, {} examined", states, examined);
   return counters.growing_channel > 0 ? states + "; channels keep growing, try --in-flight 2"
                                       : states;
+}
+
+bool uses_fakes(const explore::Model& model) {
+  return std::ranges::any_of(model.agents, [](const explore::Actor& each) {
+    return each.handlers &&
+           std::ranges::any_of(each.handlers->schema().tasks, &entities::Schema::Task::uses_fakes);
+  });
 }
 
 class Exploration {
@@ -97,9 +107,16 @@ class Exploration {
           coverage_.needed_calls);
     if (!reached.empty())
       summary_ += fmt::format("checked: sometimes {}\n{}", fmt::join(reached, ", "), examples);
-    print_result(base::printable_lines(
-        fmt::format("{} network, {:.2f} s: all invariants held\n{}{}",
-                    explore::text_of(model_.network), clock_.seconds(), summary_, checks)));
+    const std::vector<std::string> gaps = coverage_gaps(model_, coverage_);
+    const bool fails = options_.strict && !gaps.empty();
+    report_.fields["not_covered"] = gaps;
+    if (fails)
+      report_.add({"not-covered", base::Finding::Severity::Error,
+                   fmt::format("{}", fmt::join(gaps, "; "))});
+    print_result(base::printable_lines(fmt::format(
+        "{} network, {:.2f} s: all invariants held{}\n{}{}{}{}", explore::text_of(model_.network),
+        clock_.seconds(), fails ? ", but --strict requires that all code has run" : "", summary_,
+        checks, fmt::join(gaps, "\n"), gaps.empty() ? "" : "\n")));
     if (!coverage_.has_acted)
       report_.warn(base::warning(
           "no-activity",
@@ -112,7 +129,7 @@ class Exploration {
     if (coverage_.has_called && !coverage_.has_replied) report_.warn(no_replies_warning());
     if (coverage_.has_refused && !coverage_.has_returned)
       report_.warn(entities::refused_calls_warning());
-    return 0;
+    return fails ? 1 : 0;
   }
 
  private:
@@ -121,19 +138,20 @@ class Exploration {
     if (model_.callers.empty() ||
         (options_.calls < 0 && !options_.exhaustive && options_.walks != 0))
       return {};
-    return fmt::format("  It may need more calls than --calls {} allows.\n",
-                       search_bounds(options_).calls);
+    return fmt::format("  It may need more calls than --calls {} allows.\n", searched_calls_);
   }
 
-  std::string bounds_text(bool constrained) const {
+  std::string bounds_text(const ExploreFindings& search) const {
     const explore::Bounds bounds = search_bounds(options_);
     std::vector<std::string> parts;
-    if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", bounds.calls));
+    if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", search.calls));
     bool has_workload = false;
     for (std::size_t each = 0; each < model_.callers.size(); ++each)
       has_workload |= !model_.has_default_workload(static_cast<explore::Index>(each));
     if (has_workload) parts.push_back(fmt::format("--callers {}", options_.callers));
-    if (options_.timers >= 0) parts.push_back(fmt::format("--timers {}", bounds.timers));
+    if (search.timers) parts.push_back(fmt::format("--timers {}", *search.timers));
+    if (search.has_jumps) parts.push_back(fmt::format("--jumps {}", bounds.jumps));
+    if (uses_fakes(model_)) parts.push_back(fmt::format("--attempts {}", model_.attempts));
     if (!model_.has_only_applications())
       parts.push_back(
           fmt::format("--restarts {} --disconnects {}", bounds.restarts, bounds.disconnects));
@@ -141,7 +159,7 @@ class Exploration {
     if (model_.orders_timers) parts.emplace_back("--ordered-timers");
     if (options_.depth >= 0) parts.push_back(fmt::format("--depth {}", options_.depth));
     if (options_.in_flight >= 0) parts.push_back(fmt::format("--in-flight {}", options_.in_flight));
-    if (constrained) parts.emplace_back("and the constraints");
+    if (search.constrained) parts.emplace_back("and the constraints");
     return fmt::format("{}", fmt::join(parts, " "));
   }
 
@@ -150,7 +168,7 @@ class Exploration {
     if (Workers::assignment() == "walks") return true;
     double seconds = std::min(seconds_ * kSearchShare, kShortSearchSecondsMax);
     if (model_.has_only_applications())
-      seconds = std::min(seconds_, kExploreSeconds) * kApplicationSearchShare;
+      seconds = (options_.seconds >= 0 ? seconds_ : kExploreSeconds) * kApplicationSearchShare;
     if (options_.exhaustive) seconds = seconds_;
     const auto task = [&](std::uint64_t /*number*/, WorkerCounters& counters) {
       return tasks_.search(seed_, seconds, counters);
@@ -166,7 +184,9 @@ class Exploration {
     if (!result->problem.empty()) return report_.fail("the search", result->problem) == 0;
     const ExploreFindings findings = add(*result);
     if (findings.failed()) return report_failure(findings, std::nullopt);
+    searched_calls_ = findings.calls;
     report_.fields["search"] = {{"states", states.load()},
+                                {"calls", findings.calls},
                                 {"depth", findings.depth},
                                 {"complete", findings.omissions.empty()},
                                 {"omissions", texts_of(findings.omissions)},
@@ -175,7 +195,7 @@ class Exploration {
     summary_ = fmt::format(
         "search: {}, depth {}; {}\n", base::counted(states, "state"), findings.depth,
         findings.omissions.empty()
-            ? "complete within " + bounds_text(findings.constrained)
+            ? "complete within " + bounds_text(findings)
             : fmt::format("not exhaustive: {}", fmt::join(texts_of(findings.omissions), "; ")));
     for (const std::string& remark : texts_of(findings.remarks)) summary_ += "  " + remark + "\n";
     for (const auto& [name, line] : findings.leads_to) summary_ += line + "\n";
@@ -212,6 +232,7 @@ class Exploration {
     report_.fields.update({{"walks", walks}, {"rollouts", rollouts}, {"steps", steps}});
     summary_ += fmt::format("random walks: {} in {:.2f} s, with {}\n", figures(), walking.seconds(),
                             base::counted(rollouts, "guided rollout"));
+    if (walks > 0) summary_ += describe_walked_values(model_);
     if (!result) return true;
     // A rollout depends on all earlier ones of its worker.
     const bool is_walk = result->problem.empty() && findings.rollouts == 0;
@@ -291,12 +312,23 @@ class Exploration {
   Interruption interruption_;
   std::optional<ProgressLine> progress_;
   std::string summary_;
+  std::uint32_t searched_calls_ = 0;
   bool has_violation_ = false;
 };
 
 int refuse_exploration(const std::string& why) {
   print_error(fmt::format("ovid: {}\n", base::on_one_line(why)));
   return 2;
+}
+
+/// Leaves only the applications in the service, since other agents cannot exchange messages with
+/// them. Throws base::CannotStart.
+explore::Releases prepare_upgrade(config::Configuration& service, const ExploreOptions& options) {
+  std::erase_if(service.agents, [&](const auto& each) {
+    return kind_of(options.kinds, each.second).application == nullptr;
+  });
+  if (service.agents.empty()) throw base::CannotStart(options.file + " has no application");
+  return load_previous_release(service, options.kinds, options.upgrade_from);
 }
 
 /// Turns --seeds into --seed and --walks. Returns the usage error, if any.
@@ -310,6 +342,22 @@ std::optional<std::string> choose_walks(ExploreOptions& options) {
   options.seed = std::to_string(range.first);
   options.walks = static_cast<int>(range.last - range.first) + 1;
   return std::nullopt;
+}
+
+void declare_for_applications(CLI::App& explore, ExploreOptions& options) {
+  add_integer(explore, "--jumps", options.jumps, 0, std::numeric_limits<int>::max(),
+              "most jumps of an application's clock in a schedule")
+      .shown_default("1 in a search; any in a walk");
+  add_integer(explore, "--attempts", options.attempts, 1, explore::kAttemptsMax,
+              "most attempts of a task that uses fakes of outside services")
+      .shown_default(std::to_string(explore::kDefaultAttempts));
+  add_text(
+      explore, "--upgrade-from", "DIRECTORY", options.upgrade_from,
+      "begin with the applications' previous code from this directory, and switch at any step");
+  add_flag(explore, "--strict", options.strict,
+           "fail if a handler or task of an application never ran, or never succeeded");
+  add_flag(explore, "--unreduced", options.unreduced,
+           "search an application without reductions, and without raising the bounds");
 }
 
 }  // namespace
@@ -327,9 +375,10 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
   add_real(explore, "--seconds", options.seconds, 0.1, 1e7, "time limit")
       .shown_default("10; none with --exhaustive or --walks");
   add_integer(explore, "--calls", options.calls, 0, kMax, "most calls in a schedule")
-      .shown_default("2 in a search; any in a walk");
+      .shown_default(
+          "2 in a search, or as many as a budget allows for an application; any in a walk");
   add_integer(explore, "--timers", options.timers, 0, kMax, "most timers that fire in a schedule")
-      .shown_default("any");
+      .shown_default("any, except in the search of an application");
   add_integer(explore, "--restarts", options.restarts, 0, kMax, "most restarts in a schedule")
       .shown_default("0 in a search; any in a walk");
   add_integer(explore, "--disconnects", options.disconnects, 0, kMax,
@@ -344,6 +393,7 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
   add_integer(explore, "--in-flight", options.in_flight, 1, kMax,
               "most messages in one channel during the search")
       .shown_default("any");
+  declare_for_applications(explore, options);
   add_integer(explore, "--callers", options.callers, 1, 100,
               "callers of each agent that takes calls");
   add_integer(explore, "--memory-mib", options.memory_mib, 1, kMax, "memory limit of the search")
@@ -407,7 +457,14 @@ int run_explore(ExploreOptions options) {
   const sim::Delivery network = options.network.empty()        ? explore::network_of(saved)
                                 : options.network == "ordered" ? sim::Delivery::Ordered
                                                                : sim::Delivery::Unreliable;
-  explore::Model model(std::move(*service), options.kinds, network, options.callers);
+  explore::Releases previous;
+  try {
+    if (!options.upgrade_from.empty()) previous = prepare_upgrade(*service, options);
+  } catch (const base::CannotStart& error) {
+    return refuse_exploration(
+        fmt::format("--upgrade-from {}: {}", options.upgrade_from, error.what()));
+  }
+  explore::Model model(std::move(*service), options.kinds, network, options.callers, previous);
   if (model.has_only_applications() && (network != sim::Delivery::Ordered || options.restarts > 0 ||
                                         options.disconnects > 0 || options.crashes > 0))
     return refuse_exploration(
@@ -415,6 +472,9 @@ int run_explore(ExploreOptions options) {
         "application, because its entities cannot observe those faults; ovid sim injects them");
   for (const explore::Actor& each : model.agents)
     if (each.handlers) each.handlers->is_cached = options.replay.empty();
+  model.reduces = !options.unreduced;
+  model.attempts = options.attempts > 0 ? static_cast<std::uint32_t>(options.attempts)
+                                        : explore::attempts_in(saved).value_or(model.attempts);
   model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
   std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};
   if (!options.replay.empty()) parsed = explore::parse_schedule(model, saved);

@@ -23,7 +23,12 @@ struct ExploreOptions {
   int restarts = -1;
   int disconnects = -1;
   int crashes = 0;
+  int jumps = -1;
+  int attempts = -1;
   bool ordered_timers = false;
+  bool strict = false;
+  bool unreduced = false;
+  std::string upgrade_from{};
   int depth = -1;
   int in_flight = -1;
   int callers = 2;

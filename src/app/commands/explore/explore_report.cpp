@@ -20,6 +20,7 @@
 #include "core/base/shown.hpp"
 #include "core/record/agent_events.hpp"
 #include "drivers/disk/recordings.hpp"
+#include "entities/workload.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "os/files.hpp"
@@ -79,11 +80,12 @@ std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::Age
 }
 
 std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
-  return fmt::format("{} explore {}{} --replay {}", options.program, shell_word(options.file),
-                     options.callers == ExploreOptions().callers
-                         ? ""
-                         : fmt::format(" --callers {}", options.callers),
-                     shell_word(schedule));
+  return fmt::format(
+      "{} explore {}{}{} --replay {}", options.program, shell_word(options.file),
+      options.upgrade_from.empty() ? "" : " --upgrade-from " + shell_word(options.upgrade_from),
+      options.callers == ExploreOptions().callers ? ""
+                                                  : fmt::format(" --callers {}", options.callers),
+      shell_word(schedule));
 }
 
 /// Returns lines that say where the files are. A failure does not hide the violation.
@@ -162,9 +164,11 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
     text += fmt::format("    {}\n", base::truncated(lines[i], kReportedLineBytesMax));
   if (lines.size() > kReportedLinesMax)
     text += fmt::format("    ... and {} more lines\n", lines.size() - kReportedLinesMax);
-  if (failure.schedule.settles)
+  if (failure.schedule.settles && !failure.is_endless)
     text += fmt::format("  The check still failed after a long run without faults{}.\n",
                         failure.checks == explore::FinalChecks::All ? "" : " or calls");
+  if (failure.checks == explore::FinalChecks::UndeclaredWithWorkloads && !failure.is_endless)
+    text += "  If a client may repair this with another call, give the check further_calls=True.\n";
   const std::string file = fmt::format("# {}\n{}", base::on_one_line(violation),
                                        explore::text_of(model, traced.schedule));
   print_result(base::printable_lines(text + cycle_note(traced.schedule) +
@@ -290,7 +294,43 @@ std::string describe_checks(const explore::Model& model) {
   std::string lines;
   for (const auto& [what, names] : agents)
     lines += fmt::format("{} ({})\n", what, fmt::join(names, ", "));
+  for (const explore::Actor& each : model.agents) {
+    if (each.previous)
+      lines += fmt::format("checked: an upgrade at any step, from version {} to {} ({})\n",
+                           each.previous->version, each.handlers->version, each.name);
+    if (each.previous &&
+        std::ranges::any_of(each.previous->schema().tasks, &entities::Schema::Task::uses_fakes))
+      lines += "not checked: attempts of the previous code that reach a fake after the upgrade\n";
+    if (each.handlers &&
+        std::ranges::any_of(each.handlers->schema().tasks, &entities::Schema::Task::uses_fakes))
+      lines += "not checked: races between the calls of two attempts that run at the same time\n";
+    if (each.handlers) lines += entities::unchecked_tasks_line(each.handlers->schema());
+  }
   return model.language ? lines + model.language->skipped_checks() : lines;
+}
+
+std::string describe_walked_values(const explore::Model& model) {
+  std::string lines;
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers && each.handlers->has_default_workload)
+      lines += fmt::format("  default workload: {} ({})\n",
+                           entities::varied_values_text(each.handlers->schema()), each.name);
+  return lines;
+}
+
+std::vector<std::string> coverage_gaps(const explore::Model& model,
+                                       const explore::Coverage& coverage) {
+  std::vector<std::string> lines;
+  for (const explore::Actor& each : model.agents)
+    for (const auto& code : {each.previous, each.handlers}) {
+      if (!code) continue;
+      const auto found = coverage.handlers.find(code->label);
+      const auto covered =
+          found == coverage.handlers.end() ? entities::HandlerCoverage() : found->second;
+      for (const std::string& gap : covered.gaps(code->schema()))
+        lines.push_back(fmt::format("{} ({})", gap, code->label));
+    }
+  return lines;
 }
 
 }  // namespace ovid::app

@@ -35,5 +35,10 @@ std::string save_examples(const ExploreOptions& options, const explore::Model& m
 
 /// Lines for the summary.
 std::string describe_checks(const explore::Model& model);
+/// Returns lines for the summary that say what the walks of each default workload have drawn.
+std::string describe_walked_values(const explore::Model& model);
+/// Returns the lines, without their ends, that name what the applications have not run.
+std::vector<std::string> coverage_gaps(const explore::Model& model,
+                                       const explore::Coverage& coverage);
 
 }  // namespace ovid::app

@@ -137,7 +137,7 @@ class ServedModel final : public stepper::Model {
     using explore::Action;
     const std::string line = text_of(model_, step);
     stepper::Choice choice{line, line.substr(0, line.find(' ')), "", "", step.text};
-    if (step.action == Action::Start || step.action == Action::StartDisconnected) return choice;
+    if (explore::is_global(step.action)) return choice;
     const bool is_call = step.action == Action::Call;
     explore::Index agent = is_call ? model_.callers[step.subject] : step.subject;
     if ((is_call || explore::is_pending(step.action)) && model_.agents[agent].handlers)
@@ -175,7 +175,7 @@ class ServedModel final : public stepper::Model {
     choice.text = handlers.invocation_text(item);
     if (step.action == explore::Action::Receive)
       choice.peer = handlers.entity_text(item.sender);
-    else
+    else if (step.action != explore::Action::LateAttempt)
       choice.verb = step.action == explore::Action::Timer ? "fire" : "finish";
     return choice;
   }
@@ -188,10 +188,12 @@ class ServedModel final : public stepper::Model {
       const auto& handlers = model_.agents[i].handlers;
       if (!handlers) continue;
       const entities::ApplicationState& state = execution.process(i).application()->state();
-      for (const auto& each : state.items(Kind::Entity))
-        for (auto& fields = shown[handlers->entity_text(each->entity)];
-             const auto& [name, value] : entities::fields_in(each->json))
-          fields.emplace_back(name, value);
+      for (const Kind kind : {Kind::Entity, Kind::Fake})
+        for (const auto& each : state.items(kind))
+          for (auto& fields = shown[kind == Kind::Fake ? each->entity.type
+                                                       : handlers->entity_text(each->entity)];
+               const auto& [name, value] : entities::fields_in(each->json))
+            fields.emplace_back(name, value);
       const auto messages = state.items(Kind::Message);
       for (std::size_t at = 1; at < messages.size() && !position.choices.empty(); ++at)
         if (const auto& each = *messages[at]; share_queue(*messages[at - 1], each))

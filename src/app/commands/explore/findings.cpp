@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <limits>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,7 +10,7 @@
 
 #include "app/commands/sim/report.hpp"
 #include "cluster/layout/codec.hpp"
-#include "explore/search.hpp"
+#include "explore/deepening.hpp"
 
 namespace ovid::app {
 namespace {
@@ -17,6 +18,8 @@ namespace {
 constexpr std::uint64_t kRepeatedWalks = 32;  ///< one in so many runs twice
 /// For each step of a random walk. Neither strategy is the faster one for all bugs.
 constexpr std::int64_t kGuidedSteps = 3;
+/// This is the work that the searches of an application get, as they raise their bounds.
+constexpr std::uint64_t kDeepeningWork = 6'000'000;
 
 std::uint64_t resident_bytes() {
   std::uint64_t pages = 0;
@@ -41,6 +44,7 @@ explore::Bounds bounds_or(const ExploreOptions& options, explore::Bounds bounds)
   set(bounds.restarts, options.restarts);
   set(bounds.disconnects, options.disconnects);
   set(bounds.crashes, options.crashes);
+  set(bounds.jumps, options.jumps);
   return bounds;
 }
 
@@ -87,15 +91,18 @@ class SearchLimits {
 }  // namespace
 
 explore::Bounds search_bounds(const ExploreOptions& options) {
-  return bounds_or(options, {.calls = 2, .restarts = 0, .disconnects = 0});
+  return bounds_or(options, {.calls = 2, .restarts = 0, .disconnects = 0, .jumps = 1});
 }
 
 explore::Bounds walk_bounds(const ExploreOptions& options) {
   return bounds_or(options, {});
 }
 
-void ExploreTasks::count_steps(WorkerCounters& counters) {
-  model_.on_step = [&counters] { counters.beats.fetch_add(1, std::memory_order_relaxed); };
+void ExploreTasks::count_steps(WorkerCounters& counters, bool may_stop) {
+  model_.on_step = [&counters, may_stop] {
+    counters.beats.fetch_add(1, std::memory_order_relaxed);
+    if (may_stop && counters.stop) throw explore::Stop();
+  };
 }
 
 std::string ExploreTasks::encoded(ExploreFindings findings) {
@@ -106,7 +113,7 @@ std::string ExploreTasks::encoded(ExploreFindings findings) {
 }
 
 std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCounters& counters) {
-  count_steps(counters);
+  count_steps(counters, false);
   SearchLimits limits(seconds, options_.memory_mib > 0
                                    ? static_cast<std::uint64_t>(options_.memory_mib)
                                    : default_memory_mib());
@@ -117,9 +124,16 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
     ++counters.beats;
     return counters.stop ? "it was interrupted" : limits.reached(so_far, growth);
   };
-  explore::SearchResult result =
-      explore::search(model_, {search_bounds(options_), static_cast<std::uint32_t>(options_.depth),
-                               seed, poll, static_cast<std::uint32_t>(options_.in_flight)});
+  const bool deepens = model_.has_only_applications() && model_.reduces;
+  // Only a time limit that was given replaces the budget, so other results repeat.
+  const bool has_budget = options_.exhaustive || options_.seconds < 0;
+  explore::SearchResult result = explore::search_deeper(
+      model_,
+      {search_bounds(options_), static_cast<std::uint32_t>(options_.depth), seed, poll,
+       static_cast<std::uint32_t>(options_.in_flight)},
+      {.raises_calls = deepens && options_.calls < 0,
+       .raises_timers = deepens && options_.timers < 0,
+       .work_max = has_budget ? kDeepeningWork : std::numeric_limits<std::uint64_t>::max()});
   counters.states = result.states;
   if (result.growing_channel > 0)
     result.remarks.try_emplace(
@@ -127,18 +141,33 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
                     "(Python: in_flight=2) or more",
                     result.growing_channel));
   return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
-                  result.depth, result.constrained, std::move(result.omissions),
-                  std::move(result.remarks), std::move(result.leads_to)});
+                  result.depth, result.constrained, result.bounds.calls,
+                  options_.timers >= 0 || result.has_cut_timers
+                      ? std::optional(result.bounds.timers)
+                      : std::nullopt,
+                  result.has_jumps, std::move(result.omissions), std::move(result.remarks),
+                  std::move(result.leads_to)});
 }
 
 std::string ExploreTasks::walk(std::uint64_t seed, WorkerCounters& counters) {
-  count_steps(counters);
+  // One walk of an application may take long, so the time limit ends it.
+  count_steps(counters, model_.has_applications());
+  ExploreFindings findings;
+  try {
+    walk_and_roll_out(seed, counters, findings);
+  } catch (const explore::Stop&) {
+    // The findings so far still hold.
+  }
+  return encoded(std::move(findings));
+}
+
+void ExploreTasks::walk_and_roll_out(std::uint64_t seed, WorkerCounters& counters,
+                                     ExploreFindings& findings) {
   const explore::Bounds bounds = walk_bounds(options_);
   if (!guide_) {
     model_.watch_sometimes();
     guide_.emplace(model_, seed, bounds);
   }
-  ExploreFindings findings;
   const std::uint64_t before = counters.beats;
   const auto new_steps = [&] {
     const std::uint64_t known = std::exchange(findings.steps, counters.beats - before);
@@ -155,7 +184,6 @@ std::string ExploreTasks::walk(std::uint64_t seed, WorkerCounters& counters) {
       findings.schedule = text_of(model_, failure->schedule);
     guided_steps_due_ -= new_steps();
   }
-  return encoded(std::move(findings));
 }
 
 }  // namespace ovid::app

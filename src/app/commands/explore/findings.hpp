@@ -18,6 +18,9 @@ struct ExploreFindings {
   // Of a search.
   std::uint32_t depth = 0;
   bool constrained = false;
+  std::uint32_t calls = 0;                ///< its bound
+  std::optional<std::uint32_t> timers{};  ///< its bound, if that was given or has mattered
+  bool has_jumps = false;
   explore::Reasons omissions{};
   explore::Reasons remarks{};
   std::map<std::string, std::string> leads_to{};
@@ -28,9 +31,9 @@ struct ExploreFindings {
   explore::Coverage coverage{};
 
   static auto fields(auto& self) {
-    return std::tie(self.schedule, self.depth, self.constrained, self.omissions, self.remarks,
-                    self.leads_to, self.steps, self.rollouts, self.is_nondeterministic,
-                    self.coverage);
+    return std::tie(self.schedule, self.depth, self.constrained, self.calls, self.timers,
+                    self.has_jumps, self.omissions, self.remarks, self.leads_to, self.steps,
+                    self.rollouts, self.is_nondeterministic, self.coverage);
   }
   bool failed() const {
     return !schedule.empty() || is_nondeterministic || !coverage.nondeterminism.empty();
@@ -51,7 +54,9 @@ class ExploreTasks {
   std::string walk(std::uint64_t seed, WorkerCounters& counters);
 
  private:
-  void count_steps(WorkerCounters& counters);
+  /// With `may_stop`, a step throws explore::Stop once the parent has asked the worker to stop.
+  void count_steps(WorkerCounters& counters, bool may_stop);
+  void walk_and_roll_out(std::uint64_t seed, WorkerCounters& counters, ExploreFindings& findings);
   std::string encoded(ExploreFindings findings);
 
   const ExploreOptions& options_;
