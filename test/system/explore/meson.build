@@ -15,6 +15,12 @@ if python_package.length() > 0
   test('package explore applications long', package_python,
     args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],
     env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)
+  upgrade_test = [package_runner, files('upgrade_test.py')]
+  test('package explore upgrades', package_python, args: [upgrade_test, '-k', 'not go and not js'],
+    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+  test('package explore upgrades of workers', package_python,
+    args: [upgrade_test, '-k', 'go or js'],
+    env: package_env, depends: [python_package, ovid], suite: nightly_system, timeout: 600)
   worker_test = [package_runner, files('worker_test.py')]
   test('package explore workers', package_python, args: worker_test,
     env: package_env, depends: [python_package, ovid], suite: nightly_system, timeout: 600)
