@@ -15,6 +15,12 @@ if python_package.length() > 0
   test('package explore applications long', package_python,
     args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],
     env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)
+  reductions_test = [package_runner, files('reductions_test.py')]
+  test('package explore reductions', package_python, args: reductions_test,
+    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+  test('package explore reductions long', package_python, args: reductions_test,
+    env: package_env + {'OVID_LONG': '1'}, depends: [python_package, ovid], suite: 'long',
+    timeout: 1800)
   upgrade_test = [package_runner, files('upgrade_test.py')]
   test('package explore upgrades', package_python, args: [upgrade_test, '-k', 'not go and not js'],
     env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
