@@ -1,6 +1,7 @@
 #include "explore/search.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <iterator>
 #include <map>
@@ -28,15 +29,18 @@ constexpr std::uint64_t kStatesAtFirstCycleCheck = 4096;
 constexpr std::uint64_t kCycleCheckFactor = 4;
 /// A channel with fewer messages does not count as growing.
 constexpr std::uint32_t kGrowingChannelMin = 4;
-/// A trial of settling takes at most this many steps, or more if it waits for the final checks.
-constexpr int kTrialStepsMax = 256;
-constexpr int kFinalTrialStepsMax = 2048;
+/// A trial of settling takes at most the first number of steps. It gets the second if it waits for
+/// the final checks, or once the work of a failed trial has ended on live agents.
+constexpr int kShortTrialSteps = 256;
+constexpr int kLongTrialSteps = 4096;
+constexpr std::uint32_t kTrialQueueMax = 256;
 /// While work remains, a trial fires a timer, or else lets the clock jump, once in so many steps.
 constexpr int kTrialStepsPerTimer = 16;
 constexpr base::Duration kTrialJump = std::chrono::hours(24 * 400);
 /// Endless work whose states never repeat makes a search ever deeper. So the first few states with
-/// work at each depth get a trial, and so does each that has a longer queue than all before it.
+/// work at each depth get a trial, and so does each that has doubled the longest queue.
 constexpr int kTrialsPerDepth = 4;
+constexpr std::uint32_t kTriedDepthMax = 32;  ///< Beyond it, only powers of two count.
 
 class Search final : Transitions, public StateSpace {
  public:
@@ -145,7 +149,8 @@ class Search final : Transitions, public StateSpace {
       if (position_ != level_end) continue;
       level_end = visited_.last();
       ++depth;
-      trials_ = 0;
+      // Long chains would otherwise take quadratic time.
+      if (depth <= kTriedDepthMax || std::has_single_bit(depth)) trials_ = 0;
     }
   }
 
@@ -382,7 +387,7 @@ class Search final : Transitions, public StateSpace {
   }
 
   void watch_work(const State& state) {
-    if (const std::uint32_t length = longest_queue(state); length > longest_tried_)
+    if (const std::uint32_t length = longest_queue(state); length > 2 * longest_tried_)
       longest_tried_ = length;
     else if (trials_ < kTrialsPerDepth && has_work(state))
       ++trials_;
@@ -392,7 +397,9 @@ class Search final : Transitions, public StateSpace {
   }
 
   void check_work_ends(const State& state) {
-    if (!settles_in_trial(state, false)) settle_live();
+    if (settles_in_trial(state, false)) return;
+    settle_live();
+    has_long_work_ = true;
   }
 
   /// Takes memoized steps of the applications until no work is left, and if `needs_checks`, fires
@@ -405,7 +412,8 @@ class Search final : Transitions, public StateSpace {
     const bool may_guess_order = !needs_checks || keeps_time_ || state.left.timers > 0;
     state.left = {};
     if (state.is_old && !make_unchecked(state, {Action::Upgrade}, random)) return false;
-    for (int step = 1; step <= (needs_checks ? kFinalTrialStepsMax : kTrialStepsMax); ++step) {
+    const int steps = needs_checks || has_long_work_ ? kLongTrialSteps : kShortTrialSteps;
+    for (int step = 1; step <= steps && longest_queue(state) <= kTrialQueueMax; ++step) {
       add_work(1);
       moves_.clear();
       std::vector<Move> timers;
@@ -414,7 +422,8 @@ class Search final : Transitions, public StateSpace {
           if (is_work(each->action) || (each->action == Action::Timer && each->may_fire))
             (is_work(each->action) ? moves_ : timers).push_back({each->action, agent, i});
       if (moves_.empty() && (!needs_checks || language_holds_at_end(state))) return true;
-      if (keeps_time_ && !needs_checks && timers.empty() && step % kTrialStepsPerTimer == 0)
+      if (keeps_time_ && !needs_checks && timers.empty() && step <= kShortTrialSteps &&
+          step % kTrialStepsPerTimer == 0)
         state.now += kTrialJump;
       const bool fires = moves_.empty() || (!timers.empty() && step % kTrialStepsPerTimer == 0);
       if (fires && (timers.empty() || (timers.size() > 1 && !may_guess_order))) return false;
@@ -462,6 +471,7 @@ class Search final : Transitions, public StateSpace {
   std::uint32_t depth_of_longest_ = 0;
   std::uint32_t longest_tried_ = 0;  // the longest queue that has had a trial
   int trials_ = 0;                   // at the current depth
+  bool has_long_work_ = false;
   bool ignores_limits_ = false;
   bool has_ended_ = false;  // some state has had the final checks
 
