@@ -36,7 +36,6 @@ constexpr int kLongTrialSteps = 4096;
 constexpr std::uint32_t kTrialQueueMax = 256;
 /// While work remains, a trial fires a timer, or else lets the clock jump, once in so many steps.
 constexpr int kTrialStepsPerTimer = 16;
-constexpr base::Duration kTrialJump = std::chrono::hours(24 * 400);
 /// Endless work whose states never repeat makes a search ever deeper. So the first few states with
 /// work at each depth get a trial, and so does each that has doubled the longest queue.
 constexpr int kTrialsPerDepth = 4;
@@ -424,7 +423,7 @@ class Search final : Transitions, public StateSpace {
       if (moves_.empty() && (!needs_checks || language_holds_at_end(state))) return true;
       if (keeps_time_ && !needs_checks && timers.empty() && step <= kShortTrialSteps &&
           step % kTrialStepsPerTimer == 0)
-        state.now += kTrialJump;
+        state.now += std::chrono::seconds(kLongJump);
       const bool fires = moves_.empty() || (!timers.empty() && step % kTrialStepsPerTimer == 0);
       if (fires && (timers.empty() || (timers.size() > 1 && !may_guess_order))) return false;
       const auto due = [&](const Move& each) {
@@ -446,6 +445,8 @@ class Search final : Transitions, public StateSpace {
     if (model_.language) model_.language->set_searching(false);
     const Trial trial = run_schedule(model_, with_losses(path));
     if (model_.language) model_.language->set_searching(true);
+    if (trial.is_endless && !trial.violation)
+      result_.omissions.try_emplace("some states had too much work for the final checks");
     if (!trial.violation) return;
     result_.counterexample = trial.schedule;
     throw Stop();

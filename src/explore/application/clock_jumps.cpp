@@ -11,7 +11,6 @@ namespace ovid::explore {
 namespace {
 
 constexpr std::uint32_t kDaySeconds = 86400;
-constexpr std::uint32_t kLongJump = 400 * kDaySeconds;
 constexpr double kJumpMax = 3650.0 * kDaySeconds;
 /// A search jumps past at most so many constants, and past none below kSearchedConstantMin.
 constexpr std::size_t kSearchedConstantsMax = 3;

@@ -11,6 +11,9 @@ namespace ovid::explore {
 
 using Jumps = std::vector<std::uint32_t>;
 
+/// Both lists of jumps have this one, after which nearly every deadline has passed.
+inline constexpr std::uint32_t kLongJump = 400 * 86400;
+
 /// These return a few jumps for a search, and more for walks, in ascending order.
 Jumps jumps_for_search(const std::vector<double>& constants);
 Jumps jumps_for_walks(const std::vector<double>& constants);

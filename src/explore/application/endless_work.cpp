@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "explore/application/clock_jumps.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -26,7 +27,8 @@ constexpr int kLongWorkRoundsMax = 100;
 constexpr int kGrowingRoundsMax = 6;
 constexpr std::size_t kLargeWorkItems = 1000;
 constexpr std::size_t kLongWorkSteps = 20'000;
-/// Work that grows to this size in fewer rounds is neither finished nor blamed.
+/// Work that grows to this size in fewer rounds is not finished. It is blamed only if two rounds
+/// have begun with the same message, which tells a loop from a wide tree.
 constexpr std::size_t kHugeWorkItems = 4000;
 constexpr int kHugeWorkGrowingRoundsMin = 3;
 constexpr int kShownRoundsMax = 6;
@@ -34,9 +36,7 @@ constexpr int kShownRoundsMax = 6;
 constexpr int kTimersAgainstLoop = 32;
 /// After each of them, a loop gets this many rounds to end.
 constexpr int kRoundsAfterTimer = 8;
-/// The clock then jumps ever further, up to this, until less work is pending. The longest jump is
-/// repeated so many times.
-constexpr std::uint32_t kLoopJumpMax = 400 * 86400;
+/// The clock then jumps ever further until less work is pending, and so many times by kLongJump.
 constexpr int kLongestLoopJumps = 16;
 /// After this time, the clock may have no room left for those jumps.
 constexpr base::Duration kLateTime = std::chrono::hours(24 * 365 * 20);
@@ -102,7 +102,7 @@ class WorkFinisher {
       const Timer& next = process_.timers()[work->timer];
       if (is_too_large()) {
         skip_checks();
-      } else if (next.id.value < end_of_round_ || begin_round()) {
+      } else if (next.id.value < end_of_round_ || begin_round(next.name)) {
         execution_.make(*work);
         if (++steps_ == kShownStepsMax && !shown_) shown_ = execution_.events().size();
         // Other choices may lead out of a state that repeats.
@@ -115,8 +115,12 @@ class WorkFinisher {
   }
 
  private:
+  bool is_huge() const {
+    return pending_ > kHugeWorkItems && growing_rounds_ >= kHugeWorkGrowingRoundsMin;
+  }
+
   bool is_too_large() {
-    if (pending_ > kHugeWorkItems && growing_rounds_ >= kHugeWorkGrowingRoundsMin) return true;
+    if (is_huge()) return true;
     return (steps_ > kLongWorkSteps || pending_work(application_) > kLargeWorkItems) &&
            may_be_long();
   }
@@ -127,7 +131,8 @@ class WorkFinisher {
   }
 
   /// Returns false if the work seems endless.
-  bool begin_round() {
+  bool begin_round(const std::string& first) {
+    const bool begins_alike = !firsts_.insert(first).second;
     repeats_ = !seen_.insert(application_.comparable_state(false)).second;
     ++rounds_;
     if (!shown_ && (repeats_ || rounds_ > kShownRoundsMax)) shown_ = execution_.events().size();
@@ -135,7 +140,8 @@ class WorkFinisher {
     growing_rounds_ = before > 0 && pending_ > before ? growing_rounds_ + 1 : 0;
     const int limit = steps_ > kLongWorkSteps ? kLongWorkRoundsMax : rounds_max_;
     if (repeats_ || rounds_ > std::max(limit, rounds_of_grace_) ||
-        (pending_ > kLargeWorkItems && growing_rounds_ >= kGrowingRoundsMax))
+        (pending_ > kLargeWorkItems && growing_rounds_ >= kGrowingRoundsMax) ||
+        (is_huge() && begins_alike))
       return false;
     end_of_round_ = application_.next_sequence();
     return true;
@@ -152,7 +158,7 @@ class WorkFinisher {
     const std::vector<std::uint32_t>& jumps = execution_.model().walked_jumps;
     const bool has_helped = pending_ < fewest_pending_;
     fewest_pending_ = std::min(fewest_pending_, pending_);
-    if (!has_helped && jumps[jump_] < kLoopJumpMax)
+    if (!has_helped && jumps[jump_] < kLongJump)
       ++jump_;
     else if (!has_helped && ++longest_jumps_ > kLongestLoopJumps)
       return false;
@@ -193,6 +199,7 @@ class WorkFinisher {
   const int rounds_max_ = rounds_max_of(*execution_.model().agents[agent_].handlers);
   const bool is_late_ = execution_.state().now > kLateTime;
   std::set<std::string> seen_;      // the states in which rounds have begun
+  std::set<std::string> firsts_;    // the steps with which they have begun
   std::uint64_t end_of_round_ = 0;  // the first sequence number of the next round
   std::size_t steps_ = 0;
   std::size_t pending_ = 0;  // when the round began

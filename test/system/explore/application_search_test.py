@@ -113,6 +113,17 @@ def test_messages_that_never_end_are_found_without_a_check(service, body, option
     assert "messages or tasks never end" in report and "-> Box/a poke()" in report
 
 
+def test_a_loop_that_multiplies_its_messages_is_told_from_a_wide_tree(service):
+    loop = box('[self.send(Box.poke, "a") for _ in range(17)]')
+    assert "never end" in str(failure_of(service(loop), exhaustive=True))
+    tree = box("""self.spread(4)
+
+    def spread(self, depth: int) -> None:
+        [self.send(Box.spread, "a", depth - 1) for _ in range(17) if depth]""")
+    found = ovid.explore(service(tree), exhaustive=True, calls=1, depth=2)
+    assert not found.complete and "too much work for the final checks" in str(found)
+
+
 @pytest.mark.parametrize("body", [
     'self.count += 1; self.count < 1500 and self.send(Box.poke, "a")',
     'self.random.randrange(2) and self.send(Box.poke, "a")',
