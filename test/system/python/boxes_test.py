@@ -164,4 +164,4 @@ def test_an_alias_keeps_the_data_of_a_renamed_class_and_module(service):
 
 def test_deploy_says_where_systemd_can_start_the_wheel(service):
     result = service.run("deploy", service.define("Dice"), "--to", "systemd")
-    assert result.returncode == 0 and "outside /home" in result.stderr, result
+    assert result.returncode == 0 and "outside /home" in result.stdout, result

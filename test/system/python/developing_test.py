@@ -249,11 +249,12 @@ def test_a_box_compares_its_code_with_the_current_release():
         project.start_all()
         install("1", "two")
         assert "wording.py" in project.warnings()
-        install("2", "one")
-        assert project.warnings() == ""
+        install("2", "one")  # It may differ in files that only `[deploy] include` names.
+        assert "(another release is installed)" in project.warnings()
         project.stop("a")
         project.start_all()
-        install("3", "one")
         assert project.warnings() == ""
+        install("3", "one")
+        assert "(another release is installed)" in project.warnings()
         install("4", "two")
         assert "(parts/wording.py)" in project.warnings()

@@ -191,8 +191,9 @@ void print_python_need(const config::Configuration& service, bool kubernetes) {
   const auto is_python = [](const auto& each) { return each.second.type.starts_with("python:"); };
   if (std::ranges::none_of(service.agents, is_python)) return;
   print_result(fmt::format(
-      "\n{} needs python3, in the same minor version as the machine that has built Ovid.\n",
-      kubernetes ? "The image" : "Each host"));
+      "\n{} needs python3, in the same minor version as the machine that has built Ovid.\n{}",
+      kubernetes ? "The image" : "Each host",
+      kubernetes ? "" : "Install both outside /home and /root, which the unit cannot see.\n"));
 }
 
 void print_secret_names(const config::Configuration& service, bool kubernetes) {
