@@ -114,12 +114,12 @@ def test_messages_that_never_end_are_found_without_a_check(service, body, option
 
 
 def test_a_loop_that_multiplies_its_messages_is_told_from_a_wide_tree(service):
-    loop = box('[self.send(Box.poke, "a") for _ in range(17)]')
+    loop = box('[self.send(Box.poke, "a") for _ in range(9)]')
     assert "never end" in str(failure_of(service(loop), exhaustive=True))
     tree = box("""self.spread(4)
 
     def spread(self, depth: int) -> None:
-        [self.send(Box.spread, "a", depth - 1) for _ in range(17) if depth]""")
+        [self.send(Box.spread, "a", depth - 1) for _ in range(9) if depth]""")
     found = ovid.explore(service(tree), exhaustive=True, calls=1, depth=2)
     assert not found.complete and "too much work for the final checks" in str(found)
 
