@@ -6,15 +6,18 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "cluster/layout/level.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "entities/signature.hpp"
+#include "entities/table_messages.hpp"
 
 namespace ovid::entities {
 namespace {
 
 /// What each send, timer and task counts towards kEffectsBytesMax, besides its texts.
 constexpr std::size_t kEffectOverheadBytes = 128;
+constexpr std::ptrdiff_t kClearsMax = 256;
 constexpr std::size_t kReasonBytesMax = 4096;
 constexpr std::size_t kTaskErrorBytesMax = 1024;
 
@@ -52,8 +55,8 @@ class EffectLimits {
     add("the message to", send.method, send.arguments);
   }
   void add(const TimerChange& timer) {
-    if (timer.delay && (*timer.delay < base::Duration() || *timer.delay > kDelayMax))
-      reject(fmt::format("the delay of timer {} is not between 0 and 100 years", timer.method));
+    if (timer.delay > kDelayMax)
+      reject(fmt::format("the delay of timer {} is over 100 years", timer.method));
     add("timer", timer.method, timer.arguments, kTimerArgumentsBytesMax);
   }
   void add(const Task& task) {
@@ -81,11 +84,15 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
     return oversized("the result", outcome.text.size(), kJsonBytesMax);
   if (event.cause == Event::Cause::Query)
     return outcome.deletes || !outcome.sends.empty() || !outcome.timers.empty() ||
-                   !outcome.tasks.empty() || !outcome.cancellations.empty()
+                   !outcome.tasks.empty() || !outcome.cancellations.empty() ||
+                   !outcome.table_changes.empty()
                ? "a query must have no effects"
                : "";
   if (!outcome.deletes && outcome.state.size() > kJsonBytesMax)
-    return oversized("the state", outcome.state.size(), kJsonBytesMax);
+    return oversized("the state", outcome.state.size(), kJsonBytesMax) +
+           ", so keep large collections in a table";
+  if (std::string why = table_objection(event.entity, outcome.table_changes); !why.empty())
+    return why;
   EffectLimits limits;
   for (const Send& send : outcome.sends) limits.add(send, schema);
   for (const TimerChange& timer : outcome.timers) limits.add(timer);
@@ -154,6 +161,10 @@ std::string Schema::shown_task(std::string_view task) const {
   return found ? found->name : std::string(task);
 }
 
+agent::Level Environment::level() {
+  return cluster::kLevels.max;
+}
+
 Outcome run_handler(Application& application, const Event& event, const StoredState* state,
                     Environment& environment) {
   Outcome outcome;
@@ -167,6 +178,9 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
 
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema) {
   if (outcome.end == Outcome::End::Returned) {
+    for (TimerChange& timer : outcome.timers)
+      if (timer.delay) timer.delay = std::max(*timer.delay, base::Duration());
+    if (outcome.deletes) outcome.table_changes.clear();
     std::string violation = violation_by(outcome, event, schema);
     if (violation.empty()) return outcome;
     outcome.end = Outcome::End::Failed;
@@ -181,6 +195,52 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
   return {.end = outcome.end,
           .text = base::truncated(outcome.text, kReasonBytesMax),
           .log = std::move(outcome.log)};
+}
+
+std::string large_state_warning(std::size_t bytes) {
+  return fmt::format(
+      "has a state of {} KiB, all of which each step decodes and writes; keep large collections in "
+      "a table (docs/reference/tables.md)",
+      bytes >> 10);
+}
+
+std::string table_objection(const EntityId& entity, const std::vector<TableChange>& changes) {
+  const auto clears = std::ranges::count(changes, "", &TableChange::key);
+  if (clears > kClearsMax)
+    return fmt::format("the step clears {} tables; the limit is {}", clears, kClearsMax);
+  std::size_t bytes = 0;
+  for (const auto& [table, key, value] : changes) {
+    const std::size_t value_bytes = value ? value->size() : 0;
+    if (value_bytes > kJsonBytesMax)
+      return oversized(base::shown(entry_text(table, key)), value_bytes, kJsonBytesMax);
+    bytes += kTableChangeOverheadBytes + entity.type.size() + entity.key.size() + table.size() +
+             key.size() + value_bytes;
+  }
+  if (bytes <= kTableChangesBytesMax) return {};
+  return oversized("the sum of the changes to tables", bytes, kTableChangesBytesMax);
+}
+
+StoredState state_after(StoredState before, const Outcome& outcome, std::uint32_t version) {
+  StoredState after{version, outcome.state, before.revision, std::move(before.tables)};
+  for (const TableChange& change : outcome.table_changes) {
+    const Tables::Range changed = range_of(change);
+    after.revision -= after.tables.digest(changed);
+    after.tables.apply(change, version);
+    after.revision += after.tables.digest(changed);
+  }
+  return after;
+}
+
+std::string decoding_error_in_parts(Application& application, const EntityId& entity,
+                                    StoredState state) {
+  if (state.tables.empty()) return application.decoding_error(entity, state);
+  std::string error;
+  Tables(state.tables).for_each_part([&](const Tables& part) {
+    state.tables = part;
+    error = application.decoding_error(entity, state);
+    return error.empty();
+  });
+  return error;
 }
 
 TaskResult checked_result(TaskResult result) {

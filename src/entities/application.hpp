@@ -16,6 +16,7 @@
 #include <tuple>
 #include <vector>
 
+#include "entities/tables.hpp"
 #include "ovid/agent/effects.hpp"
 #include "ovid/base/severity.hpp"
 #include "ovid/base/time.hpp"
@@ -31,6 +32,12 @@ inline constexpr std::size_t kJsonBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kTimerArgumentsBytesMax = std::size_t{64} << 10;
 /// This limits the sum of one handler's sends, timers and tasks.
 inline constexpr std::size_t kEffectsBytesMax = std::size_t{8} << 20;
+/// This limits the sum of one handler's changes to tables.
+inline constexpr std::size_t kTableChangesBytesMax = std::size_t{8} << 20;
+/// Each change counts this much, besides its entity, table, key and value.
+inline constexpr std::size_t kTableChangeOverheadBytes = 16;
+/// A larger state is slow to decode and to write at each step, and so gets a warning.
+inline constexpr std::size_t kLargeStateBytes = std::size_t{64} << 10;
 inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
 
 struct EntityId {
@@ -99,9 +106,16 @@ struct Schema {
 struct StoredState {
   std::uint32_t version = 0;  ///< of the code that has written it
   std::string json{};
+  /// Two states of an entity with the same revision have the same tables, which are empty if it is
+  /// 0. A host takes it from the partition's sequence, and state_after() from a hash.
+  std::uint64_t revision = 0;
+  Tables tables{};  ///< Their entries are records of their own.
 
   static auto fields(auto& self) { return std::tie(self.version, self.json); }
-  bool operator==(const StoredState&) const = default;
+  static auto added(auto& self) { return std::tie(self.revision); }
+  bool operator==(const StoredState& other) const {
+    return revision == other.revision && fields(*this) == fields(other);
+  }
 };
 
 /// A request to run one handler.
@@ -200,7 +214,7 @@ struct Outcome {
   End end = End::Returned;
   std::string text{};   ///< the result as JSON, or else the reason
   std::string state{};  ///< the new one; ignored after a query and a deletion
-  /// After the step, the entity has no state and no timers, and gets the result of no earlier task.
+  /// After the step, the entity has no state, tables or timers, and gets no earlier task's result.
   bool deletes = false;
   std::vector<Send> sends{};
   std::vector<TimerChange> timers{};  ///< in order
@@ -208,6 +222,7 @@ struct Outcome {
   std::vector<LogLine> log{};
   /// These apply to the tasks of earlier steps, and so before `tasks` start.
   std::vector<TaskCancellation> cancellations{};
+  std::vector<TableChange> table_changes{};  ///< in order
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
@@ -215,7 +230,7 @@ struct Outcome {
     return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
                     self.tasks, self.log);
   }
-  static auto added(auto& self) { return std::tie(self.cancellations); }
+  static auto added(auto& self) { return std::tie(self.cancellations, self.table_changes); }
   bool operator==(const Outcome&) const = default;
 };
 
@@ -230,6 +245,8 @@ class Environment {
   virtual std::uint32_t choose(std::uint32_t count) = 0;
   /// Returns both times, for a handler that may not read them. If it does, call now() as well.
   virtual agent::StepTime peek_time() { return {unix_time(), now()}; }
+  /// Returns the level of the shard. A handler must store nothing that a later level has added.
+  virtual agent::Level level();
 };
 
 struct TaskAttempt {
@@ -309,7 +326,8 @@ class Application {
   /// instead. A box does not use this, but a HandlerRunner (handler_runner.hpp).
   virtual Outcome handle(const Event& event, const StoredState* state,
                          Environment& environment) = 0;
-  /// Returns why this code cannot read the state; empty if it can.
+  /// Returns why this code cannot read the state or its tables; empty if it can. Call
+  /// decoding_error_in_parts() instead.
   virtual std::string decoding_error(const EntityId& entity, const StoredState& state) = 0;
   /// Returns why this code cannot read the arguments; empty if it can, or cannot tell.
   virtual std::string arguments_error(const StoredArguments& /*arguments*/) { return {}; }
@@ -328,6 +346,17 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
                     Environment& environment);
 /// Applies the limits to the outcome of a handler, as run_handler() does.
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
+
+/// Continues a sentence about an entity whose state is larger than kLargeStateBytes.
+std::string large_state_warning(std::size_t bytes);
+/// Returns why the changes of an entity's step exceed the limits; empty if they do not.
+std::string table_objection(const EntityId& entity, const std::vector<TableChange>& changes);
+/// Returns the state that a handler leaves which has returned without deleting its entity. It is
+/// for models, which keep the tables of each entity apart.
+StoredState state_after(StoredState before, const Outcome& outcome, std::uint32_t version);
+/// Like Application::decoding_error(), for tables of any size.
+std::string decoding_error_in_parts(Application& application, const EntityId& entity,
+                                    StoredState state);
 
 /// Applies the limits to what a task has returned or thrown. A result that is too large becomes
 /// End::Unstorable, and a reason or an error is shortened.

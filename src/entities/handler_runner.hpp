@@ -18,6 +18,7 @@ struct HandlerInput {
   Event event;
   std::optional<StoredState> state;
   agent::StepTime time;  ///< with the elapsed time of the entity's partition
+  agent::Level level = agent::kFirstLevel;
 };
 
 /// The handler has ended, or the runner has given up on it.

@@ -24,7 +24,7 @@ HandlerRuns::~HandlerRuns() {
 HandlerResult HandlerRuns::handle(const Event& event, std::optional<StoredState> state,
                                   Environment& environment, bool is_read) {
   if (!runner_) return run_handler(*application_, event, state ? &*state : nullptr, environment);
-  const HandlerInput input{event, std::move(state), environment.peek_time()};
+  const HandlerInput input{event, std::move(state), environment.peek_time(), environment.level()};
   pending_.reset();
   // The second round, if there is one, has a run with this very time.
   for (std::optional<Run> run = extract(input, is_read);; run.reset()) {
@@ -58,6 +58,8 @@ std::optional<HandlerRuns::Run> HandlerRuns::extract(const HandlerInput& input, 
 }
 
 void HandlerRuns::keep(Run run) {
+  // The revision identifies the tables, and a copy of them would keep old pages in memory.
+  if (run.input.state) run.input.state->tables = {};
   for (; early_.size() >= kEarlyRunsMax; early_.pop_front()) runner_->abandon(early_.front().id);
   early_.push_back(std::move(run));
 }

@@ -7,7 +7,8 @@
 //   postponed   The group waits for it, and then repeats the write that has started it.
 //
 // Two rules make that safe. A step gets an outcome only if the run had the step's event and state,
-// and also its time if the handler has read that. And a run is forgotten when it is used.
+// with its revision of the tables, and also its time if the handler has read that. And a run is
+// forgotten when it is used.
 
 #include <cstddef>
 #include <deque>

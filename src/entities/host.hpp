@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -38,7 +39,8 @@ struct HostState {
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
   /// The elapsed time at which that search begins again, for events that were Suspended.
   std::optional<base::Duration> reviews_at{};
-  std::uint64_t wakes = 0;  ///< counts the steps of the timer
+  std::uint64_t wakes = 0;              ///< counts the steps of the timer
+  std::set<std::string> large_types{};  ///< The log has warned of a large state of each.
 };
 
 class Host final : public agent::Agent, public table::Keyed {

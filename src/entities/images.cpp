@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
@@ -33,7 +34,7 @@ class PartitionRepair {
   PartitionRepair(table::Table& table, Partition partition, const agent::StepTime& time)
       : table_(table), before_(table), partition_(partition), time_(time) {}
 
-  void run() {
+  void run(std::vector<std::string>& warnings) {
     const std::string key = prefix_of(Space::Header, partition_);
     const auto stored = read_record<PartitionHeader>(before_, key);
     header_ = stored.value_or(PartitionHeader{});
@@ -44,6 +45,7 @@ class PartitionRepair {
         repair_generations(table_, partition_, time_.elapsed + header_.clock_offset, !stored);
     for_each(Space::Parked, [this](Record parked) { note_sequence(sequence_in(parked.key)); });
     for_each(Space::Dropped, [this](Record dropped) { note_sequence(sequence_in(dropped.key)); });
+    repair_revisions(warnings);
     if (stored || has_records_) table_.put(key, cluster::encode(header_));
   }
 
@@ -94,6 +96,45 @@ class PartitionRepair {
       if (!indexed.contains(reply.key))
         table_.put(index_key(Space::ReplyIndex, reply.key, deadline), "");
     });
+  }
+
+  /// Call it once the other sequence numbers are noted.
+  void repair_revisions(std::vector<std::string>& warnings) {
+    before_.scan(prefix_of(Space::Entity, partition_), {}, [this](Record record) {
+      note_sequence(cluster::decode_stored<StoredState>(record.value).revision);
+      return true;
+    });
+    const std::string space = prefix_of(Space::Entry, partition_);
+    for (std::string from; const auto entry = before_.first(space, from);) {
+      const EntityId entity = entity_in(entry->key);
+      from = after_prefix(prefix_of(Space::Entry, entity));
+      const std::string key = prefix_of(Space::Entity, entity);
+      if (const auto stored = read_record<StoredState>(before_, key)) {
+        // Only a deletion resets a revision, so these entries are from before a lost one.
+        if (stored->revision == 0) table_.erase_range(prefix_of(Space::Entry, entity));
+        continue;
+      }
+      // Without a state, the entries would stay hidden until the next write revived them.
+      StoredState state = state_around(tables_of(before_, entity));
+      state.revision = ++header_.sequence;
+      table_.put(key, cluster::encode(state));
+      warnings.push_back(text_of(entity) + " has lost its fields, but keeps entries of its tables");
+    }
+    has_records_ |= header_.sequence != 0;
+  }
+
+  /// Returns a state that has these tables, and otherwise the defaults.
+  static StoredState state_around(const Tables& tables) {
+    StoredState state;
+    nlohmann::json markers = nlohmann::json::object();
+    tables.visit({}, false, [&](const Tables::Entry& each) {
+      state.version = std::max(state.version, each.value.version);
+      nlohmann::json& marker = markers[std::string(each.table)];
+      if (marker.is_null()) marker = nlohmann::json::parse(kTableMarker);
+      return true;
+    });
+    state.json = markers.dump();
+    return state;
   }
 
   table::Table& table_;
@@ -158,8 +199,9 @@ class ImageDecoder {
     const Space space = space_in(record.key);
     if (space == Space::Entity) {
       const EntityId entity = entity_in(record.key);
-      const std::string error =
-          application_.decoding_error(entity, cluster::decode_stored<StoredState>(record.value));
+      auto state = cluster::decode_stored<StoredState>(record.value);
+      state.tables = tables_of(table, entity);
+      const std::string error = decoding_error_in_parts(application_, entity, std::move(state));
       if (!error.empty()) pending_.add(entity.type, text_of(schema_.shown(entity)) + ": " + error);
     } else if (space == Space::Timer) {
       read_event(timer_in(record.key), pending_);
@@ -312,12 +354,12 @@ std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
     base::check(found != images.end(), "the images cover all slots");
     return static_cast<std::size_t>(found - images.begin());
   };
+  std::vector<std::string> warnings;
   for (std::size_t each = 0; each < kPartitions; ++each) {
     const auto partition = static_cast<Partition>(each);
     const std::size_t owner = owner_of(partition);
-    PartitionRepair(tables[owner], partition, images[owner].time).run();
+    PartitionRepair(tables[owner], partition, images[owner].time).run(warnings);
   }
-  std::vector<std::string> warnings;
   for (const auto& [id, lane] : audit.lanes()) {
     repair_lane(id, lane, tables[owner_of(id.first)], tables[owner_of(id.second)]);
     if (lane.lost() + lane.repeatable() == 0) continue;

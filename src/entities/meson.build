@@ -24,6 +24,8 @@ entities_files = files(
   'schema_check.cpp',
   'shard_step.cpp',
   'signature.cpp',
+  'table_messages.cpp',
+  'tables.cpp',
   'task_queue.cpp',
   'task_steps.cpp',
   'tombstones.cpp',

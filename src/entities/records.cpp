@@ -75,6 +75,10 @@ const table::Table::Usage& usage_of(const table::Table& table, Space space) {
   return table.usage(static_cast<table::Space>(space));
 }
 
+Tables tables_of(const table::Table& table, const EntityId& entity) {
+  return {table.entries(), prefix_of(Space::Entry, entity)};
+}
+
 std::string with_sequence(std::string prefix, std::uint64_t sequence) {
   for (int shift = 56; shift >= 0; shift -= 8) prefix += static_cast<char>(sequence >> shift);
   return prefix;

@@ -52,11 +52,12 @@ enum class Space : table::Space {
   CompactReply,     ///< a digest of the entity and the idempotency key: CompactReply
   ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
   Dropped,          ///< sequence: Tombstone
+  Entry,            ///< entity, the name of an entry of its tables (tables.hpp): StoredEntry
 };
 
 /// A partition has none until it needs a sequence number or the time.
 struct PartitionHeader {
-  std::uint64_t sequence = 0;  ///< the last one that was given to a message, task or parked event
+  std::uint64_t sequence = 0;  ///< the last of a message, a task, a parked event or a revision
   /// The time of the partition is the elapsed time of its shard plus this. A move changes only this
   /// offset, so deadlines stay valid, and so do the times that entities have stored.
   base::Duration clock_offset{};
@@ -192,6 +193,8 @@ std::string prefix_of(Space space, Partition partition);
 /// For the spaces whose keys begin with an entity.
 std::string prefix_of(Space space, const EntityId& entity);
 const table::Table::Usage& usage_of(const table::Table& table, Space space);
+/// Returns a copy of the entity's tables, in constant time.
+Tables tables_of(const table::Table& table, const EntityId& entity);
 
 std::string outbox_key(Partition partition, std::uint64_t sequence);
 std::string tombstone_key(Partition partition, std::uint64_t sequence);

@@ -36,6 +36,7 @@ class ShardStep::StepEnvironment final : public Environment {
     if (header) time.elapsed += header->clock_offset;
     return time;
   }
+  agent::Level level() override { return step_.access.level(); }
 
  private:
   ShardStep& step_;
@@ -57,9 +58,13 @@ std::optional<Outcome> ShardStep::run(const Event& event) {
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
   StepEnvironment environment(*this, partition);
-  HandlerResult handled =
-      runs.handle(event, records.get<StoredState>(prefix_of(Space::Entity, event.entity)),
-                  environment, access.is_read());
+  HandlerResult handled = runs.handle(event, state_of(event.entity), environment, access.is_read());
+  if (const auto* outcome = std::get_if<Outcome>(&handled))
+    if (const char* feature = later_feature(*outcome))
+      handled = Suspended{
+          fmt::format("{} need level {}, and the shard is at level {}; run `ovid upgrade` once "
+                      "every box has this release",
+                      feature, kTablesLevel, access.level())};
   auto* const suspended = std::get_if<Suspended>(&handled);
   is_suspended_ = suspended != nullptr;
   if (suspended) handled = Outcome{Outcome::End::Failed, std::move(suspended->why)};
@@ -72,11 +77,22 @@ std::optional<Outcome> ShardStep::run(const Event& event) {
   return std::nullopt;
 }
 
+std::optional<StoredState> ShardStep::state_of(const EntityId& entity) const {
+  auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
+  if (state && state->revision != 0) state->tables = tables_of(records.table(), entity);
+  return state;
+}
+
+const char* ShardStep::later_feature(const Outcome& outcome) const {
+  if (access.level() >= kTablesLevel) return nullptr;
+  return outcome.table_changes.empty() ? nullptr : "tables";
+}
+
 void ShardStep::run_ahead(Event event) {
-  auto state = records.get<StoredState>(prefix_of(Space::Entity, event.entity));
+  auto state = state_of(event.entity);
   const agent::StepTime time = StepEnvironment(*this, partition_of(event.entity.key)).peek_time();
   effects.count_state("handler started ahead of its step");
-  runs.run_ahead({std::move(event), std::move(state), time});
+  runs.run_ahead({std::move(event), std::move(state), time, access.level()});
 }
 
 void ShardStep::discard() {
@@ -123,12 +139,33 @@ std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
     return first;
   }
   for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
+  write_state(entity, outcome);
+  return first;
+}
+
+void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
   std::string key = prefix_of(Space::Entity, entity);
-  const StoredState state{host.version, outcome.state};
-  if (records.get<StoredState>(key) == state) return first;
+  const auto before = records.get<StoredState>(key);
+  StoredState state{host.version, outcome.state, before ? before->revision : 0};
+  for (const TableChange& change : outcome.table_changes) write_entry(entity, change);
+  if (!outcome.table_changes.empty())
+    state.revision = records.take_sequences(partition_of(entity.key), 1);
+  if (before == state) return;
   records.put(std::move(key), state);
   effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
-  return first;
+  if (state.json.size() > kLargeStateBytes && host.large_types.insert(entity.type).second)
+    effects.write_log(base::Severity::Warning, text_of(host.application->schema().shown(entity)) +
+                                                   " " + large_state_warning(state.json.size()));
+}
+
+void ShardStep::write_entry(const EntityId& entity, const TableChange& change) {
+  std::string key = prefix_of(Space::Entry, entity) + entry_name(change.table, change.key);
+  if (change.key.empty())
+    records.erase_range(std::move(key));
+  else if (change.value)
+    records.put(std::move(key), StoredEntry{host.version, *change.value});
+  else
+    records.erase(std::move(key));
 }
 
 void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence) {
@@ -173,6 +210,7 @@ void ShardStep::remove_timer(const std::string& key) {
 }
 
 void ShardStep::remove_entity(const EntityId& entity) {
+  const auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
   records.erase_all(prefix_of(Space::Entity, entity));
   while (const auto timer = records.table().first(prefix_of(Space::Timer, entity)))
     remove_timer(std::string(timer->key));
@@ -184,6 +222,8 @@ void ShardStep::remove_entity(const EntityId& entity) {
     if (!std::exchange(progress.is_orphan, true)) records.put(std::string(task.key), progress);
     return true;
   });
+  // Empty tables are erased too, since a salvage may lose the step that has emptied them.
+  if (state && state->revision != 0) records.erase_range(prefix_of(Space::Entry, entity));
 }
 
 bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* task) {

@@ -86,8 +86,14 @@ class ShardStep {
  private:
   class StepEnvironment;
 
+  /// Returns the entity's state with a copy of its tables.
+  std::optional<StoredState> state_of(const EntityId& entity) const;
+  /// Returns what the outcome needs a later level for; null if the shard's level suffices.
+  const char* later_feature(const Outcome& outcome) const;
   /// Returns the first sequence number that the sends and tasks have got.
   std::uint64_t write(const EntityId& entity, const Outcome& outcome);
+  void write_state(const EntityId& entity, const Outcome& outcome);
+  void write_entry(const EntityId& entity, const TableChange& change);
   void write_send(const EntityId& from, const Send& send, std::uint64_t sequence);
   void write_task(const EntityId& entity, const Task& task, std::uint64_t sequence);
   void write_timer(const EntityId& entity, const TimerChange& timer);
@@ -95,8 +101,9 @@ class ShardStep {
   void record_failure(Parked& parked, const Outcome& failure);
   void write_log(const Event& event, const Outcome& outcome);
 
-  int handlers_ = 0;           // that have finished
-  bool is_suspended_ = false;  // The current handler has failed without being run.
+  int handlers_ = 0;  // that have finished
+  // The current handler has failed for a reason that may end without a change of the code.
+  bool is_suspended_ = false;
   std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
 };

@@ -1,13 +1,17 @@
 #include "entities/transaction.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "core/base/check.hpp"
 
 namespace ovid::entities {
 
 const table::Table& Transaction::table() const {
-  if (writes_.empty()) return access_->table();
+  if (writes_.empty() && erased_ranges_.empty()) return access_->table();
   if (!changed_) {
     changed_ = access_->table();
+    for (const std::string& prefix : erased_ranges_) changed_->erase_range(prefix);
     for (const auto& [key, value] : writes_) changed_->put(key, value);
   }
   return *changed_;
@@ -15,8 +19,10 @@ const table::Table& Transaction::table() const {
 
 std::optional<std::string_view> Transaction::find(std::string_view key) const {
   const auto written = writes_.find(key);
-  if (written == writes_.end()) return access_->table().find(key);
-  return written->second;
+  if (written != writes_.end()) return written->second;
+  const auto has_erased = [key](const std::string& prefix) { return key.starts_with(prefix); };
+  if (std::ranges::any_of(erased_ranges_, has_erased)) return std::nullopt;
+  return access_->table().find(key);
 }
 
 void Transaction::write(std::string key, std::optional<std::string> value) {
@@ -27,6 +33,14 @@ void Transaction::write(std::string key, std::optional<std::string> value) {
 
 void Transaction::erase_all(const std::string& prefix) {
   while (const auto entry = table().first(prefix)) erase(std::string(entry->key));
+}
+
+void Transaction::erase_range(std::string prefix) {
+  base::check(access_->level() >= kTablesLevel, "the log can erase a range");
+  if (changed_) changed_->erase_range(prefix);
+  writes_.erase(writes_.lower_bound(prefix), writes_.lower_bound(after_prefix(prefix)));
+  written_bytes_ += prefix.size();
+  if (std::ranges::count(erased_ranges_, prefix) == 0) erased_ranges_.push_back(std::move(prefix));
 }
 
 base::Duration Transaction::now(Partition partition) {
@@ -51,6 +65,7 @@ std::uint64_t Transaction::take_sequences(Partition partition, std::uint64_t cou
 }
 
 void Transaction::commit() {
+  for (const std::string& prefix : erased_ranges_) access_->erase_range(prefix);
   for (const auto& [key, value] : writes_) access_->put(key, value);
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cluster/layout/codec.hpp"
 #include "core/table/keyed.hpp"
@@ -44,7 +45,10 @@ class Transaction {
   /// Puts a key without a value, or with one that is already encoded.
   void add(std::string key, std::string value = {}) { write(std::move(key), std::move(value)); }
   void erase(std::string key) { write(std::move(key), std::nullopt); }
+  /// Erases the keys one by one.
   void erase_all(const std::string& prefix);
+  /// Erases them with one operation, which needs level 5.
+  void erase_range(std::string prefix);
 
   /// Returns the time of the partition, and asks the group for its own.
   base::Duration now(Partition partition);
@@ -64,8 +68,9 @@ class Transaction {
 
   agent::Effects* effects_;
   table::Access* access_;
+  std::vector<std::string> erased_ranges_;  // These take effect before `writes_`.
   std::map<std::string, std::optional<std::string>, std::less<>> writes_;
-  mutable std::optional<table::Table> changed_;  // has all of `writes_`, once table() has made it
+  mutable std::optional<table::Table> changed_;  // has all changes, once table() has made it
   std::size_t written_bytes_ = 0;
 };
 

@@ -12,12 +12,13 @@
 #include <vector>
 
 #include "entities/check/application_state.hpp"
+#include "entities/table_messages.hpp"
 
 namespace ovid::python {
 namespace {
 
 /// What Python asks of an entities::Environment.
-enum class Question : std::uint8_t { Now, UnixTime, Choose };
+enum class Question : std::uint8_t { Now, UnixTime, Choose, Level };
 
 thread_local entities::Environment* current_environment = nullptr;
 
@@ -42,6 +43,8 @@ std::int64_t ask_environment(int question, std::uint32_t count) {
       return current_environment->now().count();
     case Question::UnixTime:
       return current_environment->unix_time().count();
+    case Question::Level:
+      return current_environment->level();
     case Question::Choose:
       break;
   }
@@ -84,6 +87,12 @@ entities::WorkerProgram worker_from(const py::object& application) {
           .checks_json = true};
 }
 
+/// Throws entities::TableError.
+std::vector<entities::TableChange> table_changes_from(const std::string& json) {
+  if (json.empty()) return {};
+  return entities::table_changes_in(nlohmann::json::parse(json, nullptr, false), true);
+}
+
 /// Reads an ovid._application.Outcome.
 entities::Outcome outcome_from(const py::object& given) {
   using Next = std::optional<std::pair<std::string, std::string>>;
@@ -110,6 +119,7 @@ entities::Outcome outcome_from(const py::object& given) {
     outcome.cancellations.push_back({name, std::move(arguments)});
   for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
+  outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
   return outcome;
 }
 
@@ -151,15 +161,18 @@ class PythonApplication final : public entities::Application {
     const Watchdog::Watch watch(watchdog_, label_, handler.c_str());
     const LentEnvironment lent(environment);
     const py::object json = state ? py::object(py::str(state->json)) : py::object(py::none());
-    return outcome_from((*handle_)(event.entity.type, event.entity.key, event.method,
-                                   py::bytes(event.arguments), json, state ? state->version : 0,
-                                   *ask_));
+    return outcome_from(
+        (*handle_)(event.entity.type, event.entity.key, event.method, py::bytes(event.arguments),
+                   json, state ? state->version : 0, *ask_,
+                   entities::TableReader(state ? state->tables : entities::Tables(), true)));
   }
 
   std::string decoding_error(const entities::EntityId& entity,
                              const entities::StoredState& state) override {
     const Gil gil;
-    return application_->attr("decoding_error")(entity.type, entity.key, state.json, state.version)
+    return application_
+        ->attr("decoding_error")(entity.type, entity.key, state.json, state.version,
+                                 entities::TableReader(state.tables, false))
         .cast<std::string>();
   }
 
@@ -234,9 +247,11 @@ void bind_entity_enums(py::module_& native) {
   bind_enum<Access>(
       native, "Access",
       {{"INTERNAL", Access::Internal}, {"PUBLIC", Access::Public}, {"QUERY", Access::Query}});
-  bind_enum<Question>(
-      native, "Question",
-      {{"NOW", Question::Now}, {"UNIX_TIME", Question::UnixTime}, {"CHOOSE", Question::Choose}});
+  bind_enum<Question>(native, "Question",
+                      {{"NOW", Question::Now},
+                       {"UNIX_TIME", Question::UnixTime},
+                       {"CHOOSE", Question::Choose},
+                       {"LEVEL", Question::Level}});
   using Kind = entities::ApplicationState::Kind;
   bind_enum<Kind>(native, "ItemKind",
                   {{"ENTITY", Kind::Entity},
@@ -245,6 +260,30 @@ void bind_entity_enums(py::module_& native) {
                    {"TIMER", Kind::Timer},
                    {"FAKE", Kind::Fake},
                    {"CALL", Kind::Call}});
+}
+
+void bind_tables(py::module_& native) {
+  py::class_<entities::TableReader>(native, "TableReader")
+      .def("__call__", [](entities::TableReader& reader, const std::string& read) {
+        return reader(nlohmann::json::parse(read, nullptr, false))
+            .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      });
+  py::class_<entities::Tables>(native, "Tables")
+      .def(py::init())
+      .def("reader", [](const entities::Tables& tables,
+                        bool is_limited) { return entities::TableReader(tables, is_limited); })
+      .def("after", [](entities::Tables tables, std::string type, std::string key,
+                       const std::string& json, std::uint32_t version) {
+        try {
+          const std::vector<entities::TableChange> changes = table_changes_from(json);
+          const std::string why = table_objection({std::move(type), std::move(key)}, changes);
+          if (!why.empty()) throw py::value_error(why);
+          for (const entities::TableChange& each : changes) tables.apply(each, version);
+          return tables;
+        } catch (const entities::TableError& error) {
+          throw py::value_error(error.what());
+        }
+      });
 }
 
 std::shared_ptr<entities::Application> make_application(const py::object& application,

@@ -38,9 +38,11 @@ py::list items_of(const entities::ApplicationState& state, int kind, std::string
   py::list list;
   for (const auto& each : state.items(static_cast<entities::ApplicationState::Kind>(kind)))
     if (type.empty() || each->entity.type == type)
-      list.append(py::make_tuple(each->entity.type, each->entity.key, each->name,
-                                 py::bytes(each->json), each->version, each->sender.type,
-                                 each->sender.key, py::bytes(each->reply)));
+      list.append(
+          py::make_tuple(each->entity.type, each->entity.key, each->name, py::bytes(each->json),
+                         each->version, each->sender.type, each->sender.key, py::bytes(each->reply),
+                         each->revision != 0 ? py::cast(each->tables, py::return_value_policy::copy)
+                                             : py::none()));
   return list;
 }
 

@@ -102,6 +102,7 @@ PYBIND11_MODULE(_native, native) {
   native.attr("HELD_MESSAGES_MAX") = agent::kHeldMessagesMax;
   native.attr("FIRST_PEER_ROUTE") = agent::kFirstPeerRoute;
   bind_entity_enums(native);
+  bind_tables(native);
   native.def("run_program", run_program);
   native.def("find_conflict", find_conflict);
   native.def("connect", connect);

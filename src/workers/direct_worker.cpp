@@ -17,10 +17,13 @@ DirectWorker::DirectWorker(WorkerProcess::Setup setup)
                   },
               .send =
                   [this](RequestQueue::Id id, Process& /*process*/) {
-                    process_->request(*request_, [this, id](nlohmann::json& reply) {
-                      queue_.answered(id, net::now());
-                      reply_ = std::move(reply);
-                    });
+                    process_->request(
+                        *request_,
+                        [this, id](nlohmann::json& reply) {
+                          queue_.answered(id, net::now());
+                          reply_ = std::move(reply);
+                        },
+                        *on_read_);
                   },
               .fail =
                   [this](RequestQueue::Id /*id*/, const RequestQueue::Failure& failure) {
@@ -29,8 +32,10 @@ DirectWorker::DirectWorker(WorkerProcess::Setup setup)
                   },
               .log = setup_.log}) {}
 
-nlohmann::json DirectWorker::ask(const nlohmann::json& request) {
+nlohmann::json DirectWorker::ask(const nlohmann::json& request,
+                                 const WorkerProcess::OnRead& on_read) {
   request_ = &request;
+  on_read_ = &on_read;
   queue_.add(1, setup_.program.handler_deadline);
   queue_.dispatch(net::now());
   while (!queue_.empty()) {

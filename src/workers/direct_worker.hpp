@@ -16,13 +16,15 @@ class DirectWorker {
 
   /// Returns the reply; an `error` if the request exceeds the deadline, or keeps ending its
   /// process; or null if no process can start. In the last case, do not ask again.
-  nlohmann::json ask(const nlohmann::json& request);
+  /// Each process that gets the request has its own copy of `on_read`.
+  nlohmann::json ask(const nlohmann::json& request, const WorkerProcess::OnRead& on_read = {});
   const std::string& obstacle() const { return queue_.restarts().obstacle(); }
 
  private:
   const WorkerProcess::Setup setup_;
   WorkerProcess* process_ = nullptr;  // the latest that the queue has launched
   const nlohmann::json* request_ = nullptr;
+  const WorkerProcess::OnRead* on_read_ = nullptr;
   nlohmann::json reply_;
   RequestQueue queue_;
 };

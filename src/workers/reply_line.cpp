@@ -48,12 +48,19 @@ std::string unicode_json(std::string json) {
   return nlohmann::json::parse(quoted).get<std::string>();
 }
 
+std::string excess_of_changes(std::size_t bytes) {
+  return fmt::format("the sum of the changes to tables has at least {} bytes; the limit is {}",
+                     bytes, entities::kTableChangesBytesMax);
+}
+
 /// Reads the fields one by one. `error` is the excess of the line, if it has any.
 nlohmann::json salvaged_reply(std::string_view line, std::string error) {
   nlohmann::json reply = nlohmann::json::object();
   bool has_returned = false;
+  bool is_read = false;
   for (const auto& [name, value] : entities::json_parts(line)) {
     has_returned |= name == "result" && value != "null";
+    is_read |= name == "table_read";
     if (!error.empty() && std::ranges::count(kFieldsOfAnyReply, name) == 0) continue;
     auto field = std::ranges::count(kFieldsForPeople, name) > 0
                      ? nlohmann::json::parse(unicode_json(shortened_json(value)), nullptr, false)
@@ -65,7 +72,8 @@ nlohmann::json salvaged_reply(std::string_view line, std::string error) {
                           base::shown(name), base::shown(value));
   }
   if (error.empty()) return reply;
-  nlohmann::json failure{{"error", error}};
+  // After a read the worker waits for an answer, so that line must not end its request.
+  nlohmann::json failure{{is_read ? "table_read" : "error", error}};
   if (has_returned) failure["unstorable"] = error;
   for (const std::string_view name : kFieldsOfAnyReply)
     if (const auto kept = reply.find(name); kept != reply.end())
@@ -101,6 +109,7 @@ std::string error_for_excess(std::string_view line) {
                 "a string of that size exceeds its limit, however it is escaped");
   if (line.size() <= entities::kJsonBytesMax) return {};
   std::size_t effect_bytes = 0;
+  std::size_t change_bytes = 0;  // As JSON, a key has at most three times its stored size.
   std::string error;
   bool has_returned = false;
   for (const auto& [name, value] : entities::json_parts(line)) {
@@ -108,6 +117,11 @@ std::string error_for_excess(std::string_view line) {
     if ((name == "state" || name == "result") && value.size() > entities::kEffectsBytesMax)
       error = fmt::format("the {} has over {} bytes in the reply; the limit is {}", name,
                           entities::kEffectsBytesMax, entities::kJsonBytesMax);
+    if (name == "table_read" && value.size() > entities::kTableChangesBytesMax)
+      return excess_of_changes(value.size());
+    if (name == "table_changes")
+      for (const entities::JsonPart& change : entities::json_parts(value))
+        change_bytes += entities::kTableChangeOverheadBytes + decoded_bytes_min(change.value) / 3;
     if (std::ranges::count(kFieldsOfEffects, name) == 0) continue;
     for (const entities::JsonPart& effect : entities::json_parts(value))
       effect_bytes += kEffectBytesMin +
@@ -118,6 +132,7 @@ std::string error_for_excess(std::string_view line) {
     error =
         fmt::format("the sum of the sends, timers and tasks has at least {} bytes; the limit is {}",
                     effect_bytes, entities::kEffectsBytesMax);
+  if (change_bytes > entities::kTableChangesBytesMax) error = excess_of_changes(change_bytes);
   return has_returned ? error : "";
 }
 

@@ -149,7 +149,8 @@ void WorkerApplication::end_child(Child child) {
   own_child(child).worker.reset();
 }
 
-nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child) {
+nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child,
+                                      const OnRead& on_read) {
   std::optional<DirectWorker>& worker = own_child(child).worker;
   const auto log = [child](base::Severity severity, std::string_view line) {
     // The caller learns of everything but the worker's own output from the reply.
@@ -159,7 +160,7 @@ nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child
   if (!worker)
     worker.emplace(WorkerProcess::Setup{program_, WorkerProcess::Role::Handlers,
                                         WorkerProcess::Code{code_version_, code_hash_}, log});
-  nlohmann::json reply = worker->ask(request);
+  nlohmann::json reply = worker->ask(request, on_read);
   if (!reply.is_null()) return reply;
   const std::string why = worker_trouble(name_, worker->obstacle());
   worker.reset();
@@ -168,10 +169,10 @@ nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child
 
 nlohmann::json WorkerApplication::ask(nlohmann::json request,
                                       const std::function<std::uint32_t(std::uint32_t)>& choose,
-                                      Child child) {
+                                      Child child, const OnRead& on_read) {
   nlohmann::json& choices = request["choices"] = nlohmann::json::array();
   while (choices.size() <= kDecidedDrawsMax) {
-    nlohmann::json reply = ask(request, child);
+    nlohmann::json reply = ask(request, child, on_read);
     const auto bounds = reply.find("choices");
     if (bounds == reply.end() || !bounds->is_array() || bounds->size() <= choices.size())
       return reply;
@@ -196,7 +197,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
                                                const entities::StoredState* state,
                                                entities::Environment& environment) {
   entities::HandlerInput input{event, state ? std::optional(*state) : std::nullopt,
-                               environment.peek_time()};
+                               environment.peek_time(), environment.level()};
   if (std::string why = program_.checks_json ? "" : signatures_.bind(input.event); !why.empty())
     return {entities::Outcome::End::Invalid, std::move(why)};
   std::string line;
@@ -204,7 +205,8 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
   nlohmann::json request = nlohmann::json::parse(line);
   if (child == Child::Second) request["repeats"] = true;
   const nlohmann::json reply = ask(
-      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
+      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child,
+      reader_of(input));
   if (has_used_time(reply)) environment.now();
   return outcome_in(reply, event.cause, program_.checks_json);
 }
@@ -215,7 +217,8 @@ std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
                             {"entity_type", entity.type},
                             {"entity_key", entity.key},
                             {"state", state.json},
-                            {"state_version", state.version}}));
+                            {"state_version", state.version}},
+                           Child::First, entities::TableReader(state.tables, false)));
 }
 
 std::string WorkerApplication::arguments_error(const entities::StoredArguments& arguments) {

@@ -38,6 +38,8 @@ class WorkerApplication final : public entities::Application {
   /// A thread's children are separate processes, which share no global variables. The second only
   /// repeats requests, so its output is dropped.
   enum class Child : std::uint8_t { First, Second };
+  /// This is WorkerProcess::OnRead.
+  using OnRead = std::function<nlohmann::json(const nlohmann::json&)>;
 
   /// Runs the program once, for its description. `name` is what messages call it. Throws
   /// base::CannotStart.
@@ -55,12 +57,13 @@ class WorkerApplication final : public entities::Application {
   /// Returns the reply to a request, which needs no id. If the request exceeds the deadline, or
   /// keeps ending its process, the reply is an `error` that says so. Throws base::CannotStart if
   /// the program no longer starts.
-  nlohmann::json ask(const nlohmann::json& request, Child child = Child::First);
+  nlohmann::json ask(const nlohmann::json& request, Child child = Child::First,
+                     const OnRead& on_read = {});
   /// The same, but it sets `choices`, and repeats the request until `choose`, which is like
   /// Environment::choose, has decided every draw.
   nlohmann::json ask(nlohmann::json request,
                      const std::function<std::uint32_t(std::uint32_t)>& choose,
-                     Child child = Child::First);
+                     Child child = Child::First, const OnRead& on_read = {});
   /// These two are what handle() and run_with_fakes() do with the first child.
   entities::Outcome handle_in(Child child, const entities::Event& event,
                               const entities::StoredState* state,

@@ -193,6 +193,8 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
                              continuation_in(reply_field(each, "otherwise"), is_checked)});
   for (const nlohmann::json& each : reply_field(reply, "cancellations"))
     outcome.cancellations.push_back({reply_text(each, "name"), arguments(each)});
+  outcome.table_changes =
+      entities::table_changes_in(reply_field(reply, "table_changes"), is_checked);
 }
 
 std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
@@ -271,7 +273,7 @@ entities::Schema schema_in(const nlohmann::json& hello) {
 void write_handle_request(std::string& to, const entities::HandlerInput& input) {
   constexpr std::array kCauses{"call", "query", "send", "timer", "result"};
   // Building a tree would take longer than most handlers do.
-  const auto& [event, state, time] = input;
+  const auto& [event, state, time, level] = input;
   (to += R"({"type":"handle","cause":")") += kCauses.at(static_cast<std::size_t>(event.cause));
   append_quoted(to += R"(","entity_type":)", event.entity.type);
   append_quoted(to += R"(,"entity_key":)", event.entity.key);
@@ -283,9 +285,13 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
   else
     to += "null";
   fmt::format_to(std::back_inserter(to),
-                 R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"choices":[]}})",
+                 R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
                  state ? state->version : 0, protocol_seconds(time.elapsed),
-                 protocol_seconds(time.unix_time));
+                 protocol_seconds(time.unix_time), level);
+}
+
+entities::TableReader reader_of(const entities::HandlerInput& input) {
+  return {input.state ? input.state->tables : entities::Tables(), true};
 }
 
 entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
@@ -310,6 +316,8 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
 } catch (const nlohmann::json::exception& error) {
   return {entities::Outcome::End::Failed,
           fmt::format("the worker's reply is malformed: {}", error.what())};
+} catch (const entities::TableError& error) {
+  return {entities::Outcome::End::Failed, error.what()};
 }
 
 bool has_used_time(const nlohmann::json& reply) {

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "entities/handler_runner.hpp"
+#include "entities/table_messages.hpp"
 
 namespace ovid::workers {
 
@@ -22,6 +23,8 @@ entities::Schema schema_in(const nlohmann::json& hello);
 /// Appends the request as a JSON object without an id, with no `choices` decided. Bytes that are
 /// not ASCII stay as they are.
 void write_handle_request(std::string& to, const entities::HandlerInput& input);
+/// Returns what answers the handler's reads of tables.
+entities::TableReader reader_of(const entities::HandlerInput& input);
 /// A malformed reply is a failure of the handler. Unless `is_checked`, that includes malformed JSON
 /// within its strings.
 entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,

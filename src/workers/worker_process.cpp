@@ -27,7 +27,7 @@ namespace {
 constexpr int kWorkerProtocol = 1;
 /// An earlier box ignores the fields of these, so a library uses only those that `hello` lists.
 constexpr std::array kWorkerFeatures{"cancel_tasks", "task_limits", "retry_after",
-                                     "unstorable_results"};
+                                     "unstorable_results", "tables"};
 constexpr std::size_t kWorkerReplyBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 /// This limits what one turn of the box reads from each descriptor.
@@ -131,23 +131,25 @@ void WorkerProcess::greeted(nlohmann::json& hello) {
   state().greet();
 }
 
-void WorkerProcess::request(const nlohmann::json& request, OnReply on_reply) {
+void WorkerProcess::request(const nlohmann::json& request, OnReply on_reply, OnRead on_read) {
   unsent_ += request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  end_request(std::move(on_reply));
+  end_request(std::move(on_reply), std::move(on_read));
   write_requests();
 }
 
 void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_finished) {
   write_handle_request(unsent_, input);
-  end_request([cause = input.event.cause, is_checked = setup_.program.checks_json,
-               on_finished = std::move(on_finished)](const nlohmann::json& reply) {
-    on_finished({outcome_in(reply, cause, is_checked), has_used_time(reply)});
-  });
+  end_request(
+      [cause = input.event.cause, is_checked = setup_.program.checks_json,
+       on_finished = std::move(on_finished)](const nlohmann::json& reply) {
+        on_finished({outcome_in(reply, cause, is_checked), has_used_time(reply)});
+      },
+      reader_of(input));
   next_write_ = {};
 }
 
-void WorkerProcess::end_request(OnReply on_reply) {
-  open_.emplace_hint(open_.end(), ++last_id_, std::move(on_reply));
+void WorkerProcess::end_request(OnReply on_reply, OnRead on_read) {
+  open_.emplace_hint(open_.end(), ++last_id_, OpenRequest{std::move(on_reply), std::move(on_read)});
   unsent_.pop_back();
   fmt::format_to(std::back_inserter(unsent_), ",\"id\":{}}}\n", last_id_);
 }
@@ -263,11 +265,19 @@ bool WorkerProcess::read_replies() {
 
 void WorkerProcess::receive(std::string_view line) try {
   nlohmann::json reply = reply_in(line);
-  const auto answered = open_.extract(reply.at("id").get<std::uint64_t>());
-  if (answered.empty())
+  const auto open = open_.find(reply.at("id").get<std::uint64_t>());
+  const auto read = reply.find("table_read");
+  const bool is_read = read != reply.end() && !read->is_null();
+  if (open == open_.end() || (is_read && !open->second.on_read))
     return reject("has replied to no open request: " + base::shown(redactor_.redacted(line)));
+  if (is_read) {
+    nlohmann::json answer = open->second.on_read(*read);
+    answer.update({{"type", "entries"}, {"id", open->first}});
+    (unsent_ += answer.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)) += '\n';
+    return write_requests();
+  }
   if (redactor_.has_secrets()) redact_diagnostics(reply, redactor_);
-  answered.mapped()(reply);
+  open_.extract(open).mapped().on_reply(reply);
 } catch (const nlohmann::json::exception&) {
   reject("has sent a malformed reply: " + base::shown(redactor_.redacted(line)));
 }

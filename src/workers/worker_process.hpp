@@ -40,6 +40,8 @@ class WorkerProcess final : public Process {
   };
   /// May throw nlohmann::json::exception if the reply is malformed, which ends the worker.
   using OnReply = std::function<void(nlohmann::json&)>;
+  /// Answers each `table_read` of one request, like entities::TableReader.
+  using OnRead = std::function<nlohmann::json(const nlohmann::json&)>;
 
   /// Borrows `setup`; `epoll` may be null. Throws std::runtime_error if the process cannot be
   /// created.
@@ -47,7 +49,7 @@ class WorkerProcess final : public Process {
   ~WorkerProcess() override { send_kill(); }
 
   /// Adds an id to the request. Only work() and wait() call `on_reply`, and at most once.
-  void request(const nlohmann::json& request, OnReply on_reply);
+  void request(const nlohmann::json& request, OnReply on_reply, OnRead on_read = {});
   /// These two are known once the worker has greeted.
   const nlohmann::json& hello() const { return hello_; }
   Code code() const;
@@ -61,8 +63,13 @@ class WorkerProcess final : public Process {
   bool wait(base::Duration timeout) override;
 
  private:
+  struct OpenRequest {
+    OnReply on_reply;
+    OnRead on_read;
+  };
+
   /// Completes the request whose other fields have just been appended to `unsent_`.
-  void end_request(OnReply on_reply);
+  void end_request(OnReply on_reply, OnRead on_read);
   void greeted(nlohmann::json& hello);
   void reject(std::string why) { kill({Lifecycle::Cause::Rejection, std::move(why)}); }
   void log_output(std::string_view line) const;
@@ -85,7 +92,7 @@ class WorkerProcess final : public Process {
   wire::LineSplitter replies_;
   wire::LineSplitter printed_;
   std::string unsent_;
-  std::map<std::uint64_t, OnReply> open_;  // by id
+  std::map<std::uint64_t, OpenRequest> open_;  // by id
   std::uint64_t last_id_ = 0;
   base::Time next_work_{};
   base::Time next_write_ = base::kNever;

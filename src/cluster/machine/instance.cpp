@@ -56,7 +56,8 @@ agent::Effect effect_of(const Operation& operation) {
 
 void Operation::write_to(table::Table& table) const {
   const std::string_view bytes = text;
-  if (kind == Op::Erase) return table.put(bytes, std::nullopt);
+  if (kind == Op::Erase)
+    return id == kRange ? table.erase_range(bytes) : table.put(bytes, std::nullopt);
   table.put(bytes.substr(0, id), bytes.substr(id));
 }
 
@@ -168,11 +169,13 @@ class Instance::Recording final : public agent::Effects,
     return instance_.view_.table ? *instance_.view_.table : kEmpty;
   }
   void put(std::string_view key, std::optional<std::string_view> value) override {
-    base::check(table::is_key(key) &&
-                    (serves(table::slot_of(key)) || std::holds_alternative<const Import*>(input_)),
-                "a step changes only the slots that its group serves or imports");
+    check_writable(key);
     add(value ? Operation{Op::Put, key.size(), std::string(key).append(*value)}
               : Operation{Op::Erase, 0, std::string(key)});
+  }
+  void erase_range(std::string_view prefix) override {
+    check_writable(prefix);
+    add({Op::Erase, Operation::kRange, std::string(prefix)});
   }
   bool serves(std::uint16_t slot) const override {
     return covers(instance_.served_slots_, {slot, static_cast<std::uint16_t>(slot + 1)});
@@ -197,6 +200,11 @@ class Instance::Recording final : public agent::Effects,
   }
 
  private:
+  void check_writable(std::string_view key) const {
+    base::check(table::is_key(key) &&
+                    (serves(table::slot_of(key)) || std::holds_alternative<const Import*>(input_)),
+                "a step changes only the slots that its group serves or imports");
+  }
   bool is_large_reply(const agent::Destination& to, std::size_t bytes) const {
     const auto* route = std::get_if<agent::Route>(&to);
     return route && route->to.value >= agent::kFirstCallPort &&

@@ -40,6 +40,9 @@ struct Operation {
     Put,
     Erase
   };
+  /// From level 5 on, an Erase with this `id` erases all keys that begin with its text.
+  static constexpr std::uint64_t kRange = 1;
+
   Kind kind = Kind::Send;
   std::uint64_t id = 0;  ///< the route, timer, client or severity; the size of the key of a Put
   std::string text{};    ///< of a Put: the key, followed by the value

@@ -377,8 +377,10 @@ void Replica::tick() {
 
 std::vector<std::string> Replica::take_proposals(Running& run) {
   if (!run.term->has_uncommitted_batches()) stalls_.note_commit();
+  const std::size_t stored = run.term->latest().table().bytes();
   std::vector<std::string> commands = run.term->take_proposals();
-  std::size_t bytes = 0;
+  // Erasing a range takes long, however few bytes it has in the log.
+  std::size_t bytes = stored - std::min(stored, run.term->latest().table().bytes());
   for (const std::string& each : commands) bytes += each.size();
   if (run.applier.machine().is_keyed()) stalls_.note_batch(bytes, monotonic());
   return commands;

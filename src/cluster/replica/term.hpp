@@ -37,6 +37,8 @@ class Term {
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
   void receive(BoxNumber from, const Listen& listen);
   const Machine& committed() const;
+  /// Returns the machine with the batches that are not committed yet.
+  const Machine& latest() const { return ahead_ ? ahead_->machine() : applier_.machine(); }
   ReadQueue& reads() { return reads_; }
   const ReadQueue& reads() const { return reads_; }
   const Timekeeper& timekeeper() const { return timekeeper_; }
@@ -77,7 +79,6 @@ class Term {
     base::Duration cost{};
   };
 
-  const Machine& latest() const { return ahead_ ? ahead_->machine() : applier_.machine(); }
   void enqueue(std::string entry);
   /// For an entry that its sender repeats. Dropped while too much is pending.
   void offer(std::string_view entry, Version routed, bool has_inputs);

@@ -27,6 +27,8 @@ class Access {
   virtual const Table& table() const = 0;
   /// Takes effect after the step. A value of nullopt erases the key.
   virtual void put(std::string_view key, std::optional<std::string_view> value) = 0;
+  /// Like put(), for Table::erase_range(). It needs level 5.
+  virtual void erase_range(std::string_view prefix) = 0;
   /// A step may change only the slots that the group serves, and those that it imports.
   virtual bool serves(std::uint16_t slot) const = 0;
   /// Returns the level of the group's log. A step must store nothing that a later level has added.

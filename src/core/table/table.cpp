@@ -77,6 +77,18 @@ void Table::put(std::string_view key, std::optional<std::string_view> value) {
   }
 }
 
+void Table::erase_range(std::string_view prefix) {
+  base::check(is_key(prefix), "a range lies within one space and slot");
+  const std::size_t first = entries_.lower_bound(prefix);
+  std::size_t end = first;
+  scan(prefix, {}, [&](Entry entry) {
+    account(entry, false);
+    ++end;
+    return true;
+  });
+  entries_.erase(first, end);
+}
+
 void Table::merge(std::string_view page) {
   scan_page(page, [this](Entry entry) {
     put(entry.key, entry.value);

@@ -54,9 +54,12 @@ class Table {
   void scan(std::string_view prefix, std::string_view from, const Visitor& visitor) const;
   const Usage& usage(Space space) const { return usage_.at(space); }
   std::size_t bytes() const { return entries_.bytes(); }
+  const Sequence& entries() const { return entries_; }
 
   /// A value of nullopt erases the key.
   void put(std::string_view key, std::optional<std::string_view> value);
+  /// Erases all keys that begin with `prefix`, which is itself a valid key.
+  void erase_range(std::string_view prefix);
   /// Puts the entries of a page. Throws std::runtime_error if it is malformed.
   void merge(std::string_view page);
   void drop(agent::SlotRange slots);

@@ -34,6 +34,14 @@ bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item
          one.entity == other.entity && one.sender == other.sender;
 }
 
+ApplicationState::Item ApplicationState::Item::of(EntityId entity, StoredState state) {
+  return {.entity = std::move(entity),
+          .json = std::move(state.json),
+          .version = state.version,
+          .revision = state.revision,
+          .tables = std::move(state.tables)};
+}
+
 ApplicationState::ApplicationState(std::vector<Item> items) {
   for (Item& each : items) add(std::move(each));
 }
@@ -100,9 +108,11 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
   add_effects(observation);
   if (outcome.deletes) return remove_entity(event.entity);
   const Item* const before = state_of(event.entity);
-  if (before && before->json == outcome.state && before->version == version) return;
+  const StoredState old = before ? before->stored_state() : StoredState{};
+  StoredState after = state_after(old, outcome, version);
+  if (before && old == after) return;
   if (before) remove(*before);
-  add({.entity = event.entity, .json = outcome.state, .version = version});
+  add(Item::of(event.entity, std::move(after)));
 }
 
 void ApplicationState::apply(std::span<const OutsideCall> calls) {

@@ -46,7 +46,9 @@ class ApplicationState {
     std::optional<Continuation> otherwise{};
     std::string reply{};  ///< to a call, as text_of() writes it
     std::string idempotency_key{};
-    std::uint32_t version = 0;  ///< of an entity's state
+    std::uint32_t version = 0;   ///< of an entity's state
+    std::uint64_t revision = 0;  ///< stands for `tables`; see StoredState
+    Tables tables{};
     /// This is the value of a counter, or the attempts that a task has made against fakes.
     std::uint32_t count = 0;
     /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
@@ -59,10 +61,12 @@ class ApplicationState {
     mutable std::uint32_t number = 0;
     mutable std::string move_name{};
 
+    static Item of(EntityId entity, StoredState state);
+    StoredState stored_state() const { return {version, json, revision, tables}; }
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
-                      self.otherwise, self.reply, self.idempotency_key, self.version, self.count,
-                      self.ordinal);
+                      self.otherwise, self.reply, self.idempotency_key, self.version, self.revision,
+                      self.count, self.ordinal);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;

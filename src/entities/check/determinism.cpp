@@ -49,6 +49,7 @@ std::string difference_of(const Outcome& first, const Outcome& second) {
   if (first.end != Outcome::End::Returned) return {};
   if (first.deletes != second.deletes || first.state != second.state)
     return both("the state", first.state, second.state);
+  if (first.table_changes != second.table_changes) return "different changes to tables";
   if (first.sends != second.sends) return "different sends";
   if (first.timers != second.timers) return "different timers";
   if (first.cancellations != second.cancellations) return "different cancellations of tasks";

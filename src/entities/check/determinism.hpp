@@ -17,12 +17,13 @@ namespace ovid::entities {
 /// Passes a handler's questions on to an environment that it borrows, and records the answers.
 class RecordingEnvironment final : public Environment {
  public:
-  explicit RecordingEnvironment(Environment& real) : real_(&real) {}
+  explicit RecordingEnvironment(Environment& real) : real_(&real), level_(real.level()) {}
 
   base::Duration now() override;
   base::Duration unix_time() override;
   agent::StepTime peek_time() override;
   std::uint32_t choose(std::uint32_t count) override;
+  agent::Level level() override { return level_; }
 
   /// Gives the next run the recorded choices, and arbitrary further ones.
   void rewind() { next_ = 0; }
@@ -36,6 +37,7 @@ class RecordingEnvironment final : public Environment {
 
  private:
   Environment* real_;  // null once it is detached
+  agent::Level level_;
   agent::StepTime time_{};
   bool has_used_time_ = false;
   std::vector<std::uint32_t> choices_;

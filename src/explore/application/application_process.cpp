@@ -120,10 +120,10 @@ cluster::Step ApplicationProcess::upgrade(agent::StepTime time, cluster::Chooser
   while (!state_.items(ItemKind::LateAttempt).empty())
     state_.remove(*state_.items(ItemKind::LateAttempt).front());
   for (const auto& each : state_.items(ItemKind::Entity))
-    if (const std::string error =
-            turn.has_failed()
-                ? ""
-                : code().application()->decoding_error(each->entity, {each->version, each->json});
+    if (const std::string error = turn.has_failed()
+                                      ? ""
+                                      : decoding_error_in_parts(*code().application(), each->entity,
+                                                                each->stored_state());
         !error.empty())
       turn.fail(fmt::format("the new code cannot read the state of {}: {}",
                             names().entity_text(each->entity), error));

@@ -148,8 +148,7 @@ entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
 
 entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item* state,
                                        entities::Environment& environment) {
-  const entities::StoredState stored =
-      state ? entities::StoredState{state->version, state->json} : entities::StoredState{};
+  const entities::StoredState stored = state ? state->stored_state() : entities::StoredState{};
   entities::RecordingEnvironment recorded(environment);
   const auto run_once = [&] {
     return entities::run_handler(*application_, event, state ? &stored : nullptr, recorded);

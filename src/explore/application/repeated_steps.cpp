@@ -21,6 +21,7 @@ constexpr std::uint64_t kRepeatedStepsOfShape = 8;
 constexpr std::uint64_t kLateRepetitionOdds = 4;
 constexpr std::uint64_t kSampledStepsOfShape = 2;
 constexpr std::size_t kShapeSizes = 8;
+constexpr std::size_t kHashedEntriesMax = 256;
 constexpr std::size_t kOutcomesBytesMax = std::size_t{32} << 20;
 /// A worker may read a coarse clock, which lags by a tick of the kernel.
 constexpr std::chrono::milliseconds kClockLagMax{20};
@@ -35,7 +36,7 @@ std::string step_shape(const entities::Event& event, std::string_view state,
   const std::size_t input = commas_in(event.arguments) + commas_in(state);
   const std::size_t output = commas_in(outcome.state) + commas_in(outcome.text) +
                              outcome.sends.size() + outcome.timers.size() + outcome.tasks.size() +
-                             outcome.cancellations.size();
+                             outcome.cancellations.size() + outcome.table_changes.size();
   return fmt::format("{} {} {} {} {}", event.entity.type, event.method,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }
@@ -75,8 +76,14 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     outcomes_.clear();
     outcomes_bytes_ = 0;
   }
-  std::string inputs = cluster::encode(event);
-  if (state) inputs += fmt::format("{} {}", state->version, state->json);
+  std::string inputs = fmt::format("{} {}", environment.level(), cluster::encode(event));
+  if (state) {
+    // The runs of a simulation reuse revisions, so only the entries identify the tables. Hashing
+    // large ones would take too long, so a step with those counts as new.
+    const bool is_small = state->tables.count({}) <= kHashedEntriesMax;
+    inputs += fmt::format("{} {} {}", state->version,
+                          is_small ? state->tables.digest({}) : outcomes_.size() + 1, state->json);
+  }
   // A report runs its failing step many times, and a handler that hangs takes 10 s each time.
   if (const auto known = outcomes_.find(inputs);
       known != outcomes_.end() && known->second.end == End::Failed)

@@ -24,6 +24,7 @@
 #include "entities/decorator.hpp"
 #include "entities/json_parts.hpp"
 #include "entities/signature.hpp"
+#include "entities/table_messages.hpp"
 #include "explore/application/application_checks.hpp"
 #include "explore/application/repeated_steps.hpp"
 #include "workers/worker_application.hpp"
@@ -98,6 +99,24 @@ std::string loosely_bound(const entities::Schema& schema, const entities::Event&
   }
   return fmt::format("[{}]", fmt::join(values, ","));
 }
+
+/// Answers a check's reads of the tables of any entity. It borrows the state.
+class WorldReader {
+ public:
+  explicit WorldReader(const entities::ApplicationState& state) : state_(&state) {}
+
+  nlohmann::json operator()(const nlohmann::json& read) {
+    const entities::EntityId entity{reply_field<std::string>(read, "entity_type"),
+                                    reply_field<std::string>(read, "entity_key")};
+    const auto* const item = state_->state_of(entity);
+    const auto own = readers_.try_emplace(entity, item ? item->tables : entities::Tables(), false);
+    return own.first->second(read);
+  }
+
+ private:
+  const entities::ApplicationState* state_;
+  std::map<entities::EntityId, entities::TableReader> readers_;
+};
 
 /// Boxes run the handlers of the WorkerApplication itself, so only tests come through here.
 class CheckedWorker final : public entities::Decorator, public ApplicationChecks {
@@ -218,7 +237,8 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
         if (is_shown(check, *item)) items.push_back(json_of(*item));
     }
     const nlohmann::json reply =
-        code_->ask({{"type", "check"}, {"check", check}, {"world", std::move(world)}});
+        code_->ask({{"type", "check"}, {"check", check}, {"world", std::move(world)}},
+                   workers::WorkerApplication::Child::First, WorldReader(state));
     std::vector<entities::Reading> readings = readings_in(reply);
     const std::size_t known = read_[check].size();
     read_[check].insert(readings.begin(), readings.end());

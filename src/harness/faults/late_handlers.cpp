@@ -149,7 +149,7 @@ class SimulatedProcess final : public workers::Process {
   };
 
   Fate run_first() {
-    const auto& [event, stored, time] = requests_.front().first;
+    const auto& [event, stored, time, level] = requests_.front().first;
     DetachedEnvironment environment(time, faults_.random);
     Fate fate{Fate::Kind::Succeeds, faults_.now()};
     fate.finished.outcome =

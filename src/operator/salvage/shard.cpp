@@ -287,7 +287,7 @@ class ShardBuilder {
     if (applier.machine().is_keyed() && task_.grid.is_damaged) {
       done.shard = resume_table(task_, applier, left);
       return "their changes are lost: an entity may be out of date, and a timer or the result of a "
-             "task may be missing or come twice";
+             "task may be missing or come twice; a table may lack entries, or have removed ones";
     }
     auto resumed = resumes_ ? resume_at_checkpoint(task_, applier, left) : std::nullopt;
     done.has_resumed = resumed.has_value();

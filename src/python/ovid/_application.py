@@ -39,6 +39,7 @@ class Outcome(NamedTuple):
     tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
     cancellations: Sequence[tuple[str, str]] = ()  # the name and the arguments
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
+    table_changes: str = ""  # as JSON
 
 
 def _utf8(text: str) -> bytes:
@@ -134,7 +135,8 @@ class Application:
             raise InvalidCall(f"{self.path} has no entity class that is stored as {type_name}")
         return self.types[type_name].decode(Step(key), state, self._old(version))
 
-    def decoding_error(self, type_name: str, key: str, state: str, version: int) -> str:
+    def decoding_error(self, type_name: str, key: str, state: str, version: int,
+                       read: object = None) -> str:
         try:
             self.entity(type_name, key, state, version)
         except BaseException as error:
@@ -156,7 +158,7 @@ class Application:
         return ""
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
-               version: int, environment: Environment) -> Outcome:
+               version: int, environment: Environment, read: object = None) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ._application import Application
 
 # The type, key, method, JSON, version, the sender's type and key, and the reply; see items_of().
-_Item = tuple[str, str, str, bytes, int, str, str, bytes]
+_Item = tuple[str, str, str, bytes, int, str, str, bytes, Any]
 # It takes a kind, a stored type or "", and for calls a stored method and whether they were refused.
 # It returns at least those items, or None if a search has left them out and will start again.
 Reader = Callable[[ItemKind, str, str, bool | None], list[_Item] | None]
@@ -60,7 +60,7 @@ class NoCalls(list[Any]):
 
 def _call(application: "Application", item: _Item) -> Invocation:
     """A call that the code before an upgrade has recorded is history, and need not fit any more."""
-    type_name, key, name, text, _, _, _, reply = item
+    type_name, key, name, text, _, _, _, reply, _ = item
     owner = application.types[type_name]
     signature = owner.handlers[name].signature
     try:
@@ -79,7 +79,7 @@ def _call(application: "Application", item: _Item) -> Invocation:
 
 
 def _pending(application: "Application", kind: ItemKind, item: _Item) -> Invocation:
-    type_name, key, name, text, _, sender_type, sender_key, _ = item
+    type_name, key, name, text, _, sender_type, sender_key, _, _ = item
     try:
         if not (owner := application.types.get(type_name)):
             raise InvalidCall(f"it has no entity class that is stored as {type_name}")

@@ -71,7 +71,7 @@ class HandlerWorker:
             request["arguments"].encode(errors="surrogateescape"), request["state"],
             request["state_version"], self._ask)
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log, _ = outcome
         if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
@@ -90,6 +90,8 @@ class HandlerWorker:
     def _ask(self, question: Question, count: int) -> int:
         if question == Question.CHOOSE:
             return self._choose(count)
+        if question == Question.LEVEL:
+            return int(self._request.get("level", 4))
         self._used_time = True
         seconds: float = self._request["now" if question == Question.NOW else "unix_time"]
         return round(seconds * 1e9)

@@ -42,11 +42,11 @@ HandlerWorker::RunId HandlerWorker::start(entities::HandlerInput input, base::Du
   Run& run = runs_.emplace_hint(runs_.end(), ++last_id_, Run{std::move(input), deadline})->second;
   run.ended = parts_.now();
   if (std::string why = parts_.bind ? parts_.bind(run.input.event) : ""; !why.empty())
-    run.progress = Finished{{entities::Outcome::End::Invalid, std::move(why)}};
+    run.end(Finished{{entities::Outcome::End::Invalid, std::move(why)}});
   else if (is_unavailable())
-    run.progress = entities::Unavailable{parts_.explain_obstacle(restarts())};
+    run.end(entities::Unavailable{parts_.explain_obstacle(restarts())});
   else if (auto refused = refusal(run))
-    run.progress = *std::move(refused);
+    run.end(*std::move(refused));
   else
     queue_.add(last_id_, deadline);
   return last_id_;
@@ -60,7 +60,7 @@ void HandlerWorker::send(RunId id, Process& process) {
         std::min<base::Duration>(queue_.answered(id, run.ended), 4 * kHandlerWaitMax);
     mean_run_time_ += (took - mean_run_time_) / kMeanRunTimeWeight;
     if (!breakers_.empty()) breakers_.erase({run.input.event.entity, run.input.event.method});
-    run.progress = std::move(finished);
+    run.end(std::move(finished));
     if (run.is_abandoned) runs_.erase(id);
   });
 }
@@ -70,16 +70,16 @@ void HandlerWorker::fail(RunId id, const RequestQueue::Failure& failure) {
   run.ended = parts_.now();
   switch (failure.kind) {
     case RequestQueue::Failure::Kind::Timeout:
-      run.progress = failed_run(
-          fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime));
+      run.end(failed_run(
+          fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime)));
       open_breaker(run);
       if (parts_.on_timeout) parts_.on_timeout(run.input.event, failure.text);
       break;
     case RequestQueue::Failure::Kind::Deaths:
-      run.progress = failed_run(failure.text);
+      run.end(failed_run(failure.text));
       break;
     case RequestQueue::Failure::Kind::Obstacle:
-      run.progress = entities::Unavailable{parts_.explain_obstacle(restarts())};
+      run.end(entities::Unavailable{parts_.explain_obstacle(restarts())});
       break;
   }
   std::erase_if(runs_, [this](const auto& each) {
@@ -98,7 +98,7 @@ void HandlerWorker::open_breaker(const Run& hung) {
   for (auto& [id, run] : runs_)
     if (auto refused = is_running(id) ? refusal(run) : std::nullopt) {
       queue_.withdraw(id);
-      run.progress = *std::move(refused);
+      run.end(*std::move(refused));
       run.ended = now;
     }
 }

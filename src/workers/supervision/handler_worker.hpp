@@ -59,6 +59,11 @@ class HandlerWorker : public entities::HandlerRunner {
     Progress progress = entities::Pending{};
     base::Time ended{};         // once it is not Pending
     bool is_abandoned = false;  // Then it stays only until it ends, because a hang still counts.
+
+    void end(Progress result) {
+      progress = std::move(result);
+      input.state.reset();  // Its copy of the tables would keep old pages in memory.
+    }
   };
   struct Breaker {
     base::Duration period{};

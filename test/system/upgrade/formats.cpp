@@ -153,7 +153,7 @@ void print_records() {
   schema.each<entities::Space, entities::PartitionHeader, entities::StoredState,
               entities::StoredTimer, entities::TaskProgress, entities::Parked,
               entities::RecordedReply, entities::ReplyGeneration, entities::Page,
-              entities::Observation>("application");
+              entities::Observation, entities::StoredEntry>("application");
 }
 
 /// The layers below the records, which have encodings of their own.

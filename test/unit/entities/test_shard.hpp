@@ -108,7 +108,14 @@ class TestShard final : public agent::AsValues, public table::Access {
   const table::Table& table() const override { return stored; }
   void put(std::string_view key, std::optional<std::string_view> value) override {
     written_bytes += key.size() + value.value_or("").size();
-    puts_.emplace_back(key, value);
+    writes_.emplace_back(
+        [this, own_key = std::string(key), own_value = std::optional<std::string>(value)] {
+          stored.put(own_key, own_value);
+        });
+  }
+  void erase_range(std::string_view prefix) override {
+    written_bytes += prefix.size();
+    writes_.emplace_back([this, own = std::string(prefix)] { stored.erase_range(own); });
   }
   bool serves(std::uint16_t slot) const override {
     return cluster::covers(served, {slot, static_cast<std::uint16_t>(slot + 1)});
@@ -123,7 +130,7 @@ class TestShard final : public agent::AsValues, public table::Access {
     return {std::chrono::hours(1000) + elapsed, elapsed};
   }
   void discard_effects() override {
-    puts_.clear();
+    writes_.clear();
     wakes_at = earlier_wake_;
   }
   void postpone() override {
@@ -148,14 +155,14 @@ class TestShard final : public agent::AsValues, public table::Access {
   void run(const std::function<void()>& step) {
     earlier_wake_ = wakes_at;
     step();
-    for (const auto& [key, value] : std::exchange(puts_, {})) stored.put(key, value);
+    for (const auto& write : std::exchange(writes_, {})) write();
   }
   void done(agent::Effect effect) override {
     if (const auto* send = std::get_if<agent::Send>(&effect)) reply_ = send->contents;
     if (const auto* timer = std::get_if<agent::SetTimer>(&effect)) wakes_at = elapsed + timer->min;
   }
 
-  std::vector<std::pair<std::string, std::optional<std::string>>> puts_;
+  std::vector<std::function<void()>> writes_;
   std::optional<base::Duration> earlier_wake_;  // `wakes_at` before the current step
   std::string reply_;
   std::uint64_t starts_ = 0;
