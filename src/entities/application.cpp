@@ -52,7 +52,12 @@ class EffectLimits {
                          base::shown(send.to.type)));
     if (const std::string why = key_objection(send.to.key); !why.empty())
       reject(fmt::format("cannot send to {}.{}: {}", send.to.type, send.method, why));
-    add("the message to", send.method, send.arguments);
+    if (!send.context.empty() && !(send.context.starts_with('[') && send.context.ends_with(']')))
+      reject(fmt::format("the context of the call of {} is not a JSON array", send.method));
+    if (send.method == kReplyMethod && send.arguments.size() > kJsonBytesMax)
+      reject(oversized("the result for the workflow", send.arguments.size(), kJsonBytesMax));
+    add("the message to", send.method,
+        send.context.empty() ? send.arguments : send.arguments + send.context);
   }
   void add(const TimerChange& timer) {
     if (timer.delay > kDelayMax)
@@ -103,12 +108,46 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
 
 /// Words the reply to a client's unfit arguments, so that it is the same in every language.
 std::string objection_to_arguments(const Event& event, const Schema& schema) {
-  const Schema::Type* type = schema.stored_type(event.entity.type);
-  const Schema::Method* method =
-      type ? item_with(type->methods, &Schema::Method::stored_name, event.method) : nullptr;
+  const Schema::Method* method = schema.stored_method(event.entity.type, event.method);
   if (!method || method->parameters.empty()) return {};
   std::string arguments = event.arguments;
-  return Signature(*type, *method).bind(arguments);
+  return Signature(*schema.stored_type(event.entity.type), *method).bind(arguments);
+}
+
+/// Returns a JSON array with this first item, followed by those of the context.
+std::string with_context(const std::string& first, const std::string& context) {
+  return "[" + first + (context == "[]" ? "]" : "," + context.substr(1));
+}
+
+/// Returns the first argument of kReplyMethod.
+std::string reply_of(const TaskResult& end) {
+  const bool has_returned = end.end == TaskResult::End::Returned;
+  return fmt::format(R"({{"{}":{}}})",
+                     has_returned       ? "result"
+                     : end.has_given_up ? "gave_up"
+                                        : "refusal",
+                     end.text);
+}
+
+/// Adds the reply to a workflow's call. A failure has none, because its event is parked.
+Outcome with_reply(Outcome outcome, const Event& event, const Schema& schema) {
+  using End = Outcome::End;
+  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  if (!method) return outcome;
+  const bool is_query = method->access == Schema::Access::Query;
+  TaskResult end{TaskResult::End::Returned, outcome.text};
+  if (outcome.end == End::Refused || (outcome.end == End::NotYet && is_query)) {
+    const bool has_no_reason = outcome.end == End::NotYet && outcome.text.empty();
+    end = refusal(has_no_reason ? "not yet" : base::truncated(outcome.text, kReasonBytesMax));
+    outcome = {.text = end.text, .log = std::move(outcome.log), .keeps_state = true};
+  } else if (outcome.end != End::Returned || method->starts_workflow) {
+    return outcome;
+  } else if (is_query) {
+    outcome = {.log = std::move(outcome.log), .keeps_state = true};
+  }
+  outcome.sends.push_back(
+      {event.reply_to->entity, kReplyMethod, with_context(reply_of(end), event.reply_to->context)});
+  return outcome;
 }
 
 }  // namespace
@@ -141,6 +180,11 @@ const Schema::Type* Schema::stored_type(std::string_view stored) const {
   return item_with(types, &Type::stored_name, stored);
 }
 
+const Schema::Method* Schema::stored_method(std::string_view type, std::string_view method) const {
+  const Type* known = stored_type(type);
+  return known ? item_with(known->methods, &Method::stored_name, method) : nullptr;
+}
+
 const Schema::Task* Schema::stored_task(std::string_view stored) const {
   return item_with(tasks, &Task::stored_name, stored);
 }
@@ -151,14 +195,19 @@ EntityId Schema::shown(EntityId entity) const {
 }
 
 std::string Schema::shown_method(std::string_view type, std::string_view method) const {
-  const Type* known = stored_type(type);
-  const Method* found = known ? item_with(known->methods, &Method::stored_name, method) : nullptr;
+  const Method* found = stored_method(type, method);
   return found ? found->name : std::string(method);
 }
 
 std::string Schema::shown_task(std::string_view task) const {
   const Task* found = stored_task(task);
   return found ? found->name : std::string(task);
+}
+
+Event Send::event(const EntityId& sender) const {
+  Event sent{Event::Cause::Send, to, method, arguments};
+  if (!context.empty()) sent.reply_to = {sender, context};
+  return sent;
 }
 
 agent::Level Environment::level() {
@@ -177,6 +226,9 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
 }
 
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema) {
+  if (event.reply_to && !outcome.is_replied)
+    outcome = with_reply(std::move(outcome), event, schema);
+  outcome.is_replied = event.reply_to.has_value();
   if (outcome.end == Outcome::End::Returned) {
     for (TimerChange& timer : outcome.timers)
       if (timer.delay) timer.delay = std::max(*timer.delay, base::Duration());
@@ -260,10 +312,12 @@ TaskResult refusal(std::string_view reason) {
 }
 
 TaskResult giving_up(std::uint32_t failures, std::string_view error) {
-  if (failures == 0)
-    return refusal(fmt::format("gave up at its deadline{}{}", error.empty() ? "" : ": ", error));
-  return refusal(fmt::format("gave up after {} failed attempt{}: {}", failures,
-                             failures == 1 ? "" : "s", error));
+  TaskResult result = refusal(
+      failures == 0 ? fmt::format("gave up at its deadline{}{}", error.empty() ? "" : ": ", error)
+                    : fmt::format("gave up after {} failed attempt{}: {}", failures,
+                                  failures == 1 ? "" : "s", error));
+  result.has_given_up = true;
+  return result;
 }
 
 std::optional<Event> event_after(const EntityId& entity, const Task& task,
@@ -271,8 +325,9 @@ std::optional<Event> event_after(const EntityId& entity, const Task& task,
   base::check(result.ends_task(), "a failed attempt does not end its task");
   const auto& next = result.end == TaskResult::End::Returned ? task.then : task.otherwise;
   if (!next) return std::nullopt;
-  const std::string rest = next->context == "[]" ? "]" : "," + next->context.substr(1);
-  return Event{Event::Cause::Result, entity, next->method, "[" + result.text + rest};
+  return Event{
+      Event::Cause::Result, entity, next->method,
+      with_context(next->method == kReplyMethod ? reply_of(result) : result.text, next->context)};
 }
 
 }  // namespace ovid::entities

@@ -40,6 +40,14 @@ inline constexpr std::size_t kTableChangeOverheadBytes = 16;
 inline constexpr std::size_t kLargeStateBytes = std::size_t{64} << 10;
 inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
 
+inline constexpr agent::Level kWorkflowLevel = 5;
+/// The names of a workflow's hidden handlers begin with this, which no author's method can.
+inline constexpr char kHiddenMark = '#';
+/// This hidden handler gets the outcome of each task and call that a workflow has started.
+inline constexpr const char* kReplyMethod = "#reply";
+/// This one deletes a workflow after its retention time. Tests do not wait for its timer.
+inline constexpr const char* kForgetMethod = "#forget";
+
 struct EntityId {
   std::string type;
   std::string key;
@@ -65,12 +73,15 @@ struct Schema {
     std::string parameters{};
     std::string result{};
     std::string description{};  ///< from the code's documentation, if it has any
+    /// The workflow itself replies to a call of this method, when it ends.
+    bool starts_workflow = false;
   };
   struct Type {
     std::string name;
     std::string stored_name;
     std::vector<Method> methods{};
     std::string description{};
+    bool is_workflow = false;
 
     const Method* method_named(std::string_view wanted) const;
   };
@@ -91,6 +102,7 @@ struct Schema {
 
   const Type* type_named(std::string_view wanted) const;
   const Type* stored_type(std::string_view stored) const;
+  const Method* stored_method(std::string_view type, std::string_view method) const;
   const Task* stored_task(std::string_view stored) const;
   /// These translate stored names for people, and return unknown ones as they are.
   EntityId shown(EntityId entity) const;
@@ -103,6 +115,14 @@ struct Schema {
   std::vector<double> constants{};
 };
 
+/// What an open workflow waits for. Only operators see it.
+struct Wait {
+  std::string text;
+  base::Duration unix_time{};  ///< of the step that has begun to wait
+
+  static auto fields(auto& self) { return std::tie(self.text, self.unix_time); }
+};
+
 struct StoredState {
   std::uint32_t version = 0;  ///< of the code that has written it
   std::string json{};
@@ -110,12 +130,22 @@ struct StoredState {
   /// 0. A host takes it from the partition's sequence, and state_after() from a hash.
   std::uint64_t revision = 0;
   Tables tables{};  ///< Their entries are records of their own.
+  std::optional<Wait> wait{};
 
   static auto fields(auto& self) { return std::tie(self.version, self.json); }
-  static auto added(auto& self) { return std::tie(self.revision); }
+  static auto added(auto& self) { return std::tie(self.revision, self.wait); }
   bool operator==(const StoredState& other) const {
     return revision == other.revision && fields(*this) == fields(other);
   }
+};
+
+/// The workflow that awaits the outcome of a send, which is then a *call*.
+struct ReplyAddress {
+  EntityId entity;
+  std::string context;  ///< a JSON array, whose items follow the outcome as arguments
+
+  static auto fields(auto& self) { return std::tie(self.entity, self.context); }
+  auto operator<=>(const ReplyAddress&) const = default;
 };
 
 /// A request to run one handler.
@@ -126,12 +156,14 @@ struct Event {
   std::string method{};
   /// A JSON array. A call or a query may instead have an object, with the arguments by name.
   std::string arguments{};
+  std::optional<ReplyAddress> reply_to{};
 
   /// Returns whether a client waits for the reply.
   bool has_caller() const { return cause == Cause::Call || cause == Cause::Query; }
   static auto fields(auto& self) {
     return std::tie(self.cause, self.entity, self.method, self.arguments);
   }
+  static auto added(auto& self) { return std::tie(self.reply_to); }
   auto operator<=>(const Event&) const = default;
 };
 
@@ -139,8 +171,12 @@ struct Send {
   EntityId to;
   std::string method;
   std::string arguments;
+  std::string context{};  ///< If this is not empty, it is that of the sender's ReplyAddress.
 
+  /// Returns the event at the receiver.
+  Event event(const EntityId& sender) const;
   static auto fields(auto& self) { return std::tie(self.to, self.method, self.arguments); }
+  static auto added(auto& self) { return std::tie(self.context); }
   auto operator<=>(const Send&) const = default;
 };
 
@@ -223,6 +259,12 @@ struct Outcome {
   /// These apply to the tasks of earlier steps, and so before `tasks` start.
   std::vector<TaskCancellation> cancellations{};
   std::vector<TableChange> table_changes{};  ///< in order
+  /// A workflow has come to this await, which is a text for people; or to its end, if it is empty.
+  std::optional<std::string> awaited{};
+  /// The step only answers a workflow's call of a query, or passes on a refusal, which `text` then
+  /// has. It neither creates its entity nor stores its state again.
+  bool keeps_state = false;
+  bool is_replied = false;  ///< checked_outcome() has dealt with the event's `reply_to`.
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
@@ -230,7 +272,9 @@ struct Outcome {
     return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
                     self.tasks, self.log);
   }
-  static auto added(auto& self) { return std::tie(self.cancellations, self.table_changes); }
+  static auto added(auto& self) {
+    return std::tie(self.cancellations, self.table_changes, self.awaited, self.keeps_state);
+  }
   bool operator==(const Outcome&) const = default;
 };
 
@@ -273,13 +317,14 @@ struct TaskResult {
   End end = End::Returned;
   std::string text{};  ///< the result, or the reason of a refusal, as JSON; or else the error
   std::optional<base::Duration> retry_after{};  ///< replaces the back-off before the next attempt
+  bool has_given_up = false;  ///< The refusal is Ovid's, and the work may have happened.
 
   /// Returns whether `text` is the argument of a continuation.
   bool ends_task() const { return end == End::Returned || end == End::Refused; }
   /// Returns whether the task has done its work, and so must not be repeated.
   bool is_final() const { return ends_task() || end == End::Unstorable; }
   static auto fields(auto& self) { return std::tie(self.end, self.text); }
-  static auto added(auto& self) { return std::tie(self.retry_after); }
+  static auto added(auto& self) { return std::tie(self.retry_after, self.has_given_up); }
   auto operator<=>(const TaskResult&) const = default;
 };
 
@@ -344,7 +389,8 @@ class Application {
 /// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.
 Outcome run_handler(Application& application, const Event& event, const StoredState* state,
                     Environment& environment);
-/// Applies the limits to the outcome of a handler, as run_handler() does.
+/// Applies the limits to the outcome of a handler, and adds the reply to a workflow's call, as
+/// run_handler() does.
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
 
 /// Continues a sentence about an entity whose state is larger than kLargeStateBytes.

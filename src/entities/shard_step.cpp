@@ -16,6 +16,7 @@ namespace {
 constexpr int kHandlersPerStepMax = 128;
 constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLogLineBytesMax = 16384;
+constexpr std::size_t kWaitBytesMax = 400;
 
 std::string error_of(const Outcome& failure) {
   return failure.end == Outcome::End::Refused ? "refused: " + failure.text : failure.text;
@@ -84,7 +85,10 @@ std::optional<StoredState> ShardStep::state_of(const EntityId& entity) const {
 }
 
 const char* ShardStep::later_feature(const Outcome& outcome) const {
+  static_assert(kWorkflowLevel == kTablesLevel);
   if (access.level() >= kTablesLevel) return nullptr;
+  const auto is_call = [](const Send& send) { return !send.context.empty(); };
+  if (outcome.awaited || std::ranges::any_of(outcome.sends, is_call)) return "workflows";
   return outcome.table_changes.empty() ? nullptr : "tables";
 }
 
@@ -139,7 +143,7 @@ std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
     return first;
   }
   for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
-  write_state(entity, outcome);
+  if (!outcome.keeps_state) write_state(entity, outcome);
   return first;
 }
 
@@ -150,10 +154,15 @@ void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
   for (const TableChange& change : outcome.table_changes) write_entry(entity, change);
   if (!outcome.table_changes.empty())
     state.revision = records.take_sequences(partition_of(entity.key), 1);
-  if (before == state) return;
+  if (!outcome.awaited && before) state.wait = before->wait;
+  if (outcome.awaited && !outcome.awaited->empty())
+    state.wait = Wait{base::truncated(*outcome.awaited, kWaitBytesMax), records.unix_time()};
+  if (before == state && !outcome.awaited) return;
   records.put(std::move(key), state);
   effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
-  if (state.json.size() > kLargeStateBytes && host.large_types.insert(entity.type).second)
+  // A workflow has no tables, and its library warns of a long journal.
+  if (state.json.size() > kLargeStateBytes && !state.wait &&
+      host.large_types.insert(entity.type).second)
     effects.write_log(base::Severity::Warning, text_of(host.application->schema().shown(entity)) +
                                                    " " + large_state_warning(state.json.size()));
 }
@@ -173,9 +182,8 @@ void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t
   std::string lane = lane_key(Space::Sent, own, partition_of(send.to.key));
   const std::uint64_t number = records.get<std::uint64_t>(lane).value_or(0) + 1;
   records.put(std::move(lane), number);
-  const Event event{Event::Cause::Send, send.to, send.method, send.arguments};
   records.put(outbox_key(own, sequence),
-              Outgoing{Message{event, from, sequence, number, host.version}});
+              Outgoing{Message{send.event(from), from, sequence, number, host.version}});
 }
 
 void ShardStep::write_task(const EntityId& entity, const Task& task, std::uint64_t sequence) {

@@ -17,8 +17,9 @@ namespace {
 
 constexpr std::size_t kEscapeBytesMax = 6;
 constexpr std::size_t kShortenedTextBytes = std::size_t{16} << 10;
-constexpr std::array<std::string_view, 8> kFieldsForPeople{
-    "error", "traceback", "refusal", "not_yet", "invalid", "unstorable", "postponed", "log"};
+constexpr std::array<std::string_view, 9> kFieldsForPeople{"error",     "traceback", "refusal",
+                                                           "not_yet",   "invalid",   "unstorable",
+                                                           "postponed", "log",       "awaited"};
 /// These stay in a reply that becomes an error.
 constexpr std::array<std::string_view, 3> kFieldsOfAnyReply{"id", "used_time", "choices"};
 constexpr std::array<std::string_view, 4> kFieldsOfEffects{"sends", "timers", "tasks",

@@ -137,6 +137,7 @@ void describe_methods(entities::Schema::Type& type, const nlohmann::json& method
     auto& method = type.methods.emplace_back(names.next<entities::Schema::Method>(each));
     const std::string label = type.name + "." + method.name;
     const std::string access = reply_text(each, "access");
+    method.starts_workflow = reply_field(each, "starts_workflow") == true;
     if (access == "internal") continue;
     if (access != "public" && access != "query")
       throw std::runtime_error(
@@ -181,7 +182,9 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
   for (const nlohmann::json& each : reply_field(reply, "sends"))
     outcome.sends.push_back({{reply_text(each, "entity_type"), reply_text(each, "entity_key")},
                              reply_text(each, "method"),
-                             arguments(each)});
+                             arguments(each),
+                             reply_json(each, "context", "", is_checked)});
+  if (!reply_field(reply, "awaited").is_null()) outcome.awaited = reply_text(reply, "awaited");
   for (const nlohmann::json& each : reply_field(reply, "timers")) {
     outcome.timers.push_back({reply_text(each, "method"), arguments(each)});
     if (const nlohmann::json& delay = reply_field(each, "delay"); !delay.is_null())
@@ -252,6 +255,7 @@ entities::Schema schema_in(const nlohmann::json& hello) {
   for (const nlohmann::json& each : reply_field(hello, "types")) {
     auto& type = schema.types.emplace_back(types.next<entities::Schema::Type>(each));
     type.description = reply_text(each, "description");
+    type.is_workflow = reply_field(each, "workflow") == true;
     describe_methods(type, reply_field(each, "methods"));
   }
   if (schema.types.empty()) throw std::runtime_error("it has no entity types");
@@ -279,6 +283,12 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
   append_quoted(to += R"(,"entity_key":)", event.entity.key);
   append_quoted(to += R"(,"method":)", event.method);
   append_quoted(to += R"(,"arguments":)", event.arguments);
+  if (event.reply_to) {
+    append_quoted(to += R"(,"reply_to":{"entity_type":)", event.reply_to->entity.type);
+    append_quoted(to += R"(,"entity_key":)", event.reply_to->entity.key);
+    append_quoted(to += R"(,"context":)", event.reply_to->context);
+    to += '}';
+  }
   to += R"(,"state":)";
   if (state)
     append_quoted(to, state->json);

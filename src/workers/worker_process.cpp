@@ -26,8 +26,8 @@ namespace {
 
 constexpr int kWorkerProtocol = 1;
 /// An earlier box ignores the fields of these, so a library uses only those that `hello` lists.
-constexpr std::array kWorkerFeatures{"cancel_tasks", "task_limits", "retry_after",
-                                     "unstorable_results", "tables"};
+constexpr std::array kWorkerFeatures{"cancel_tasks",       "task_limits", "retry_after",
+                                     "unstorable_results", "tables",      "workflows"};
 constexpr std::size_t kWorkerReplyBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 /// This limits what one turn of the box reads from each descriptor.

@@ -34,6 +34,11 @@ bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item
          one.entity == other.entity && one.sender == other.sender;
 }
 
+Event ApplicationState::Item::event() const {
+  if (kind == Kind::Timer) return {Event::Cause::Timer, entity, name, json};
+  return Send{entity, name, json, then ? then->context : ""}.event(sender);
+}
+
 ApplicationState::Item ApplicationState::Item::of(EntityId entity, StoredState state) {
   return {.entity = std::move(entity),
           .json = std::move(state.json),
@@ -106,6 +111,7 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
     });
   if (!has_run) return;
   add_effects(observation);
+  if (outcome.keeps_state) return;
   if (outcome.deletes) return remove_entity(event.entity);
   const Item* const before = state_of(event.entity);
   const StoredState old = before ? before->stored_state() : StoredState{};
@@ -131,12 +137,14 @@ void ApplicationState::add_effects(const Observation& handled) {
              sorted_json(each->json) == sorted_json(cancelled.arguments);
     });
   std::uint64_t sequence = handled.first_sequence;
-  for (const auto& [to, method, arguments] : handled.outcome.sends)
+  for (const auto& [to, method, arguments, context] : handled.outcome.sends)
     add({.kind = Kind::Message,
          .entity = to,
          .name = method,
          .json = arguments,
          .sender = own,
+         .then =
+             context.empty() ? std::nullopt : std::optional(Continuation{kReplyMethod, context}),
          .sequence = sequence++});
   for (const auto& [name, arguments, then, otherwise] : handled.outcome.tasks)
     add({.kind = Kind::Task,
@@ -148,7 +156,7 @@ void ApplicationState::add_effects(const Observation& handled) {
          .sequence = sequence++});
   for (const auto& [method, arguments, delay] : handled.outcome.timers) {
     remove_timer(own, method, arguments);
-    if (!delay) continue;
+    if (!delay || method == kForgetMethod) continue;
     add({.kind = Kind::Timer,
          .entity = own,
          .name = method,

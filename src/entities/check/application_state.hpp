@@ -41,7 +41,7 @@ class ApplicationState {
     std::string name{};  ///< of the method or the task
     std::string json{};  ///< the arguments, or the state of an entity
     EntityId sender{};   ///< of a message
-    /// A task loses both of these when its entity is deleted.
+    /// A task loses both of these when its entity is deleted. A workflow's call has the first.
     std::optional<Continuation> then{};
     std::optional<Continuation> otherwise{};
     std::string reply{};  ///< to a call, as text_of() writes it
@@ -62,6 +62,8 @@ class ApplicationState {
     mutable std::string move_name{};
 
     static Item of(EntityId entity, StoredState state);
+    /// Returns the event of a message or a timer.
+    Event event() const;
     StoredState stored_state() const { return {version, json, revision, tables}; }
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,

@@ -25,8 +25,9 @@ void note_end(Ends& ends, bool has_succeeded, const std::string& objection) {
 void HandlerCoverage::note(const Event& event, const Outcome& outcome) {
   using End = Outcome::End;
   if (outcome.end == End::Invalid) return;
-  note_end(handlers[event.entity.type + "." + event.method], outcome.end != End::Refused,
-           outcome.text);
+  const bool is_refused =
+      outcome.end == End::Refused || (outcome.keeps_state && !outcome.text.empty());
+  note_end(handlers[event.entity.type + "." + event.method], !is_refused, outcome.text);
 }
 
 void HandlerCoverage::note(const std::string& task, const TaskResult& result) {

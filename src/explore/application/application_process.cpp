@@ -189,11 +189,8 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
 }
 
 void ApplicationProcess::take(Turn& turn, const Item& item) {
-  using Cause = entities::Event::Cause;
   if (item.kind == ItemKind::Task || item.kind == ItemKind::LateAttempt) return attempt(turn, item);
-  const Cause cause = item.kind == ItemKind::Timer ? Cause::Timer : Cause::Send;
-  handle(turn,
-         {.message = {{cause, item.entity, item.name, item.json}, item.sender, item.sequence}});
+  handle(turn, {.message = {item.event(), item.sender, item.sequence}});
 }
 
 void ApplicationProcess::attempt(Turn& turn, const Item& task) {
