@@ -3,6 +3,10 @@
 Each public method is a command of the table, and returns the fields that a step can expect. For the
 entity, those are the end of its last handler, VIEW, `exists`, and the `delays` left to its timers.
 A sandbox also has the `entries` of its fake ledger.
+
+The commands that begin with `shelf` are for a second entity, which has tables. They return the
+stored entries of its table `words`. A worker also has the numbers of the step's `reads` and
+`writes`, and the names of the `tables` that have entries.
 """
 import contextlib
 import dataclasses
@@ -14,12 +18,16 @@ import subprocess
 from collections.abc import Sequence
 from typing import Any
 
+from stored_tables import Reads, Tables, changed
 from support import TIMEOUT
 from table import FAILURES, Fields
 
-FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results")
+FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results", "tables")
+LEVEL = 5
 VIEW = ("notes", "log", "sends", "timers", "tasks")
 ENTITY = {"entity_type": "Subject", "entity_key": "k"}
+SHELF = {"entity_type": "Shelf", "entity_key": "k"}
+MARKERS = dict.fromkeys(("words", "numbers", "pairs"), "<table>")
 ENDS = ("result", "refusal", "not_yet", "invalid", "error", "unstorable", "postponed")
 TEXT_CHARACTERS_MAX = 2**20
 
@@ -33,6 +41,7 @@ class Process:
         self._lines = self._socket.makefile("rb")
         self._last_id = 0
         self._replies: dict[int, Fields] = {}
+        self.reads: dict[int, Reads] = {}  # by the id of each request that may read tables
         with theirs:
             self._child = subprocess.Popen(["sh", "-c", 'exec "$@" 3<&0 <&-', "sh", *command],
                                            stdin=theirs, env=os.environ | environment)
@@ -48,6 +57,10 @@ class Process:
             assert line, "the process has exited"
             reply = json.loads(line.decode())
             assert reply["id"] not in self._replies, "a request has two replies"
+            if "table_read" in reply:
+                answer = self.reads[reply["id"]].answer(reply["table_read"])
+                self.send(type="entries", id=reply["id"], **answer)
+                continue
             self._replies[reply["id"]] = {k: v for k, v in reply.items() if v is not None}
         return self._replies.pop(request_id)
 
@@ -121,7 +134,18 @@ class Sandbox(contextlib.ExitStack):
 
     def given(self, *notes: str) -> Fields:
         """As a case's first command, gives the entity a state."""
-        return self._ask("new", notes=notes)
+        return self._ask("new", notes=notes, words={})
+
+    def shelf_given(self, *words: str) -> Fields:
+        """As a case's first command, gives the table `words` these keys and values."""
+        return self._ask("new", notes=[], words={key: [value] for key, value
+                                                 in zip(words[::2], words[1::2])})
+
+    def shelf(self, *words: str) -> Fields:
+        return self._ask("shelf_call", script=script(words))
+
+    def shelf_query(self, *words: str) -> Fields:
+        return self._ask("shelf_query", script=script(words))
 
     def call(self, *words: str) -> Fields:
         return self._ask("call", script=script(words))
@@ -172,6 +196,9 @@ class Worker(contextlib.ExitStack):
         self._sends: list[tuple[str, str]] = []
         self._timers: dict[tuple[str, str], float] = {}  # the deadlines
         self._tasks: list[OpenTask] = []
+        self._code_version = 1
+        self._shelf: Fields = {"state": None, "state_version": 0}
+        self._tables: Tables = {}
 
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
@@ -225,7 +252,7 @@ class Worker(contextlib.ExitStack):
         reply = self._checked(self._process("handlers").ask(
             type="handle", cause=cause, **ENTITY, method=method, arguments=arguments, choices=[],
             state=self._state, state_version=int(bool(self._state)), now=self._now,
-            unix_time=self._now))
+            unix_time=self._now, level=LEVEL))
         self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
         if reply.keys() & ENDS == {"result"}:
             if cause == "query":
@@ -244,6 +271,64 @@ class Worker(contextlib.ExitStack):
 
     def query(self, *words: str) -> Fields:
         return self.event("query", "peek", json.dumps([script(words)]))
+
+    def _ask_shelf(self, copies: int = 1, **request: Any) -> Fields:
+        """Sends all copies of a request before it answers a read."""
+        process = self._process("handlers")
+        sent = {process.send(**request, **SHELF, **self._shelf):
+                Reads(self._tables, self._code_version) for _ in range(copies)}
+        process.reads = sent
+        replies = [process.receive(each) | {"id": 0, "reads": sent[each].count} for each in sent]
+        assert replies == replies[:1] * copies
+        return replies[0]
+
+    def _shelf_event(self, cause: str, method: str, words: Sequence[str],
+                     copies: int = 1) -> Fields:
+        reply = self._checked(self._ask_shelf(
+            copies, type="handle", cause=cause, method=method, choices=[], now=0, unix_time=0,
+            arguments=json.dumps([script(words)]), level=LEVEL))
+        changes = reply.get("table_changes", [])
+        if reply.keys() & ENDS == {"result"}:
+            if cause == "query":
+                assert not changes, "a query has effects"
+            elif reply.get("deletes"):
+                self._shelf, self._tables = {"state": None, "state_version": 0}, {}
+            else:
+                assert json.loads(reply["state"]) == MARKERS
+                self._shelf = {"state": reply["state"], "state_version": self._code_version}
+                self._tables = changed(self._tables, changes, self._code_version)
+        return self._viewed(reply) | {
+            "writes": len(changes), "tables": sorted(filter(self._tables.get, self._tables)),
+            "words": [f"{key}={json.loads(value)[0]}"
+                      for key, (value, _) in sorted(self._tables.get("words", {}).items())]}
+
+    def shelf_given(self, *words: str) -> Fields:
+        self.shelf_state(json.dumps(MARKERS))
+        for key, value in zip(words[::2], words[1::2]):
+            self.shelf_entry(json.dumps(["words", key]), json.dumps([value]))
+        return self.shelf_query()
+
+    def shelf_state(self, state: str) -> Fields:
+        """Replaces the state, as code of version 1 has stored it."""
+        self._shelf = {"state": state, "state_version": 1}
+        return {}
+
+    def shelf_entry(self, table_and_key: str, value: str) -> Fields:
+        """Adds an entry, as code of version 1 has stored it."""
+        self._tables = changed(self._tables, [[*json.loads(table_and_key), value]], 1)
+        return {}
+
+    def shelf(self, *words: str) -> Fields:
+        return self._shelf_event("call", "act", words)
+
+    def shelf_query(self, *words: str) -> Fields:
+        return self._shelf_event("query", "peek", words)
+
+    def shelf_pipelined(self, *words: str) -> Fields:
+        return self._shelf_event("call", "act", words, copies=3)
+
+    def shelf_decode(self) -> Fields:
+        return self._ask_shelf(type="decode")
 
     def advance(self, seconds: str) -> Fields:
         """Stops at a handler that fails, whose event a box would park."""
@@ -291,11 +376,13 @@ class Worker(contextlib.ExitStack):
         """Starts a worker for the rest of the case.
 
         `features` is `-NAME` or `+NAME` for a change of FEATURES, or `none` as from Ovid 0.5.0.
-        With the variant `unlimited`, no task of the application has limits.
+        With the variant `unlimited`, no task of the application has limits, and it has no `Shelf`.
+        With the variant `later`, its `code_version` is 2.
         """
         listed = {} if features == "none" else {"features": sorted({*FEATURES} ^ {features[1:]})}
         process = self._own_processes[role] = Process(self._library.worker_command, VARIANT=variant)
         self.callback(process.close)
+        self._code_version = 2 if variant == "later" else 1
         return process.ask(type="hello", protocol=1, role=role, **listed)
 
     def _request(self, kind: str, name: str, arguments: str, task_id: str) -> int:

@@ -6,7 +6,7 @@ from typing import Any
 
 import ovid
 from ovid._application import Application
-from subject import TASKS, FakeLedger, Subject, post
+from subject import TASKS, FakeLedger, Shelf, Subject, post
 
 
 def describe() -> dict[str, Any]:
@@ -23,6 +23,10 @@ def obey(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> Any:
             return sandbox.call(Subject.act, script)
         case {"type": "query", "script": script}:
             return sandbox.call(Subject.peek, script)
+        case {"type": "shelf_call", "script": script}:
+            return shelf.call(Shelf.act, script)
+        case {"type": "shelf_query", "script": script}:
+            return shelf.call(Shelf.peek, script)
         case {"type": "advance", "seconds": seconds}:
             sandbox.advance(seconds)
         case {"type": "finish", "task": task, "text": text, "index": index}:
@@ -50,6 +54,7 @@ def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str
         end = {"error": f"{type(error).__name__}: {error}"}
     return end | {"notes": sandbox.state.notes, "log": sandbox.log, "exists": sandbox.exists,
                   "entries": sandbox.outside(FakeLedger).entries,
+                  "words": [f"{key}={value[0]}" for key, value in shelf.state.words.items()],
                   "delays": [delay for _, delay, _ in sandbox.timers],
                   "sends": [(key, label) for _, key, label in sandbox.sends],
                   "timers": [(method.__name__, label) for method, _, label in sandbox.timers],
@@ -61,5 +66,7 @@ with socket.socket(fileno=3).makefile("rw") as lines:
         if request["type"] == "new":
             fields = {"notes": request["notes"]} if request["notes"] else {}
             sandbox = ovid.Sandbox(Subject, "k", **fields)
+            shelf = ovid.Sandbox(Shelf, "k", **({"words": request["words"]} if request["words"]
+                                                else {}))
         reply = describe() if request["type"] == "describe" else outcome(sandbox, request)
         print(json.dumps({"id": request["id"], **reply}), file=lines, flush=True)

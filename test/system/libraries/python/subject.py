@@ -12,6 +12,7 @@ import ovid
 
 Script = list[list[str]]
 gate = threading.Semaphore(0)
+code_version = 2 if os.environ.get("VARIANT") == "later" else 1
 
 
 def limits(**given: object) -> Any:
@@ -159,6 +160,91 @@ TASKS: dict[str, Any] = {each.name: each for each in (charge, mail, hold, ship, 
 def argument(task: str, word: str) -> Any:
     """The argument of `pack` is a map, whose keys are inserted in the order of `a,b`."""
     return dict.fromkeys(word.split(","), 1) if task == "pack" else text(word)
+
+
+def table_key(table: str, word: str) -> Any:
+    """A key of `pairs` is `3,a`, and `3` is a bound or a prefix with only the first item."""
+    if table == "pairs":
+        number, *rest = word.split(",")
+        return int(number), *rest
+    return int(word) if table == "numbers" else text(word)
+
+
+def selection(table: str, words: list[str]) -> dict[str, Any]:
+    """Takes `start=KEY`, `before=KEY`, `prefix=KEY`, `limit=N` and `reverse`."""
+    return {name: True if name == "reverse" else int(value) if name == "limit"
+            else table_key(table, value)
+            for name, _, value in (word.partition("=") for word in words)}
+
+
+kept: list[ovid.Table[str, list[str]]] = []
+
+
+class Shelf(ovid.Entity):
+    """Each value is a list of one text. A script returns what each of its reads has seen."""
+
+    words: ovid.Table[str, list[str]]
+    numbers: ovid.Table[int, list[str]]
+    pairs: ovid.Table[tuple[int, str], list[str]]
+
+    @ovid.public
+    def act(self, script: Script) -> list[str]:
+        return [seen for action in script for seen in self._perform(action)]
+
+    @ovid.query
+    def peek(self, script: Script) -> list[str]:
+        return [seen for action in script for seen in self._perform(action)]
+
+    @staticmethod
+    def upgrade_state(state: dict[str, Any], version: int) -> None:
+        state.pop("dropped", None)
+        if "former" in state:
+            state["words"] = state.pop("former")
+
+    @staticmethod
+    def upgrade_entry(table: str, key: Any, value: Any, version: int) -> Any:
+        return [f"{value[0]}/{table}/{key}/{version}"]
+
+    def _perform(self, action: list[str]) -> list[str]:
+        match action:
+            case ["put", table, key, value]:
+                getattr(self, table)[table_key(table, key)] = [text(value)]
+            case ["edit", table, key, value]:  # changes the value in place
+                getattr(self, table)[table_key(table, key)][0] = value
+            case ["remove", table, key]:
+                getattr(self, table).pop(table_key(table, key), None)
+            case ["clear", table]:
+                getattr(self, table).clear()
+            case ["get", table, key]:
+                return [getattr(self, table).get(table_key(table, key), ["-"])[0]]
+            case ["list", table, *options]:
+                return [" ".join(
+                    f"{','.join(map(str, key)) if table == 'pairs' else key}={value[0]}"
+                    for key, value in getattr(self, table).items(**selection(table, options)))]
+            case ["count", table, *options]:
+                return [str(getattr(self, table).count(**selection(table, options)))]
+            case ["edit_all", value]:  # changes the values of a range in place
+                for _, each in self.words.items():
+                    each[0] = value
+            case ["fill", count]:
+                for number in range(int(count)):
+                    self.numbers[number] = ["x"]
+            case ["keep"]:
+                kept[:] = [self.words]
+            case ["use_kept"]:
+                kept[0]["late"] = ["x"]
+            case ["try", *attempted]:
+                with contextlib.suppress(Exception):
+                    self._perform(attempted)
+            case ["delete"]:
+                self.delete()
+            case _:
+                common(action)
+        return []
+
+
+if os.environ.get("VARIANT") == "unlimited":
+    del Shelf
 
 
 class Subject(ovid.Entity):
