@@ -25,6 +25,7 @@ from ._search import constraint, leads_to, sometimes
 from ._signature import InvalidCall
 from ._simulate import SimulationFailure, simulate
 from ._step import StepError
+from ._table import Table
 from ._task import Refused, RetryAfter, Task, TaskFunction, task
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                      invariant)
@@ -38,5 +39,5 @@ __all__ = [
     "Invocation", "invariant", "leads_to", "simulate", "Durable",
     "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
-    "Fake", "outside",
+    "Fake", "outside", "Table",
 ]

@@ -20,6 +20,7 @@ from ._native import Access, End, Question
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
 from ._step import severity_of
+from ._table import Read
 from ._task import Refused, Task, TaskFunction
 from ._task_result import TaskResult, raised, returned
 
@@ -39,7 +40,7 @@ class Outcome(NamedTuple):
     tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
     cancellations: Sequence[tuple[str, str]] = ()  # the name and the arguments
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
-    table_changes: str = ""  # as JSON
+    table_changes: str = ""  # JSON, or nothing
 
 
 def _utf8(text: str) -> bytes:
@@ -129,16 +130,17 @@ class Application:
     def _old(self, version: int) -> int | None:
         return version if 0 < version < self.version else None
 
-    def entity(self, type_name: str, key: str, state: str | None, version: int) -> Any:
-        """Returns an object whose fields and key can be read. Raises if the state is unreadable."""
+    def entity(self, type_name: str, key: str, state: str | None, version: int, read: Read) -> Any:
+        """Returns an object that can only be read. Raises if the state is unreadable."""
         if type_name not in self.types:
             raise InvalidCall(f"{self.path} has no entity class that is stored as {type_name}")
-        return self.types[type_name].decode(Step(key), state, self._old(version))
+        return self.types[type_name].view(key, state, self._old(version), read, self.version)
 
-    def decoding_error(self, type_name: str, key: str, state: str, version: int,
-                       read: object = None) -> str:
+    def decoding_error(self, type_name: str, key: str, state: str, version: int, read: Read) -> str:
         try:
-            self.entity(type_name, key, state, version)
+            entity = self.entity(type_name, key, state, version, read)
+            for table in self.types[type_name].tables.values():
+                getattr(entity, table.name).values()
         except BaseException as error:
             return explain(error)[0]
         return ""
@@ -158,7 +160,7 @@ class Application:
         return ""
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
-               version: int, environment: Environment, read: object = None) -> Outcome:
+               version: int, environment: Environment, read: Read) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
@@ -171,12 +173,13 @@ class Application:
                 raise InvalidCall(f"{missing} {method if kind else type_name}; if it was renamed, "
                                   "keep its stored name with @ovid.stored_as")
             values = handler.signature.decode(arguments)
-            text, after = kind.run(handler, values, step, state, self._old(version))
+            text, after, changes = kind.run(handler, values, step, state, self._old(version), read,
+                                            self.version)
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step))
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
-            return Outcome(End.RETURNED, text, after, step.deletes)
+            return Outcome(End.RETURNED, text, after, step.deletes, (), (), (), (), (), changes)
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
@@ -185,7 +188,7 @@ class Application:
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],
             cancellations=[(task.stored_name, encoded) for task, encoded in step.cancellations],
-            log=self._log_of(step))
+            log=self._log_of(step), table_changes=changes)
 
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:

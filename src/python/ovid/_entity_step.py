@@ -4,9 +4,11 @@ import functools
 import json
 import random
 import re
+import threading
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
+from ._errors import write
 from ._native import Access, Question
 from ._signature import Signature
 from ._step import StepError
@@ -104,10 +106,17 @@ class Step:
     def check(self, action: str, changes_state: bool = True) -> Environment:
         """Raises StepError unless the entity may do this now."""
         if self.environment is None:
-            raise StepError(f"an entity can use {action} only while one of its handlers runs")
+            raise StepError(self.reported(
+                f"an entity can use {action} only while one of its handlers runs"))
         if changes_state and self.read_only:
             raise StepError(f"a query cannot use {action}; declare the method with @ovid.public")
         return self.environment
+
+    def reported(self, error: str) -> str:
+        """Also prints the error of another thread, whose executor might never show it."""
+        if threading.current_thread() is not threading.main_thread():
+            write(2, f"a thread has misused the entity with the key {self.key!r}: {error}\n")
+        return error
 
     def check_member(self, member: object, name: str) -> None:
         if self.members is not None and member not in self.members:
@@ -126,6 +135,7 @@ class Step:
 
     def own_target(self, action: str, entity: object, method: Any) -> Handler:
         """Like `target`, for an expression such as ``self.expire``."""
+        self.check(action)
         if getattr(method, "__self__", None) is not entity:
             other = ", or a function with @ovid.task" if action == "cancel" else ""
             raise TypeError(f"{action} expects a method of this entity, such as self.expire"

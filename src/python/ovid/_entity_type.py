@@ -2,6 +2,7 @@
 import dataclasses
 import functools
 import inspect
+import sys
 import typing
 from collections import defaultdict
 from collections.abc import Iterable
@@ -11,8 +12,9 @@ from ._codec import DecodeError
 from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
 from ._entity_step import Handler, Step, stored_name_of
 from ._json_form import MISMATCHES, Form, from_json, to_json
-from ._native import Access
+from ._native import Access, Question
 from ._step import StepError
+from ._table import MARKER, TABLES_LEVEL, OpenTables, Read, TableField, is_table
 from ._task import TaskFunction
 
 _Named = TypeVar("_Named")
@@ -43,22 +45,31 @@ def by_stored_name(items: Iterable[_Named], what: str) -> dict[str, _Named]:
     return found
 
 
-def _field(cls: type, base: type, name: str, hint: Any) -> Field:
+def _field(cls: type, base: type, name: str, hint: Any) -> Field | TableField:
     marks = [each for each in getattr(hint, "__metadata__", ()) if isinstance(each, StoredName)]
     try:
         default = getattr(cls, name, dataclasses.MISSING)
         if isinstance(vars(base).get(name), property) or base is Entity and name in RESERVED:
             raise TypeError(f"ovid.{base.__name__} uses that name; choose another")
+        if repr(hint).count("StoredName(") > len(marks):
+            raise TypeError("write Annotated[TYPE, ovid.stored_as(...)] around its whole type")
+        stored_name = marks[0].name if marks else name
+        hint = typing.get_args(hint)[0] if hasattr(hint, "__metadata__") else hint
+        if is_table(hint):
+            if base is not Entity:
+                raise TypeError("only an entity can have a table; use a dict")
+            if default is not dataclasses.MISSING:
+                raise TypeError("a table starts empty, so it has no default; it also needs a name "
+                                "that no method has")
+            return TableField(cls, name, stored_name, hint)
+        form = Form(hint)
         if default is dataclasses.MISSING or inspect.isfunction(default):
             raise TypeError("it needs a default, and a name that no method has")
         if isinstance(default, dataclasses.Field):
             raise TypeError("assign the default itself; each entity gets a copy")
         if isinstance(default, defaultdict):
             raise TypeError("a defaultdict would be read back as a dict; use a dict or a Counter")
-        if repr(hint).count("StoredName(") > len(marks):
-            raise TypeError("write Annotated[TYPE, ovid.stored_as(...)] around its whole type")
-        form = Form(typing.get_args(hint)[0] if hasattr(hint, "__metadata__") else hint)
-        return Field(name, marks[0].name if marks else name, form, to_json(form.write(default)))
+        return Field(name, stored_name, form, to_json(form.write(default)))
     except MISMATCHES as error:
         raise TypeError(f"field {cls.__name__}.{name}: {error}") from None
 
@@ -112,7 +123,7 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
 
 
 class Record:
-    """Converts the fields of a subclass of `base`. `fields` is by stored name."""
+    """Converts the fields of a subclass of `base`. `fields` and `tables` are by stored name."""
 
     _remedy_for_type = "raise code_version, and convert it in upgrade_state"
     _remedy_for_name = ("keep the field, name it in stored_as, or remove it in upgrade_state under "
@@ -124,22 +135,38 @@ class Record:
             self.hints = typing.get_type_hints(cls, include_extras=True)
         except Exception as error:
             raise TypeError(f"cannot evaluate the annotations of {self.name}: {error}") from None
-        self.fields = by_stored_name(
+        declared = by_stored_name(
             (_field(cls, base, name, hint) for name, hint in self.hints.items() if name != "_ovid"
              and (typing.get_origin(hint) or hint) not in (typing.ClassVar, typing.Final)),
             f"fields of {self.name}")
-        self.names = {each.name for each in self.fields.values()}
+        self.fields = {name: each for name, each in declared.items() if isinstance(each, Field)}
+        self.tables = {name: each for name, each in declared.items()
+                       if isinstance(each, TableField)}
+        self.names = {each.name for each in declared.values()}
+        self._markers = dict.fromkeys(self.tables, MARKER)
 
-    def decode(self, step: Step, state: str | None, old_version: int | None = None) -> Any:
+    def _upgrade(self, stored: dict[str, Any], old_version: int) -> list[str]:
+        """Returns the stored names whose markers the hook has removed, apart from its tables'."""
+        marked = [name for name, each in stored.items() if each == MARKER]
+        hook: Any = self.cls.upgrade_state
+        if (returned := hook(stored, old_version)) is not None and returned is not stored:
+            raise TypeError(f"{self.name}.upgrade_state must change its argument in place")
+        for name, table in self.tables.items():
+            if name in marked:
+                stored.setdefault(name, {})  # An empty dict clears the table.
+            elif stored.get(name) == MARKER:
+                raise DecodeError(f"upgrade_state cannot move a table's entries to {table.label}; "
+                                  "rename a table with Annotated[TYPE, ovid.stored_as(...)]")
+        return [name for name in marked if stored.get(name) != MARKER and name not in self.tables]
+
+    def decode(self, step: Step, state: str | None, old_version: int | None = None,
+               tables: OpenTables | None = None) -> Any:
         """Returns a fresh object. `old_version` is that of the state, if it needs an upgrade.
 
-        Raises DecodeError, or whatever the upgrade raises.
+        A class with tables needs `tables`. Raises DecodeError, or whatever the upgrade raises.
         """
         stored = {} if state is None else from_json(state)
-        if old_version is not None:
-            hook: Any = self.cls.upgrade_state
-            if (returned := hook(stored, old_version)) is not None and returned is not stored:
-                raise TypeError(f"{self.name}.upgrade_state must change its argument in place")
+        dropped = [] if old_version is None else self._upgrade(stored, old_version)
         entity = object.__new__(self.cls)
         object.__setattr__(entity, "_ovid", step)
         values = vars(entity)
@@ -150,6 +177,12 @@ class Record:
             except MISMATCHES as error:
                 raise DecodeError(f"cannot decode the stored field {self.name}.{name}: {error}; "
                                   + self._remedy_for_type) from None
+        if tables:
+            # Below that level no table has entries, and the marker was the text of a field.
+            if dropped and step.environment and step.environment(Question.LEVEL, 0) >= TABLES_LEVEL:
+                tables.dropped = dropped
+            for stored_name, table in self.tables.items():
+                values[table.name] = tables.open(table, stored.pop(stored_name, MARKER))
         if stored:
             raise DecodeError(f"{self.name} lacks the stored field {next(iter(stored))}; "
                               + self._remedy_for_name)
@@ -169,22 +202,33 @@ class Record:
                 stored[stored_name] = form.write(values[name])
             except MISMATCHES as error:
                 raise TypeError(f"cannot store {self.name}.{name}: {error}") from None
-        return to_json(stored)
+        return to_json(stored | self._markers if self._markers else stored)
+
+
+class _Unannounced:
+    """As the first base of a class, it keeps the application's `__init_subclass__` from running."""
+
+    __slots__ = ()
+
+    def __init_subclass__(cls) -> None:
+        pass
 
 
 @functools.cache
 def _read_only(cls: type, reader: str, advice: str) -> type:
-    def refuse(record: object, name: str, *_: object) -> NoReturn:
-        raise AttributeError(f"{reader} cannot change {cls.__name__}.{name}; {advice}")
+    def refuse(record: Any, name: str, *_: object) -> NoReturn:
+        raise AttributeError(record._ovid.reported(
+            f"{reader} cannot change {cls.__name__}.{name}; {advice}"))
 
-    return type(cls.__name__, (cls,), {"__setattr__": refuse, "__delattr__": refuse,
-                                       "__module__": cls.__module__, "__slots__": ()})
+    return type(cls.__name__, (_Unannounced, cls), {
+        "__setattr__": refuse, "__delattr__": refuse, "__module__": cls.__module__,
+        "__slots__": ()})
 
 
 def freeze(record: Any, reader: str, advice: str) -> None:
     """Makes a decoded entity or fake refuse assignments, which would have no effect."""
     cls: Any = type(record)
-    record.__class__ = _read_only(cls, reader, advice)
+    object.__setattr__(record, "__class__", _read_only(cls, reader, advice))
 
 
 class EntityType(Record):
@@ -193,29 +237,54 @@ class EntityType(Record):
     def __init__(self, cls: type[Entity]) -> None:
         super().__init__(cls, Entity)
         self.stored_name = stored_name_of(cls, self.name)
+        hook = inspect.getattr_static(cls, "upgrade_entry", None)
+        if self.tables and hook is not None and not isinstance(hook, (staticmethod, classmethod)):
+            raise TypeError(f"{self.name}.upgrade_entry is not a @staticmethod")
         names = dict.fromkeys([*vars(cls), *dir(cls)])  # in the order of their definition
         self.handlers = by_stored_name(
             filter(None, (_handler(cls, each, self.hints) for each in names)),
             f"methods of {self.name}")
 
+    def view(self, key: str, state: str | None, old_version: int | None, read: Read,
+             version: int) -> Any:
+        """Returns an object whose fields, tables and key can be read. It raises like `decode`."""
+        step = Step(key)
+        return self.decode(step, state, old_version,
+                           OpenTables(step, read, version) if self.tables else None)
+
     def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
-            old_version: int | None = None) -> tuple[str, str]:
-        """Runs a handler with decoded arguments, and returns its result and the state as JSON."""
+            old_version: int | None, read: Read, version: int) -> tuple[str, str, str]:
+        """Runs a handler with decoded arguments. `version` is that of the code.
+
+        Returns its result, the state, and the changes to tables if there are any, each as JSON.
+        """
+        tables = OpenTables(step, read, version) if self.tables or old_version else None
         try:
-            entity = self.decode(step, state, old_version)
+            entity = self.decode(step, state, old_version, tables)
+            references = sys.getrefcount(entity)
             result = handler.signature.apply(handler.function, entity, values)
         finally:
             step.environment = None
-        after = self.encode(entity)
+            if tables and tables.failure:
+                raise tables.failure
+        if sys.getrefcount(entity) > references:  # A thread or a callback may still have it.
+            freeze(entity, "code that outlives its handler", "use a task or a timer")
+        after, changes = self.encode(entity), ""
+        if tables:
+            for name, table in tables.tables.items():
+                if vars(entity)[name] is not table:
+                    raise TypeError(f"the table {self.name}.{name} cannot be replaced; change it "
+                                    "with clear() and update()")
+            changes = "" if step.deletes else tables.changes()
         if handler.access == Access.QUERY and after != state:
-            old = from_json(self.encode(self.decode(step, state, old_version)))
+            old = from_json(self.encode(self.view(step.key, state, old_version, read, version)))
             new = from_json(after)
             for name, stored_name, _, _ in self.fields.values():
                 if old[stored_name] != new[stored_name]:
                     raise StepError(f"the query {handler.label} has changed the field {name}; "
                                     "declare the method with @ovid.public")
         is_served = handler.access != Access.INTERNAL
-        return handler.signature.encode_result(result) if is_served else "null", after
+        return handler.signature.encode_result(result) if is_served else "null", after, changes
 
 
 _types: dict[type, EntityType] = {}

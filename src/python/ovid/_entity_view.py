@@ -10,15 +10,16 @@ from ._entity_step import Step, check_key, handler_of
 from ._entity_type import entity_type, freeze
 from ._fake import Fake, fake_type
 from ._json_form import from_json
-from ._native import Access, ItemKind
+from ._native import Access, ItemKind, Tables
 from ._signature import InvalidCall, Signature
 from ._task import TaskFunction
 
 if TYPE_CHECKING:
     from ._application import Application
 
-# The type, key, method, JSON, version, the sender's type and key, and the reply; see items_of().
-_Item = tuple[str, str, str, bytes, int, str, str, bytes, Any]
+# The type, key, method, JSON, version, the sender's type and key, the reply, and an entity's tables
+# if it has written any; see items_of().
+_Item = tuple[str, str, str, bytes, int, str, str, bytes, Tables | None]
 # It takes a kind, a stored type or "", and for calls a stored method and whether they were refused.
 # It returns at least those items, or None if a search has left them out and will start again.
 Reader = Callable[[ItemKind, str, str, bool | None], list[_Item] | None]
@@ -105,7 +106,8 @@ def _decode(application: "Application", kind: ItemKind, item: _Item) -> Any:
     if (decoded := _decoded.get((application, kind, item))) is not None:
         return decoded
     if kind in (ItemKind.ENTITY, ItemKind.FAKE):
-        decoded = (application.entity(item[0], item[1], item[3].decode(), item[4])
+        decoded = (application.entity(item[0], item[1], item[3].decode(), item[4],
+                                      (item[8] or Tables()).reader(False))
                    if kind == ItemKind.ENTITY else
                    application.fakes[item[0]].decode(Step(item[0]), item[3].decode()))
         freeze(decoded, "a check", "use world.memory")
@@ -130,7 +132,7 @@ class _Entities(dict[str, Any]):
 
     def __missing__(self, key: str) -> Any:
         return _decode(self._application, ItemKind.ENTITY,
-                       (self._type_name, check_key(key), "", b"{}", 0, "", "", b""))
+                       (self._type_name, check_key(key), "", b"{}", 0, "", "", b"", None))
 
 
 class EntityView:
@@ -156,7 +158,8 @@ class EntityView:
     def fake(self, cls: type) -> Any:
         name = fake_type(cls).name
         application, read = self._owner(cls)
-        items = self._read(read, ItemKind.FAKE, name) or [(name, "", "", b"{}", 0, "", "", b"")]
+        items = self._read(read, ItemKind.FAKE, name) or [
+            (name, "", "", b"{}", 0, "", "", b"", None)]
         return _decode(application, ItemKind.FAKE, items[0])
 
     def states(self, cls: type) -> Mapping[str, Any]:

@@ -3,6 +3,7 @@ import json
 import random
 import threading
 import time
+from collections.abc import Callable
 from typing import Any
 
 from ._application import Application, Outcome
@@ -13,6 +14,7 @@ from ._native import End, Question
 from ._step import SEVERITIES
 
 _LINE_BYTES_MAX = 64 * 2**20
+_RELEASED_LEVEL = 4  # that of a box of 0.5.0, which sends none
 _TICK_SECONDS = 0.5
 _SLOW_TICKS = 2
 _FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
@@ -42,12 +44,17 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         "cancellations": [{"name": name, "arguments": arguments}
                           for name, arguments in outcome.cancellations],
         "log": [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
-                for severity, line in outcome.log]}
+                for severity, line in outcome.log],
+        "table_changes": json.loads(outcome.table_changes or "[]")}
 
 
 class HandlerWorker:
-    def __init__(self, application: Application, features: Features, is_tested: bool) -> None:
+    """`read` takes the id of a request and a `table_read`, and returns the box's answer."""
+
+    def __init__(self, application: Application, features: Features,
+                 read: Callable[[int, str], str], is_tested: bool) -> None:
         self._application, self._features, self._is_tested = application, features, is_tested
+        self._read_for = read
         self._random = random.Random()
         self._request: dict[str, Any] = {}  # empty between handlers
         self._used_time = False
@@ -69,17 +76,19 @@ class HandlerWorker:
         outcome = self._application.handle(
             request["entity_type"], request["entity_key"], request["method"],
             request["arguments"].encode(errors="surrogateescape"), request["state"],
-            request["state_version"], self._ask)
+            request["state_version"], self._ask, self.read)
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log, _ = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome
         if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
         if isinstance(text, str) and not (
                 deletes or sends or timers or tasks or cancellations or log or self._bounds):
-            used_time = ',"used_time":true' if self._used_time else ""
+            more = ',"used_time":true' if self._used_time else ""
+            if changes:
+                more += f',"table_changes":{changes}'
             line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
-                    f'{used_time}}}')
+                    f'{more}}}')
         else:
             line = json.dumps({"id": request["id"], **self.end(), **_fields(outcome)})
         if len(line) > _LINE_BYTES_MAX:
@@ -87,11 +96,15 @@ class HandlerWorker:
                 f"its state, result, effects and log have {len(line)} bytes, far over the limits")})
         return f"{line}\n".encode()
 
+    def read(self, text: str) -> str:
+        """Reads a table for the current request."""
+        return self._read_for(self._request["id"], text)
+
     def _ask(self, question: Question, count: int) -> int:
         if question == Question.CHOOSE:
             return self._choose(count)
         if question == Question.LEVEL:
-            return int(self._request.get("level", 4))
+            return int(self._request.get("level", _RELEASED_LEVEL))
         self._used_time = True
         seconds: float = self._request["now" if question == Question.NOW else "unix_time"]
         return round(seconds * 1e9)

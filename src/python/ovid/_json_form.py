@@ -229,6 +229,8 @@ def _unnamed_schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
             return members
         pairs = {"type": "array", "items": inner(tuple.__class_getitem__((key, item)))}
         return {"anyOf": [members | {"propertyNames": inner(key)}, pairs]}
+    if misuse := getattr(origin, "_ovid_misuse", ""):
+        raise TypeError(misuse)
     raise TypeError(f"{getattr(hint, '__name__', hint)} has no JSON form; use str, int, float, "
                     "bool, bytes, None, datetime, date, Decimal, UUID, enums, dataclasses, or "
                     "lists, tuples, sets, dicts and unions of them")

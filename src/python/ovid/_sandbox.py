@@ -2,7 +2,7 @@
 import dataclasses
 import math
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._attempt import Attempt
@@ -12,8 +12,9 @@ from ._entity_type import entity_type, freeze
 from ._errors import reason_of
 from ._fake import F, fake_type
 from ._json_form import to_json
-from ._native import Access, Question, TaskEnd
+from ._native import Access, Question, Tables, TaskEnd
 from ._step import StepError
+from ._table import TABLES_LEVEL, TableField
 from ._task import Refused, Task, TaskFunction
 from ._task_result import is_far_too_large, returned
 
@@ -21,6 +22,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 _UNIX_TIME_NS = 1_700_000_000 * 10**9
 _REPEAT_DELAY_MIN_NS = 10**6
+_VERSION = 1  # of all states and entries
 
 
 @dataclasses.dataclass(eq=False)
@@ -35,10 +37,11 @@ class _OpenTask:
 class Sandbox(Generic[E]):
     """One entity without a service: ``order = ovid.Sandbox(Order, "17", status="reserving")``.
 
-    `fields` replace defaults. Steps check types as a service does. An exception reaches the test,
-    and discards its step. Messages are only recorded, and a task runs only in `attempt`. `now`
-    starts at 0 and `unix_time` at 1,700,000,000, and `random` repeats from run to run. A timer or a
-    result whose handler raises is gone, whereas a service would park it.
+    `fields` replace defaults, and a dict gives a `Table` its entries. Steps check types as a
+    service does. An exception reaches the test, and discards its step. Messages are only recorded,
+    and a task runs only in `attempt`. `now` starts at 0 and `unix_time` at 1,700,000,000, and
+    `random` repeats from run to run. A timer or a result whose handler raises is gone, whereas a
+    service would park it.
 
     Attributes:
         sends: A tuple ``(Stock.reserve, key, *arguments)`` for each message so far. Arguments are
@@ -51,6 +54,7 @@ class Sandbox(Generic[E]):
         self.log: list[str] = []
         self._type, self._key = entity_type(cls), check_key(key)
         self._state: str | None = None
+        self._tables = Tables()
         self._now_ns = 0
         self._random = random.Random(key)
         self._timers: dict[tuple[Handler, str], int] = {}  # the deadlines
@@ -60,11 +64,23 @@ class Sandbox(Generic[E]):
         if fields:
             vars(entity := self.state).update(fields)
             self._state = self._type.encode(entity)
+        for table in self._type.tables.values():
+            self._fill(table, fields.get(table.name, {}))
+
+    def _fill(self, table: TableField, entries: object) -> None:
+        if not isinstance(entries, Mapping):
+            raise TypeError(f"the table {table.label} starts from a dict, not {entries!r:.40}")
+        for key, value in entries.items():  # Together they might exceed the limit of a step.
+            self._change(to_json([[table.stored_name, table.key(key), table.encode(key, value)]]))
+
+    def _change(self, changes: str) -> None:
+        self._tables = self._tables.after(self._type.stored_name, self._key, changes, _VERSION)
 
     @property
     def state(self) -> E:
-        """A copy of the entity, for reading its fields."""
-        entity: E = self._type.decode(Step(self._key), self._state)
+        """A copy of the entity, for reading its fields and tables."""
+        entity: E = self._type.view(self._key, self._state, None, self._tables.reader(False),
+                                    _VERSION)
         return entity
 
     @property
@@ -237,15 +253,20 @@ class Sandbox(Generic[E]):
     def _environment(self, question: Question, count: int) -> int:
         if question == Question.CHOOSE:
             return self._random.randrange(count)
+        if question == Question.LEVEL:
+            return TABLES_LEVEL
         return self._now_ns if question == Question.NOW else self._now_ns + _UNIX_TIME_NS
 
     def _step(self, handler: Handler, arguments: str) -> Any:
         step = Step(self._key, self._environment, handler.access == Access.QUERY)
         try:
-            text, state = self._type.run(handler, handler.signature.decode(arguments), step,
-                                         self._state)
+            text, state, changes = self._type.run(
+                handler, handler.signature.decode(arguments), step, self._state, None,
+                self._tables.reader(True), _VERSION)
         finally:
             self.log += [line for _, line in step.log]
+        if changes:
+            self._change(changes)
         self.sends += [(to.function, key, *to.signature.decode(encoded))
                        for to, key, encoded in step.sends]
         self._tasks = [each for each in self._tasks
@@ -260,7 +281,7 @@ class Sandbox(Generic[E]):
             if delay is not None:
                 self._timers[to, encoded] = self._now_ns + delay
         if step.deletes:
-            self._state, self._timers = None, {}
+            self._state, self._tables, self._timers = None, Tables(), {}
             for each in self._tasks:
                 each.start.then = each.start.otherwise = None
         elif not step.read_only:

@@ -62,9 +62,12 @@ class TestWorker:
         self._generators: dict[tuple[str, int, int], _Generator] = {}  # the latest is last
 
     def decode(self, request: dict[str, Any]) -> dict[str, Any]:
-        return {"error": self._application.decoding_error(
+        self._handlers.begin(request)
+        error = self._application.decoding_error(
             request["entity_type"], request["entity_key"], request["state"],
-            request["state_version"]) or None}
+            request["state_version"], self._handlers.read)
+        self._handlers.end()
+        return {"error": error or None}
 
     def fake(self, request: dict[str, Any]) -> dict[str, Any]:
         result = self._application.fake(*self._task_in(request), self._handlers.begin(request))

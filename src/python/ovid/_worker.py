@@ -9,6 +9,7 @@ import os
 import socket
 import sys
 import threading
+from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from typing import Any, NoReturn
@@ -25,14 +26,43 @@ from ._task_worker import TaskWorker
 
 _PROTOCOL = 1
 _DESCRIPTOR = 3
+_ERRORS = "surrogateescape"  # A client's arguments arrive as it has sent them, even if not UTF-8.
+_parse = json.JSONDecoder().raw_decode
+
+
+class _Requests:
+    """What the box sends. Only the main thread uses it."""
+
+    def __init__(self, box: socket.socket) -> None:
+        self._box = box
+        self._lines = box.makefile("rb", buffering=2**16)
+        self._kept: deque[dict[str, Any]] = deque()  # They have arrived before an answer.
+
+    def __iter__(self) -> Iterator[dict[str, Any]]:
+        for line in self._lines:
+            yield _parse(line.decode(errors=_ERRORS))[0]
+            while self._kept:
+                yield self._kept.popleft()
+
+    def read_table(self, request_id: int, read: str) -> str:
+        self._box.sendall(f'{{"id":{request_id},"table_read":{read}}}\n'.encode())
+        for line in self._lines:
+            message = _parse(text := line.decode(errors=_ERRORS))[0]
+            if message["type"] != "entries":
+                self._kept.append(message)
+            elif message["id"] == request_id:
+                return text
+        os._exit(0)
 
 
 class _Worker:
-    def __init__(self, application: Application, box: socket.socket, hello: dict[str, Any],
-                 previous: PreviousImports | None) -> None:
+    def __init__(self, application: Application, box: socket.socket, requests: _Requests,
+                 hello: dict[str, Any], previous: PreviousImports | None) -> None:
         self._application, self._box, self._hello = application, box, hello
+        self._requests = requests
         self._features = Features(hello)
-        self._handlers = HandlerWorker(application, self._features, is_tested=bool(previous))
+        self._handlers = HandlerWorker(application, self._features, requests.read_table,
+                                       is_tested=bool(previous))
         self._tests: object = None
         self._description: dict[str, Any] = {}
         if previous:
@@ -42,10 +72,10 @@ class _Worker:
         self._tasks = TaskWorker(application, self._features, self._reply)
         self._sending = threading.Lock()
 
-    def serve(self, requests: Iterator[dict[str, Any]]) -> None:
+    def serve(self) -> None:
         """Returns when the box has closed the socket."""
         self._greet()
-        for request in requests:
+        for request in self._requests:
             if request["type"] == "handle":
                 self._box.sendall(self._handlers.answer(request))
             elif request["type"] == "task":
@@ -56,13 +86,17 @@ class _Worker:
                 self._tasks.ping(request)
             elif self._tests and request["type"] in ("attempt", "decode", "fake", "workload"):
                 self._reply(request, **getattr(self._tests, request["type"])(request))
-            else:
+            elif request["type"] != "entries":  # An exception may have interrupted its read.
                 self._reply(request, error=f"unknown request {request['type']}")
 
     def _greet(self) -> None:
         for task in self._application.tasks.values():
             used = f"{'attempts' if task.attempts else 'give_up_after'} of task {task.name}"
             if task.may_give_up and (lack := self._features.lack("task_limits", used)):
+                return self._reply(self._hello, error=lack)
+        for table in (each for kind in self._application.types.values()
+                      for each in kind.tables.values()):
+            if lack := self._features.lack("tables", f"the table {table.label}"):
                 return self._reply(self._hello, error=lack)
         if self._hello["role"] == "handlers":
             self._handlers.watch()
@@ -74,13 +108,6 @@ class _Worker:
         line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
         with self._sending:
             self._box.sendall(line.encode(errors="replace"))
-
-
-def _requests(box: socket.socket) -> Iterator[dict[str, Any]]:
-    parse = json.JSONDecoder().raw_decode
-    for line in box.makefile("rb", buffering=2**16):
-        # A client's arguments arrive as it has sent them, and need not be UTF-8.
-        yield parse(line.decode(errors="surrogateescape"))[0]
 
 
 @contextmanager
@@ -108,12 +135,12 @@ def main() -> NoReturn:
     _launch.in_command = True
     _errors.can_debug = False
     try:
-        requests = _requests(box)
-        hello = next(requests)
+        requests = _Requests(box)
+        hello = next(iter(requests))
         previous = PreviousImports(directory, module, *setup) if setup else None
         with reproduced(hello.get("sources")), _testing(box, hello) if setup else nullcontext():
             application = Application(module, directory)
-        _Worker(application, box, hello, previous).serve(requests)
+        _Worker(application, box, requests, hello, previous).serve()
     except BaseException as error:
         write(2, explain(error)[1])
         os._exit(1)

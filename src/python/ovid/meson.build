@@ -52,6 +52,7 @@ package_files = [
   '_simulate.py',
   '_source.py',
   '_step.py',
+  '_table.py',
   '_task.py',
   '_task_result.py',
   '_task_worker.py',

@@ -377,7 +377,8 @@ def test_decorators_check_their_arguments(declare, error):
 
 def handle(application, method, arguments="[]", state=None, version=1, type_name="A"):
     end, text, *rest = application.handle(type_name, "k", method, arguments.encode(), state,
-                                          version if state else 0, lambda question, count: 0)
+                                          version if state else 0, lambda question, count: 0,
+                                          None)
     return end, text if isinstance(text, str) else text.decode(), *rest
 
 
@@ -439,10 +440,11 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
     assert tasks == [("notify", "mail", 10**9, 256, 2, 3 * 10**9)]
     assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
-    assert "B lacks the stored field unused" in new.decoding_error("A", "k", state, 2)
-    assert "stored field B.total: expected int" in new.decoding_error("A", "k", '{"cents":""}', 2)
-    assert "stored as Gone" in new.decoding_error("Gone", "k", state, 1)
-    assert new.decoding_error("A", "k", state, 1) == ""
+    assert "B lacks the stored field unused" in new.decoding_error("A", "k", state, 2, None)
+    assert "stored field B.total: expected int" in new.decoding_error("A", "k", '{"cents":""}', 2,
+                                                                      None)
+    assert "stored as Gone" in new.decoding_error("Gone", "k", state, 1, None)
+    assert new.decoding_error("A", "k", state, 1, None) == ""
 
 
 def test_stored_arguments_are_checked_without_running_anything(load):
