@@ -55,6 +55,7 @@ class TableField:
                 type(given) is int and -2**63 <= given < 2**63
                 or type(given) is str and given.isascii() and len(given) <= _KEY_BYTES_MAX):
             return given
+        parts: tuple[Any, ...]
         if self._key_type is not tuple:
             parts, types = (given,), [self._key_type]
         elif isinstance(given, tuple):

@@ -58,6 +58,34 @@ def workload(caller: ovid.Caller):
     while True:
         yield caller.call(Die.roll, "a", f"{caller.unique()}/{drawn}")
 """
+HISTORY = """
+import ovid
+
+code_version = VERSION
+
+
+class Room(ovid.Entity):
+    lines: FIELD
+
+    @ovid.public
+    def post(self) -> None:
+        self.lines[len(self.lines)] = VALUE
+
+    @staticmethod
+    def upgrade_state(state, version):
+        if isinstance(state["lines"], list):
+            state["lines"] = [[key, [value]] for key, value in state["lines"]]
+
+    @staticmethod
+    def upgrade_entry(table, key, value, version):
+        return UPGRADED
+
+
+@ovid.invariant
+def has_each_post(world: ovid.World) -> None:
+    posts = sum(each.key == "a" for each in world.calls_to(Room.post))
+    assert world.entities(Room)["a"].lines == dict.fromkeys(range(posts), VALUE)
+"""
 
 
 def project(directory, agent_type=None, more="", **modules):
@@ -202,3 +230,19 @@ def test_the_workload_of_a_test_serves_both_releases(tmp_path):
     with pytest.raises(ovid.SimulationFailure, match="the previous code got the call"):
         ovid.explore(new / "s.toml", upgrade_from=previous, exhaustive=True, calls=1,
                      invariants=[is_new], workloads={"app": lambda _: ['Die/a/roll ["test"]']})
+
+
+@pytest.mark.parametrize("previous, upgraded, status, text", [
+    ("dict[int, int] = {}", "None", 0, ""), ("ovid.Table[int, int]", "[value]", 0, ""),
+    ("ovid.Table[int, int]", "value", 1, "cannot decode the stored entry Room.lines[0]"),
+    ("ovid.Table[int, int]", "[value + 1]", 1, "has_each_post")])
+def test_a_table_takes_the_entries_of_the_previous_code(tmp_path, previous, upgraded, status, text):
+    def source(version, field, value):
+        return (HISTORY.replace("VERSION", version).replace("FIELD", field).replace("VALUE", value)
+                .replace("UPGRADED", upgraded))
+
+    old = project(tmp_path / "old", "python:app", app=source("1", previous, "7"))
+    new = project(tmp_path / "new", "python:app",
+                  app=source("2", "ovid.Table[int, list[int]]", "[7]"))
+    found, report = explore(new, old, ("--exhaustive", "--calls", "3", "--callers", "1"))
+    assert found == status and text in report, report

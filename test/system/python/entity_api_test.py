@@ -427,10 +427,10 @@ NEW = """
 
 
 def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(load):
-    _, _, state, _, [send], [timer], [task], _, _ = handle(load(OLD), "begin")
+    _, _, state, _, [send], [timer], [task], *_ = handle(load(OLD), "begin")
     assert task == ("mail", '["me"]', None, ("begin_again", "[]"))
     new = load(NEW)
-    end, result, upgraded, _, [answer], [cancelled], _, removed, _ = handle(new, *send[2:], state)
+    end, result, upgraded, _, [answer], [cancelled], _, removed, *_ = handle(new, *send[2:], state)
     assert (end, result, upgraded) == (End.RETURNED, "25", '{"cents":25,"added":true}')
     assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
@@ -498,7 +498,7 @@ OTHER = "class Other(ovid.Entity):\n    def f(self): ..."
 def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, end, text):
     outcome = handle(load(ENDS, app_other=OTHER), method, arguments)
     assert outcome[0] == end and text in outcome[1]
-    assert any(b"app.py" in line for _, line in outcome[-1]) == (end == End.FAILED)  # the traceback
+    assert any(b"app.py" in line for _, line in outcome[-2]) == (end == End.FAILED)  # the traceback
 
 
 FORMATS = """

@@ -430,7 +430,7 @@ def test_a_workload_can_pass_an_idempotency_key():
 
 
 def item(name, text, reply=b"", type_name="Customer"):
-    return type_name, "a", name, text, 0, "", "", reply
+    return type_name, "a", name, text, 0, "", "", reply, None
 
 
 def world_of(*items, readings=None):

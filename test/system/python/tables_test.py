@@ -1,4 +1,4 @@
-"""Python's tables, in this process. test/system/libraries has the cases that all languages share."""
+"""Python's tables. test/system/libraries has the cases that all languages share."""
 import concurrent.futures
 import copy
 import dataclasses
