@@ -19,7 +19,7 @@ from support.cluster import Cluster
 from support.service import Service
 
 CONSTRUCTED_BY_OVID = {"ApplicationClient", "Caller", "Cluster", "Entity", "Invocation", "Keys",
-                       "Message", "Started", "World"}
+                       "Message", "Started", "Table", "World"}
 OPAQUE = {"TaskFunction"}  # Only Ovid uses their members.
 MAELSTROM_NODE = pathlib.Path(__file__).resolve().with_name("25aac058") / "examples/node.py"
 
