@@ -239,7 +239,7 @@ class Worker(contextlib.ExitStack):
         for each in reply.get("timers", ()):
             self._timers.pop((each["method"], each["arguments"]), None)
             if each.get("delay") is not None:
-                self._timers[each["method"], each["arguments"]] = self._now + each["delay"]
+                self._timers[each["method"], each["arguments"]] = self._now + max(each["delay"], 0)
         if reply.get("deletes"):
             self._state, self._timers = None, {}
             for task in self._tasks:

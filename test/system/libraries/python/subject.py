@@ -5,14 +5,17 @@ A handler or a task performs a script: a list of actions, each of which is a lis
 import contextlib
 import os
 import threading
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 from typing import Any
+from zoneinfo import ZoneInfo
 
 import ovid
 
 Script = list[list[str]]
 gate = threading.Semaphore(0)
 code_version = 2 if os.environ.get("VARIANT") == "later" else 1
+kept: list["Subject"] = []  # entities that have outlived their handlers
 
 
 def limits(**given: object) -> Any:
@@ -307,7 +310,7 @@ class Subject(ovid.Entity):
                 case ["delete"]:
                     self.delete()
                 case _:
-                    result = common(action)
+                    result = self._use_value(action, result)
         return result
 
     def _continue(self, started: Any, words: list[str]) -> None:
@@ -319,3 +322,51 @@ class Subject(ovid.Entity):
                 started.then(self.bare)
             else:
                 started.then(self.done, label)
+
+    # The rest serves values.txt, and the dates of timers.txt.
+
+    due: datetime | None = None
+    amount: Decimal = Decimal(0)
+    first: dict[str, int] = {}
+    second: dict[str, int] = {}
+    counts: dict[str, int] = {}
+
+    @ovid.public
+    def pay(self, amount: Decimal) -> str:
+        self.amount = amount
+        return str(amount)
+
+    @ovid.query
+    def deadline(self) -> datetime | None:
+        return self.due
+
+    def _use_value(self, action: list[str], result: str) -> str:
+        """Returns the result of the script so far."""
+        match action:
+            case ["at", seconds, method, label]:  # a date, so long after the step's `unix_time`
+                date = datetime.fromtimestamp(self.unix_time + float(seconds), UTC)
+                self.after(date, getattr(self, method), text(label))
+            case ["due", local, zone]:
+                self.due = datetime.fromisoformat(local).replace(tzinfo=ZoneInfo(zone))
+            case ["tomorrow"] if self.due:  # the same time of day, in the zone of `due`
+                self.due += timedelta(days=1)
+            case ["when", zone] if self.due:
+                return f"{self.due.astimezone(ZoneInfo(zone)):%Y-%m-%d %H:%M:%S.%f}"[:-3]
+            case ["paid"]:
+                return str(self.amount)
+            case ["share"]:
+                self.first = self.second = {"points": 1}
+            case ["twins"]:
+                self.first, self.second = {"points": 1}, {"points": 1}
+            case ["keep"]:
+                kept.append(self)
+            case ["late", key, label]:  # sends from the handler of the last `keep`
+                kept.pop().send(Subject.ring, key, label)
+            case ["count", word]:
+                self.counts[word] = self.counts.get(word, 0) + 1
+                return str(self.counts[word])
+            case ["uncount", word]:
+                del self.counts[word]
+            case _:
+                return common(action)
+        return result
