@@ -7,9 +7,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._attempt import Attempt, AttemptRun
+from ._changes import Warn, log_once
 from ._constants import constants_of
 from ._entity import Entity, NotYet
-from ._entity_step import Continuation, Environment, Step
+from ._entity_step import Continuation, Environment, Step, storage_of
 from ._entity_type import by_stored_name, entity_type
 from ._errors import explain, reason_of, shortened, text_of
 from ._fake import FakeType, fake_type
@@ -69,6 +70,7 @@ class Application:
     def __init__(self, path: str, directory: str) -> None:
         self.path, self.directory = path, directory
         self.is_tested = False  # Otherwise application.cpp does not ask for the constants.
+        self.warn: Warn = log_once  # of values that come back changed
         self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
@@ -173,8 +175,9 @@ class Application:
                 raise InvalidCall(f"{missing} {method if kind else type_name}; if it was renamed, "
                                   "keep its stored name with @ovid.stored_as")
             values = handler.signature.decode(arguments)
-            text, after, changes = kind.run(handler, values, step, state, self._old(version), read,
-                                            self.version)
+            with storage_of(environment, None if is_query else self.warn):
+                text, after, changes = kind.run(handler, values, step, state, self._old(version),
+                                                read, self.version)
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step))
@@ -226,7 +229,8 @@ class Application:
             value = task.signature.apply(faked, first, task.signature.decode(arguments))
         except BaseException as error:
             return raised(error)
-        return returned(task, value)
+        with storage_of(environment, self.warn):
+            return returned(task, value)
 
     def run_with_fakes(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
                        fakes: Mapping[str, str], environment: Environment) -> AttemptRun:
@@ -240,7 +244,8 @@ class Application:
             return AttemptRun(raised(TypeError(mistake)), [], mistake)
         running = Attempt(task, fakes, environment)
         running.run(Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout), arguments)
-        return running.outcome()
+        with storage_of(environment, self.warn):
+            return running.outcome()
 
 
 def load(path: str, directory: str) -> Kind | Application:

@@ -2,7 +2,7 @@
 import dataclasses
 import inspect
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import UTC, date, datetime, timedelta
 from random import Random
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
@@ -18,6 +18,7 @@ E = TypeVar("E", bound="Entity")
 _Declared = TypeVar("_Declared")
 _Method = TypeVar("_Method", bound=Callable[..., object])
 NAME_BYTES_MAX = 128
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class NotYet(Exception):
@@ -71,6 +72,27 @@ def stored_as(name: str, /) -> StoredName:
     return StoredName(name)
 
 
+def _delay_ns(step: Step, when: object) -> int:
+    """Returns the time from this step until a timer is due."""
+    if isinstance(when, date):
+        if not isinstance(when, datetime):
+            when = datetime(when.year, when.month, when.day, tzinfo=UTC)
+        if when.utcoffset() is None:
+            raise ValueError(f"the time {when} has no zone, and boxes may differ in theirs; give "
+                             "it one, such as tzinfo=datetime.UTC")
+        delay = ((when - _EPOCH) // timedelta.resolution * 1000
+                 - step.check("after")(Question.UNIX_TIME, 0))
+        if delay > DELAY_SECONDS_MAX * 10**9:
+            raise ValueError(f"the time {when} is more than 100 years away")
+        return max(delay, 0)
+    seconds = when.total_seconds() if isinstance(when, timedelta) else when
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
+        raise TypeError(f"after expects the seconds first, or a date, not {seconds!r:.80}")
+    if not seconds <= DELAY_SECONDS_MAX:
+        raise ValueError(f"the delay is {seconds!r} seconds; expected at most 100 years")
+    return round(max(seconds, 0) * 10**9)
+
+
 class Started(Generic[R]):
     """A task that `Entity.run` has started. Without `then` and `otherwise`, its end is ignored.
 
@@ -119,11 +141,13 @@ class Entity:
     served and stored as ``cancel``.
 
     **Types** of fields, parameters and results are str, int, finite float, bool, bytes, None,
-    datetime, date, finite Decimal, UUID, enums, ``Literal``, dataclasses, and lists, tuples, sets,
-    dicts and unions of them. Values are checked, and stored as JSON. A dataclass is an object with
-    its fields; in a union with another dataclass or a collection, that is wrapped as
-    ``{"ClassName": {...}}``. Bytes are Base64, and a dict whose keys are not strings is a list of
-    pairs. Decimals and UUIDs are strings. Dates are ISO 8601, which keeps only a zone's offset.
+    datetime, date, timedelta, finite Decimal, UUID, enums, ``Literal``, dataclasses, TypedDicts,
+    pydantic 2 models, and lists, tuples, sets, dicts and unions of them. Values are checked, and
+    stored as JSON. A dataclass is an object with its fields; in a union with another dataclass or a
+    collection, that is wrapped as ``{"ClassName": {...}}``. Bytes are Base64, and a dict whose keys
+    are not strings is a list of pairs. Decimals and UUIDs are strings, and times are ISO 8601. A
+    stored time keeps its ``ZoneInfo``, whereas clients see only its offset. A value that would come
+    back changed fails the step, or gets a warning if its copy is equal, as with a subclass.
 
     **Later code** may add fields, add parameters with defaults at the end, and rename parameters.
     See `stored_as` for other renamings, and `upgrade_state` for the rest.
@@ -196,28 +220,22 @@ class Entity:
             raise TypeError(error.with_key(key)) from None
         self._ovid.sends.append((handler, check_key(key), arguments))
 
-    def after(self, seconds: float | timedelta, method: Callable[P, object], /, *args: P.args,
-              **kwargs: P.kwargs) -> None:
+    def after(self, seconds: float | timedelta | date, method: Callable[P, object], /,
+              *args: P.args, **kwargs: P.kwargs) -> None:
         """Calls a method of this entity once, after a delay: ``self.after(900, self.expire)``.
 
-        It replaces the pending timer that has the same method and equal arguments. The delay is
-        0 seconds to 100 years.
+        It replaces the pending timer that has the same method and equal arguments. In place of a
+        delay it takes a `datetime` with a zone, or a `date`, which begins at midnight in UTC. That
+        is at most 100 years away. A time that has passed, or a negative delay, is due at once.
 
         Arguments are compared as JSON, without those at the end that equal their defaults. So
         later code finds a timer again after adding a parameter, but not after adding a field to a
         dataclass among the arguments.
         """
-        if isinstance(seconds, timedelta):
-            seconds = seconds.total_seconds()
-        if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
-            raise TypeError(f"after expects the seconds first, not {seconds!r:.80}")
-        if not 0 <= seconds <= DELAY_SECONDS_MAX:
-            raise ValueError(f"the delay is {seconds!r} seconds; expected 0 seconds to 100 years")
+        delay_ns = _delay_ns(self._ovid, seconds)
         if self._ovid.deletes:
             raise StepError("a timer that is set after delete would never fire")
-        handler = self._ovid.own_target("after", self, method)
-        self._ovid.timers.append(
-            (handler, handler.signature.canonical_forms(args, kwargs)[-1], round(seconds * 10**9)))
+        self._ovid.set_timer(self._ovid.own_target("after", self, method), args, kwargs, delay_ns)
 
     @overload
     def cancel(self, method: TaskFunction[P, object], /, *args: P.args,
@@ -236,9 +254,7 @@ class Entity:
         """
         if isinstance(method, TaskFunction):
             return self._ovid.cancel_task(method, args, kwargs)
-        handler = self._ovid.own_target("cancel", self, method)
-        self._ovid.timers.append(
-            (handler, handler.signature.canonical_forms(args, kwargs)[-1], None))
+        self._ovid.set_timer(self._ovid.own_target("cancel", self, method), args, kwargs, None)
 
     def run(self, task: TaskFunction[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Started[R]:
         """Starts a `task` when this step has committed: ``self.run(charge, 450).then(self.paid)``.

@@ -7,6 +7,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from urllib.parse import quote
 
 from ._call_errors import CallError, NotExecuted, OutcomeUnknown
+from ._changes import LOST_ZONE, warn_in_python, without_zones
 from ._codec import Payload
 from ._entity import E, NotYet
 from ._entity_step import check_key, handler_of
@@ -47,6 +48,12 @@ def request_by_name(type_name: str, key: str, method: str, arguments: Mapping[st
     return f"{target} {text}" if arguments else target
 
 
+def _warn_of_zones(kind: str, text: str) -> None:
+    """A client expects its other arguments to take the types of their parameters."""
+    if kind == LOST_ZONE:
+        warn_in_python(kind, text)
+
+
 def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[str, Any],
                idempotency_key: str | None = None) -> str:
     """Like `request_by_name`, for an expression such as ``Order.place``."""
@@ -54,7 +61,8 @@ def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[st
     if handler.access == Access.INTERNAL:
         raise InvalidCall(f"{handler.label} is internal; declare it with @ovid.public")
     try:
-        arguments = handler.signature.by_name(args, kwargs)
+        with without_zones(_warn_of_zones):
+            arguments = handler.signature.by_name(args, kwargs)
     except MissingArgument as error:
         raise InvalidCall(error.with_key(key)) from None
     except TypeError as error:

@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
+from ._changes import Storage, Warn
 from ._errors import write
 from ._native import Access, Question
 from ._signature import Signature
@@ -18,6 +19,10 @@ from ._task import TaskFunction
 Environment = Callable[[Question, int], int]
 _KEY_BYTES_MAX = 1024
 _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufffe\uffff]")
+
+
+def storage_of(environment: Environment, warn: Warn | None) -> Storage:
+    return Storage(lambda: environment(Question.LEVEL, 0), warn)
 
 
 def stored_name_of(declared: object, name: str) -> str:
@@ -153,16 +158,18 @@ class Step:
                             "the task's result, even if that is None, or the reason of its refusal")
         return handler, handler.signature.encode(context, named, skip=1)
 
+    def set_timer(self, handler: Handler, values: Sequence[Any], named: Mapping[str, Any],
+                  delay_ns: int | None) -> None:
+        """Without a delay, it only removes the timer."""
+        arguments, *replaced = handler.signature.timer_forms(values, named)
+        self.timers += [*((handler, each, None) for each in replaced),
+                        (handler, arguments, delay_ns)]
+
     def cancel_task(self, task: TaskFunction[..., Any], values: Sequence[Any],
                     named: Mapping[str, Any]) -> None:
         self.check("cancel")
         self.check_member(task, task.name)
-        # Earlier code may have had fewer parameters, a box cannot sort a dict that is stored as a
-        # list of pairs, and Ovid 0.5.0 has stored 1 for the float 1.0.
-        forms = [*task.signature.canonical_forms(values, named),
-                 *task.signature.canonical_forms(values, named, sorts=False),
-                 task.signature.encode(values, named)]
-        added = [(task, each) for each in dict.fromkeys(forms)]
+        added = [(task, each) for each in task.signature.task_forms(values, named)]
         self.tasks = [each for each in self.tasks if not each.is_cancelled_by(added)]
         self.cancellations += added
 

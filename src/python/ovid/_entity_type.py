@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
+from ._changes import warn_of_sharing
 from ._codec import DecodeError
 from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
 from ._entity_step import Handler, Step, stored_name_of
@@ -62,7 +63,7 @@ def _field(cls: type, base: type, name: str, hint: Any) -> Field | TableField:
                 raise TypeError("a table starts empty, so it has no default; it also needs a name "
                                 "that no method has")
             return TableField(cls, name, stored_name, hint)
-        form = Form(hint)
+        form = Form(hint, f"{cls.__name__}.{name}")
         if default is dataclasses.MISSING or inspect.isfunction(default):
             raise TypeError("it needs a default, and a name that no method has")
         if isinstance(default, dataclasses.Field):
@@ -144,6 +145,7 @@ class Record:
                        if isinstance(each, TableField)}
         self.names = {each.name for each in declared.values()}
         self._markers = dict.fromkeys(self.tables, MARKER)
+        self._has_objects = not all(each.form.exact for each in self.fields.values())
 
     def _upgrade(self, stored: dict[str, Any], old_version: int) -> list[str]:
         """Returns the stored names whose markers the hook has removed, apart from its tables'."""
@@ -202,6 +204,8 @@ class Record:
                 stored[stored_name] = form.write(values[name])
             except MISMATCHES as error:
                 raise TypeError(f"cannot store {self.name}.{name}: {error}") from None
+        if self._has_objects:
+            warn_of_sharing(values, f"{self.name}.")
         return to_json(stored | self._markers if self._markers else stored)
 
 

@@ -1,7 +1,8 @@
 """The JSON that entities store and exchange, and its JSON Schema.
 
-It is the JSON of _codec.py with two differences, for the sake of other languages: numbers are
-finite, and a dataclass is wrapped in an object with its name only where a union needs that.
+It is a dialect of the JSON of _codec.py. For the sake of other languages, numbers are finite, and a
+dataclass is wrapped in an object with its name only where a union needs that. Text is not escaped,
+a stored time keeps its zone, and pydantic's models are supported.
 """
 import dataclasses
 import enum
@@ -11,16 +12,28 @@ import json
 import math
 import re
 import typing
-from collections import Counter, OrderedDict
+from collections import OrderedDict
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from datetime import datetime, timezone
+from decimal import Decimal
 from typing import Any
 
-from ._codec import (_FORMATS, _SCALARS, _UNIONS, _fields, _json_writer, _parts, _plain, _reader,
-                     _writer)
+from ._changes import (CHANGED_VALUE, ZONES_LEVEL, changes, is_model, storage, warn_of_changes,
+                       without_zones)
+from ._codec import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, _UNIONS, Dialect, Reader, Writer,
+                     _fields, _has_fields, _is_typed_dict, _json_writer, _parts, _plain,
+                     _read_formatted, _reader, _required_keys, _structured, _to_json, _writer)
+from ._models import Model, model_schema
+from ._times import ZONED, zone_suffixes, zoned_time
 
 MISMATCHES = (TypeError, ValueError, OverflowError, RecursionError)  # what a wrong value raises
-_MAPS = (dict, Counter, OrderedDict)
-_SEQUENCES = (list, tuple, set, frozenset)
 _TYPE_NAMES = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
+_SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")
+_ESCAPED = re.compile("[^\0-~]+")
+# Within `exact_numbers`, this has each float that was parsed and its text, by the float's id.
+_digits: ContextVar[dict[int, tuple[float, str]] | None] = ContextVar("digits", default=None)
 
 
 def _finite(number: str | float) -> float:
@@ -29,8 +42,26 @@ def _finite(number: str | float) -> float:
     return value
 
 
-to_json = _json_writer(allow_nan=False)
+_to_text = _json_writer(allow_nan=False, ensure_ascii=False)
 _decoder = json.JSONDecoder(parse_float=_finite, parse_constant=_finite)
+
+
+def to_json(plain: Any) -> str:
+    """Escapes only what JSON requires, and the surrogates, which UTF-8 cannot hold."""
+    if (text := _to_text(plain)).isascii():
+        return text
+    try:
+        text.encode()
+        return text
+    except UnicodeEncodeError:
+        if (warn := storage().warn) and _SURROGATE_PAIR.search(text):
+            warn(CHANGED_VALUE, "a string has two surrogates that come back as one character")
+        return text.encode(errors="backslashreplace").decode()
+
+
+def escaped(text: str) -> str:
+    """Returns JSON in ASCII, as Ovid 0.5.0 has written it."""
+    return _ESCAPED.sub(lambda found: _to_json(found[0])[1:-1], text)
 
 
 def from_json(text: str) -> Any:
@@ -44,36 +75,120 @@ def from_json(text: str) -> Any:
     return _decoder.decode(text)
 
 
+@contextmanager
+def exact_numbers() -> Iterator[Callable[[str], Any]]:
+    """Gives a function like `from_json`. A Decimal can be read from a number that it has parsed."""
+    digits: dict[int, tuple[float, str]] = {}
+
+    def parse(text: str) -> float:
+        number = _finite(text)
+        digits[id(number)] = number, text
+        return number
+
+    token = _digits.set(digits)
+    try:
+        yield json.JSONDecoder(parse_float=parse, parse_constant=_finite).decode
+    finally:
+        _digits.reset(token)
+
+
+def _digits_of(plain: Any) -> str | None:
+    """Returns the text of a number, "" for other JSON, and None outside of `exact_numbers`."""
+    if (digits := _digits.get()) is None:
+        return None
+    return str(plain) if type(plain) is int else digits.get(id(plain), (0, ""))[1]
+
+
+def _read_decimal(plain: Any) -> Any:
+    return _read_formatted(Decimal, plain if type(plain) is str else _digits_of(plain) or plain)
+
+
+def _read_time(plain: Any) -> Any:
+    if type(plain) is str and plain.endswith("]") and (found := ZONED.fullmatch(plain)):
+        return zoned_time(_read_formatted(datetime, found[1]), found)
+    return _read_formatted(datetime, plain)
+
+
+def _write_time(time: datetime) -> str:
+    zone = time.tzinfo
+    is_offset = zone is None or type(zone) is timezone and zone.tzname(None).startswith("UTC")
+    if is_offset and not time.fold:
+        return time.isoformat()
+    name, fold = zone_suffixes(time) if storage().level() >= ZONES_LEVEL else ("", "")
+    storage().has_doubts |= not name
+    return time.isoformat() + name + fold
+
+
+_OWN: dict[Any, tuple[Reader, Writer]] = {
+    float: (_reader(float), _finite), datetime: (_read_time, _write_time),
+    Decimal: (_read_decimal, _plain)}
+
+
+class _Entities(Dialect):
+    names_records = False
+
+    @functools.cache
+    def own(self, cls: Any) -> tuple[Reader, Writer] | None:
+        if is_model(cls):
+            model = Model(cls, _digits_of, _write_time)
+            return model.read, model.write
+        return _OWN.get(cls)
+
+    def is_record(self, cls: Any) -> bool:
+        return dataclasses.is_dataclass(cls) or is_model(cls)
+
+    def doubt(self) -> None:
+        storage().has_doubts = True
+
+    def compare(self, value: Any, plain: Any, copy: Any) -> None:
+        _to_text(plain)  # rejects NaN while the caller can still name its place
+        if storage().warn and (type(value) is not type(copy) or any(changes(value, copy))):
+            self.doubt()
+
+
+_ENTITIES = _Entities()
+
+
 class Form:
     """Converts between the values of an annotation and parsed JSON.
 
     The constructor raises TypeError for an unsupported annotation, and the methods raise one of
-    MISMATCHES for a value that does not fit.
+    MISMATCHES for a value that does not fit. `label` names the value's place in warnings.
     """
 
-    def __init__(self, hint: Any) -> None:
-        self.hint = hint
+    def __init__(self, hint: Any, label: str = "a value") -> None:
+        self.hint, self.label = hint, label
+        origin, classes = _parts(hint)[0], _classes_in(hint)
+        models = [each for each in classes if is_model(each) and _ENTITIES.own(each)]
         self.schema = _schema(hint, ())
-        origin = _parts(hint)[0]
         self.exact = origin if origin in _SCALARS - {float} else None  # needs no conversion
+        self.has_times = datetime in classes or bool(models)
+        self.has_decimals = Decimal in classes or bool(models)
+        self.read: Reader = _reader(hint, _ENTITIES)
+        self._write = _writer(hint, _ENTITIES)
         self._is_float = origin is float
-        self._read, self._write = _reader(hint), _writer(hint)
-        self._has_records = _has_records(hint)
-        self._has_validation = _has_validation(hint, ())
-
-    def read(self, plain: Any) -> Any:
-        return self._read(_reshaped(self.hint, plain, True) if self._has_records else plain)
+        self._has_validation = any(hasattr(each, "__post_init__") for each in classes)
 
     def write(self, value: Any) -> Any:
+        """Returns the JSON for the current `Storage`, which is warned of what it cannot keep."""
         if type(value) is self.exact:
             return value
+        place = storage()
+        place.has_doubts = False
         plain = self._write(value)
-        if self._is_float:
-            return _finite(plain)
-        to_json(plain)  # rejects NaN while the caller can still name its place
         if self._has_validation:  # A state that is stored, but cannot be read, would be stuck.
-            self._read(plain)
-        return _reshaped(self.hint, plain, False) if self._has_records else plain
+            copy = self.read(plain)
+            with suppress(Exception):
+                place.has_doubts |= bool(place.warn and copy != value)
+        if place.has_doubts and place.warn:
+            warn_of_changes(self.label, value, lambda: self.read(plain), place.warn)
+        return float(plain) if self._is_float else plain
+
+    def write_for_client(self, value: Any) -> Any:
+        if type(value) is self.exact:
+            return value
+        with without_zones():
+            return self.write(value)
 
     def canonical(self, plain: Any, sorts: bool = True) -> Any:
         """Returns the JSON of the same value, with its dicts sorted if `sorts`."""
@@ -86,73 +201,27 @@ class Form:
 def _sort_dicts(value: Any) -> None:
     if isinstance(value, dict):
         if type(value) is not OrderedDict:
-            for key in sorted(value, key=lambda each: to_json(_plain(each))):
+            for key in sorted(value, key=lambda each: _to_json(_plain(each))):
                 value[key] = value.pop(key)
         value = list(value.values())
     elif dataclasses.is_dataclass(value):
         value = [getattr(value, name) for name in _fields(value.__class__)]
+    elif is_model(value.__class__):
+        value = list(vars(value).values())
     for each in value if isinstance(value, (list, tuple)) else ():
         _sort_dicts(each)
 
 
-def _is_record(origin: Any) -> bool:
-    return dataclasses.is_dataclass(origin) or hasattr(origin, "_fields")
-
-
-def _has_records(hint: Any, depth: int = 8) -> bool:
-    """`depth` ends the search in a recursive alias."""
-    origin, arguments = _parts(hint)
-    return _is_record(origin) or depth > 0 and origin is not typing.Literal and any(
-        _has_records(each, depth - 1) for each in arguments)
-
-
-def _has_validation(hint: Any, outer: tuple[Any, ...]) -> bool:
-    """Whether reading a value calls a ``__post_init__``, which may reject it."""
-    origin, arguments = _parts(hint)
-    if hint in outer or origin is typing.Literal:
-        return False
-    inner = _fields(origin).values() if _is_record(origin) else arguments
-    return hasattr(origin, "__post_init__") or any(
-        _has_validation(each, (*outer, hint)) for each in inner)
-
-
-@functools.cache
-def _structured(choices: tuple[Any, ...]) -> list[Any]:
-    """Returns the members of a union whose values are JSON arrays or objects."""
-    return [each for each in choices
-            if _is_record(origin := _parts(each)[0]) or origin in _MAPS + _SEQUENCES]
-
-
-def _reshaped(hint: Any, plain: Any, adds_names: bool) -> Any:
-    """Adds or removes the names around dataclasses. It leaves mismatches to the reader."""
-    if type(plain) not in (list, dict):
-        return plain
-    origin, arguments = _parts(hint)
-
-    def fields(cls: Any, given: Any) -> Any:
-        return given if type(given) is not dict else {
-            name: _reshaped(_fields(cls).get(name, Any), each, adds_names)
-            for name, each in given.items()}
-
-    if origin in _UNIONS:
-        if len(choices := _structured(arguments)) == 1:
-            return _reshaped(choices[0], plain, adds_names)
-        for cls in filter(dataclasses.is_dataclass, choices):
-            if type(plain) is dict and list(plain) == [name := getattr(cls, "__name__")]:
-                return {name: fields(cls, plain[name])}
-    elif dataclasses.is_dataclass(origin):
-        name = getattr(origin, "__name__")
-        return {name: fields(origin, plain)} if adds_names else fields(origin, plain[name])
-    elif origin in _MAPS and len(arguments) == 2:
-        if type(plain) is dict:
-            return {key: _reshaped(arguments[1], each, adds_names) for key, each in plain.items()}
-        pair: Any = tuple.__class_getitem__(arguments)
-        return [_reshaped(pair, each, adds_names) for each in plain]
-    elif type(plain) is list and (hints := _tuple_hints(origin, arguments)):
-        return [_reshaped(*each, adds_names) for each in zip(hints, plain)] + plain[len(hints):]
-    elif type(plain) is list and origin in _SEQUENCES and arguments:
-        return [_reshaped(arguments[0], each, adds_names) for each in plain]
-    return plain
+def _classes_in(hint: Any) -> list[Any]:
+    """Returns the classes and constructs in an annotation and its fields, but not within models."""
+    hints = [hint]
+    for each in hints:
+        origin, arguments = _parts(each)
+        if origin is not typing.Literal:
+            hints += [inner for inner in (_fields(origin).values() if _has_fields(origin)
+                                          else arguments)
+                      if inner not in hints and type(inner) is not list]
+    return [_parts(each)[0] for each in hints]
 
 
 def _tuple_hints(origin: Any, arguments: tuple[Any, ...]) -> list[Any]:
@@ -171,19 +240,27 @@ def object_schema(members: dict[str, Any], required: list[str]) -> dict[str, Any
 def description_of(declared: Any) -> str:
     """Returns the docstring of a class or a function, unless it is inherited or generated."""
     text = vars(declared).get("__doc__") if isinstance(declared, type) else declared.__doc__
-    if not isinstance(text, str) or _is_record(declared) and re.fullmatch(
+    if not isinstance(text, str) or _has_fields(declared) and re.fullmatch(
             rf"{re.escape(declared.__name__)}(\(.*\))?", text):
         return ""
     return inspect.cleandoc(text).strip().encode(errors="backslashreplace").decode()
 
 
+def _is_ambiguous(member: Any) -> bool:
+    """Whether a collection in a union with others has records, whose names JSON would lack."""
+    return any(_ENTITIES.is_record(each) or hasattr(each, "_fields")
+               for each in _classes_in(member))
+
+
 def _is_named(hint: Any) -> bool:
-    return isinstance(hint, type) and (_is_record(hint) or isinstance(hint, enum.EnumMeta))
+    return isinstance(hint, type) and (_has_fields(hint) or isinstance(hint, enum.EnumMeta))
 
 
 def _schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
     """The result has no references, so it allows any value where a type contains itself."""
     origin = _parts(hint)[0]
+    if is_model(origin):
+        return model_schema(origin)
     if not _is_named(origin):
         return {} if hint in outer else _unnamed_schema(hint, (*outer, hint))
     name = {"x-ovid-type": {"name": origin.__name__, "description": description_of(origin),
@@ -207,12 +284,16 @@ def _unnamed_schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
     if origin is typing.Literal or isinstance(origin, enum.EnumMeta):
         return {"enum": [_plain(each) for each in arguments or origin]}
     if origin in _UNIONS:
-        named = _structured(arguments) if len(_structured(arguments)) > 1 else []
-        if any(_has_records(each) and not dataclasses.is_dataclass(each) for each in named):
+        named = _structured(arguments, _ENTITIES)
+        named = named if len(named) > 1 else []
+        if any(_is_ambiguous(each) for each in named if not _ENTITIES.is_record(each)):
             raise TypeError(f"{hint} is ambiguous in JSON; make each of its members a dataclass")
         return {"anyOf": [object_schema({each.__name__: inner(each)}, [each.__name__])
-                          if each in named and _has_records(each) else inner(each)
+                          if each in named and _ENTITIES.is_record(each) else inner(each)
                           for each in arguments]}
+    if _is_typed_dict(origin):
+        return object_schema({name: inner(each) for name, each in _fields(origin).items()},
+                             _required_keys(origin))
     if dataclasses.is_dataclass(origin):
         return object_schema({name: inner(each) for name, each in _fields(origin).items()},
                              [each.name for each in dataclasses.fields(origin) if each.init
@@ -232,5 +313,6 @@ def _unnamed_schema(hint: Any, outer: tuple[Any, ...]) -> dict[str, Any]:
     if misuse := getattr(origin, "_ovid_misuse", ""):
         raise TypeError(misuse)
     raise TypeError(f"{getattr(hint, '__name__', hint)} has no JSON form; use str, int, float, "
-                    "bool, bytes, None, datetime, date, Decimal, UUID, enums, dataclasses, or "
-                    "lists, tuples, sets, dicts and unions of them")
+                    "bool, bytes, None, datetime, date, timedelta, Decimal, UUID, enums, "
+                    "dataclasses, TypedDicts, pydantic models, or lists, tuples, sets, dicts and "
+                    "unions of them")

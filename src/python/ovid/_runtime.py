@@ -98,7 +98,7 @@ class Runtime:
                 self._kinds[name] = loaded
             else:
                 self._applications[name] = loaded
-                loaded.is_tested = self.simulating
+                loaded.is_tested, loaded.warn = self.simulating, self._warn
                 if self._is_box:
                     loaded.import_record.keep_directory()
             if self.simulating:

@@ -1,13 +1,15 @@
 """Runs the handlers of one entity in a unit test."""
 import dataclasses
+import functools
 import math
 import random
 from collections.abc import Callable, Mapping
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._attempt import Attempt
+from ._changes import warn_in_python
 from ._entity import E
-from ._entity_step import Handler, Step, TaskStart, check_key, handler_of
+from ._entity_step import Handler, Step, TaskStart, check_key, handler_of, storage_of
 from ._entity_type import entity_type, freeze
 from ._errors import reason_of
 from ._fake import F, fake_type
@@ -57,6 +59,7 @@ class Sandbox(Generic[E]):
         self._tables = Tables()
         self._now_ns = 0
         self._random = random.Random(key)
+        self._warn = functools.cache(warn_in_python)  # once for each place
         self._timers: dict[tuple[Handler, str], int] = {}  # the deadlines
         self._tasks: list[_OpenTask] = []
         self._started: list[_OpenTask] = []  # also those that have ended
@@ -240,7 +243,9 @@ class Sandbox(Generic[E]):
         text = (to_json(reason_of(result)) if isinstance(result, Refused)
                 else "" if is_far_too_large(result) else start.task.signature.encode_result(result))
         if start.then and not isinstance(result, Refused):
-            if (ended := returned(start.task, result)).end == TaskEnd.UNSTORABLE:
+            with storage_of(self._environment, self._warn):
+                ended = returned(start.task, result)
+            if ended.end == TaskEnd.UNSTORABLE:
                 raise ValueError(f"{start.task!r} would be parked: {ended.text}")
         self._tasks.remove(opened)
         if isinstance(result, Refused) and start.then and not start.otherwise:
@@ -260,9 +265,10 @@ class Sandbox(Generic[E]):
     def _step(self, handler: Handler, arguments: str) -> Any:
         step = Step(self._key, self._environment, handler.access == Access.QUERY)
         try:
-            text, state, changes = self._type.run(
-                handler, handler.signature.decode(arguments), step, self._state, None,
-                self._tables.reader(True), _VERSION)
+            with storage_of(self._environment, None if step.read_only else self._warn):
+                text, state, changes = self._type.run(
+                    handler, handler.signature.decode(arguments), step, self._state, None,
+                    self._tables.reader(True), _VERSION)
         finally:
             self.log += [line for _, line in step.log]
         if changes:

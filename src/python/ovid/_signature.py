@@ -7,7 +7,11 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._call_errors import CallError
-from ._json_form import MISMATCHES, Form, from_json, object_schema, to_json
+from ._changes import warn_of_sharing, without_zones
+from ._json_form import MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema, to_json
+from ._native import JSON_BYTES_MAX
+
+_TIMER_BYTES_MAX = 2**16
 
 
 class InvalidCall(CallError, ValueError):
@@ -29,6 +33,12 @@ class Parameter(NamedTuple):
     form: Form
     default: str | None  # as JSON, so that each call gets its own copy
 
+    def stored_default(self) -> str:
+        """Returns the default for the current `Storage`."""
+        if self.default and self.form.has_times:
+            return to_json(self.form.canonical(from_json(self.default)))
+        return self.default or ""
+
 
 class Signature:
     """The parameters of a function, apart from the first one, and its result.
@@ -39,7 +49,7 @@ class Signature:
 
     def __init__(self, function: Callable[..., Any], label: str, has_result: bool,
                  is_task: bool = False) -> None:
-        self.label = label
+        self.label, self._is_task = label, is_task
         for layer in function, inspect.unwrap(function):
             yields = inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer)
             if is_task and yields:
@@ -58,12 +68,15 @@ class Signature:
             raise TypeError(f"cannot evaluate the annotations of {label}: {error}") from None
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
+        self._has_times = any(each.form.has_times for each in self.parameters)
+        self._has_decimals = any(each.form.has_decimals for each in self.parameters)
+        self._has_objects = not all(each.form.exact for each in self.parameters)
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
         result = hints.get("return", Any) if has_result else Any
         if is_task and typing.get_origin(result) in (Awaitable, Coroutine):
             result = (Any, *typing.get_args(result))[-1]
         try:
-            self.result = Form(result)
+            self.result = Form(result, f"{label}: the result")
         except TypeError as error:
             raise TypeError(f"the result of {label}: {error}") from None
 
@@ -71,7 +84,7 @@ class Signature:
         try:
             if declared.name not in hints:
                 raise TypeError("it needs a type annotation")
-            form = Form(hints[declared.name])
+            form = Form(hints[declared.name], f"{self.label}: the argument {declared.name}")
             return Parameter(declared.name, form, None if declared.default is declared.empty
                              else to_json(form.canonical(form.write(declared.default))))
         except MISMATCHES as error:
@@ -79,10 +92,12 @@ class Signature:
 
     def schema(self) -> dict[str, Any]:
         """Returns the JSON Schema of the arguments by name."""
-        return object_schema(
-            {name: form.schema if default is None else form.schema | {"default": from_json(default)}
-             for name, form, default in self.parameters},
-            [each.name for each in self.parameters if each.default is None])
+        with without_zones():
+            members = {each.name: each.form.schema if each.default is None else
+                       each.form.schema | {"default": from_json(each.stored_default())}
+                       for each in self.parameters}
+        return object_schema(members,
+                             [each.name for each in self.parameters if each.default is None])
 
     def _bind(self, values: Sequence[Any], named: Mapping[str, Any], skip: int) -> dict[str, Any]:
         """Returns the given arguments by name, for the parameters from position `skip` on."""
@@ -106,20 +121,22 @@ class Signature:
     def by_name(self, values: Sequence[Any], named: Mapping[str, Any],
                 skip: int = 0) -> dict[str, Any]:
         """Returns the given arguments as parsed JSON. Raises TypeError if they do not fit."""
-        given = self._bind(values, named, skip)
+        given, plain = self._bind(values, named, skip), {}
         for name, form, _ in self.parameters:
             try:
                 if name in given:
-                    given[name] = form.write(given[name])
+                    plain[name] = form.write(given[name])
             except MISMATCHES as error:
                 raise TypeError(f"argument {name} of {self.label}: {error}") from None
-        return given
+        if self._has_objects:
+            warn_of_sharing(given, subject=f"{self.label}: the arguments ")
+        return plain
 
     def encode(self, values: Sequence[Any], named: Mapping[str, Any], skip: int = 0) -> str:
         """Returns the arguments as a JSON array. Raises TypeError if they do not fit."""
         given = self.by_name(values, named, skip)
-        return to_json([given[name] if name in given else from_json(default or "")
-                        for name, _, default in self.parameters[skip:]])
+        return to_json([given[each.name] if each.name in given else from_json(each.stored_default())
+                        for each in self.parameters[skip:]])
 
     def canonical_forms(self, values: Sequence[Any], named: Mapping[str, Any],
                         sorts: bool = True) -> list[str]:
@@ -129,21 +146,57 @@ class Signature:
         as code without that parameter would. So the last stays the same when a parameter is added.
         """
         given = self.by_name(values, named)
-        texts = [default or "" if name not in given else
-                 to_json(given[name] if form.exact else form.canonical(given[name], sorts))
-                 for name, form, default in self.parameters]
+        texts = [each.stored_default() if each.name not in given else
+                 to_json(given[each.name] if each.form.exact
+                         else each.form.canonical(given[each.name], sorts))
+                 for each in self.parameters]
         forms = [f"[{','.join(texts)}]"]
-        while texts and texts.pop() == self.parameters[len(texts)].default:
+        while texts and texts.pop() == self.parameters[len(texts)].stored_default():
             forms.append(f"[{','.join(texts)}]")
         return forms
+
+    def _also_without_zones(self, forms: Callable[[], list[str]]) -> list[str]:
+        """Work that is pending may have been stored below the level that keeps zones."""
+        found = forms()
+        if self._has_times:
+            with without_zones():
+                found += forms()
+        return found
+
+    def timer_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
+        """Returns the arguments of a new timer, and then those of any earlier one that it replaces.
+
+        A box compares their bytes. So they stay in ASCII, as from Ovid 0.5.0, while that fits.
+        """
+        return list(dict.fromkeys(
+            old if len(old := escaped(each)) <= _TIMER_BYTES_MAX else each
+            for each in self._also_without_zones(lambda: self.canonical_forms(values, named)[-1:])))
+
+    def task_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
+        """Returns each text that an open task with these arguments may have.
+
+        Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as a
+        list of pairs. Ovid 0.5.0 has stored 1 for the float 1.0, and has escaped all but ASCII.
+        """
+        forms = self._also_without_zones(lambda: [
+            *self.canonical_forms(values, named), *self.canonical_forms(values, named, sorts=False),
+            self.encode(values, named)])
+        return list(dict.fromkeys(
+            forms + [each for each in map(escaped, forms) if len(each) <= JSON_BYTES_MAX]))
 
     def decode(self, arguments: str | bytes, skip: int = 0) -> list[Any]:
         """Returns a value for each parameter from position `skip` on, from a JSON array or object.
 
         Raises InvalidCall.
         """
+        if not self._has_decimals:
+            return self._decode(arguments, skip, from_json)
+        with exact_numbers() as parse:
+            return self._decode(arguments, skip, parse)
+
+    def _decode(self, arguments: str | bytes, skip: int, parse: Callable[[str], Any]) -> list[Any]:
         try:
-            plain = from_json(arguments.decode() if isinstance(arguments, bytes) else arguments)
+            plain = parse(arguments.decode() if isinstance(arguments, bytes) else arguments)
             if type(plain) not in (list, dict):
                 raise ValueError(f"expected an object or an array, not {plain!r:.40}")
         except MISMATCHES as error:
@@ -185,9 +238,13 @@ class Signature:
         return function(first, *values[:count], **dict(zip(self._names[count:], values[count:])))
 
     def encode_result(self, value: object) -> str:
-        """Returns JSON. Raises TypeError if the value does not fit."""
+        """Returns JSON, which only for a task has zones. Raises TypeError if it does not fit."""
         try:
-            return to_json(self.result.write(value))
+            if not self._is_task:
+                return to_json(self.result.write_for_client(value))
+            plain = self.result.write(value)
+            warn_of_sharing({"result": value}, subject=f"{self.label}: ")
+            return to_json(plain)
         except MISMATCHES as error:
             raise TypeError(f"the result of {self.label}: {error}") from None
 

@@ -44,7 +44,7 @@ class TableField:
         if not scalars or any(each not in (str, int) for each in scalars):
             raise TypeError("the keys of a table are str, int, or a tuple of those such as "
                             f"tuple[int, str], not {arguments[0]!r}")
-        self._form = Form(arguments[1])
+        self._form = Form(arguments[1], f"{self.label}[*]")
 
     def key(self, given: Any, what: str = "key") -> Any:
         """Returns the key without subclasses, or raises TypeError or ValueError.

@@ -3,7 +3,6 @@ import contextlib
 import dataclasses
 import enum
 import itertools
-import json
 from collections.abc import Iterable
 from decimal import Decimal
 from typing import Any, NamedTuple
@@ -66,9 +65,6 @@ def returned(task: TaskFunction[..., Any], value: object) -> TaskResult:
             return TaskResult(TaskEnd.UNSTORABLE,
                               f"the result has too many bytes; the limit is {JSON_BYTES_MAX}")
         data = task.signature.encode_result(value).encode()
-        if JSON_BYTES_MAX < len(data) <= 3 * JSON_BYTES_MAX:  # Escapes take up to thrice as much.
-            text = json.dumps(json.loads(data), ensure_ascii=False, separators=(",", ":"))
-            data = text.encode(errors="backslashreplace")
     except BaseException as error:
         return TaskResult(TaskEnd.UNSTORABLE, _summary(explain(error)[0]))
     if len(data) > JSON_BYTES_MAX:

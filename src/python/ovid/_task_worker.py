@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 from ._application import Application
+from ._changes import Storage, log_once
 from ._event_loop import SharedLoop
 from ._features import Features
 from ._native import TaskEnd
@@ -92,7 +93,7 @@ class TaskWorker:
                 return self._loop.call(self._await, attempt, value)
         except BaseException as error:
             return self._fail(attempt, error)
-        self._finish(attempt, returned(declared, value))
+        self._return(attempt, value)
 
     def _await(self, attempt: _Attempt, awaitable: Awaitable[object]) -> None:
         import asyncio
@@ -103,7 +104,7 @@ class TaskWorker:
                 value = future.result()
             except BaseException as error:
                 return self._fail(attempt, error)
-            self._finish(attempt, returned(self._application.task(attempt.request["name"]), value))
+            self._return(attempt, value)
 
         loop, timeout = asyncio.get_running_loop(), attempt.task.timeout
         try:
@@ -114,6 +115,11 @@ class TaskWorker:
         future.add_done_callback(done)
         if attempt.task.cancelled:
             future.cancel("the task was cancelled")
+
+    def _return(self, attempt: _Attempt, value: object) -> None:
+        with Storage(lambda: attempt.request.get("level", 0), log_once):
+            result = returned(self._application.task(attempt.request["name"]), value)
+        self._finish(attempt, result)
 
     def _fail(self, attempt: _Attempt, error: BaseException) -> None:
         if obstacle := other_code_behind(error):

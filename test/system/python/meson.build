@@ -9,12 +9,12 @@ if python_package.length() > 0
       'entity_api', 'entity_client', 'entity_sim', 'environment', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
-      'outside', 'status_page',
+      'outside', 'pydantic', 'status_page', 'values',
       'stepper', 'tables', 'task_worker', 'time', 'trace', 'tutorial',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     suite = 'system'
-    if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'tables']
+    if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'pydantic', 'tables']
       suite = quick_system
     elif name in ['examples', 'versions']
       suite = nightly_system
