@@ -19,9 +19,10 @@ namespace {
 /// A message lists no more values of an enum, or names of fields.
 constexpr std::size_t kAlternativesMax = 30;
 /// These describe strings, by their `format` or `contentEncoding`.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kStringFormats{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kStringFormats{
     {{"date-time", R"(a date and time such as "2030-01-02T03:04:05Z")"},
      {"date", R"(a date such as "2030-01-02")"},
+     {"duration", R"(a duration such as "P1DT2H30M")"},
      {"decimal", R"(a decimal such as "1.50")"},
      {"uuid", R"(a UUID such as "12345678-1234-5678-1234-567812345678")"},
      {"base64", R"(bytes in base64, such as "AP8=")"}}};

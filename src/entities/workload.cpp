@@ -110,6 +110,7 @@ class ValueSampler {
     if (member(schema, "contentEncoding") == "base64") return below(2) == 0 ? "YQ==" : "Yg==";
     const Json format = member(schema, "format");
     if (format == "decimal") return number(schema).dump();
+    if (format == "duration") return below(2) == 0 ? "PT1S" : "PT2S";
     if (format == "uuid") return "00000000-0000-4000-8000-00000000000" + std::to_string(below(2));
     if (format == "date" || format == "date-time")
       return std::string(below(2) == 0 ? "2000-01-01" : "2050-01-01") +
