@@ -301,6 +301,7 @@ struct TaskAttempt {
   std::uint32_t number = 1;
   base::Duration timeout{};
   bool has_crashed = false;  ///< An earlier attempt has ended a worker that ran nothing else.
+  agent::Level level = 1;    ///< The result must have nothing that a later level has added.
 };
 
 /// How an attempt has ended. A box of 0.5.0 takes each `end` after Failed for Failed.

@@ -223,7 +223,8 @@ void TaskQueue::start(OutboxId id, const View& shard) {
                             std::move(open.task.arguments),
                             entry.attempts + 1,
                             known ? known->timeout : base::Duration(),
-                            progress && progress->crashed_code == box_.code};
+                            progress && progress->crashed_code == box_.code,
+                            shard.level};
   entry.was_offered = true;
   if (!known)
     attempts_.fail(id, attempt, "this code has no such task");

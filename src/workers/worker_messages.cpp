@@ -342,7 +342,8 @@ nlohmann::json task_request(const char* type, const entities::TaskAttempt& attem
           {"entity_type", attempt.entity.type},
           {"entity_key", attempt.entity.key},
           {"attempt", attempt.number},
-          {"timeout", protocol_seconds(attempt.timeout)}};
+          {"timeout", protocol_seconds(attempt.timeout)},
+          {"level", attempt.level}};
 }
 
 entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked) {

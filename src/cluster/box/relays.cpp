@@ -118,7 +118,8 @@ bool Relays::work() {
                          .elapsed = replicas_.term(group)->timekeeper().estimate().elapsed,
                          .drain_time = drain_time(running.agent, running.type),
                          .starts_tasks = may_start_tasks(group, running),
-                         .is_draining = box_.draining});
+                         .is_draining = box_.draining,
+                         .level = box_.latest.level});
   }
   for (const Draining& each : drains_) each.drain->work(claims_in(claims_, each.agent));
   return std::exchange(has_new_claims_, false);

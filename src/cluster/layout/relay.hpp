@@ -74,6 +74,7 @@ class Relay {
     base::Duration drain_time{};
     bool starts_tasks = true;  ///< This is false while `claims` may be incomplete.
     bool is_draining = false;  ///< The relay hands over all tasks, for good.
+    Level level = 1;           ///< of the grid
   };
 
   virtual ~Relay() = default;
