@@ -11,7 +11,8 @@
 // deterministic: it may not depend on variables of the package, the clock or the order of a map.
 //
 // States, arguments and results are stored as by encoding/json, but whatever that would drop or
-// change is an error. A nil slice or map is stored as an empty one.
+// change is an error. A nil slice or map is stored as an empty one, and a time keeps its location.
+// A collection that grows belongs in a [Table].
 package ovid
 
 import (
@@ -20,7 +21,9 @@ import (
 	"math/rand"
 	"reflect"
 	"regexp"
+	"sort"
 	"strings"
+	"sync/atomic"
 )
 
 // An App declares an application. Its program calls [App.Main].
@@ -62,6 +65,12 @@ type Entity struct {
 	// Upgrade edits a state that an earlier Version has written, before it is decoded. Its
 	// numbers are of type json.Number.
 	Upgrade func(state map[string]any, version int) error
+
+	// UpgradeEntry converts the value of an entry that an earlier Version has written, each time
+	// that it is read. It gets the [Table]'s stored name and the entry's key, which has the type of
+	// the table's keys. The value is decoded JSON as for Upgrade. The result may be any value that
+	// encoding/json can marshal.
+	UpgradeEntry func(table string, key, value any, version int) (any, error)
 }
 
 // None is the argument or result of a handler or task that needs none.
@@ -76,8 +85,8 @@ func (r Refused) Error() string { return string(r) }
 // ErrNotYet means that a query has no result yet. A client can wait for one.
 var ErrNotYet = errors.New("not yet")
 
-// A program is a validated App. Apart from random, it never changes after hello, so tasks can
-// share it.
+// A program is a validated App. Apart from random and strayUse, it never changes after hello, so
+// tasks can share it.
 type program struct {
 	App
 	codecs   codecs
@@ -87,6 +96,9 @@ type program struct {
 	fakes    map[string]fakeType
 	random   *rand.Rand
 	features []string // what the box supports
+	isWorker bool     // whether Ovid has started the process, which is false for a sandbox
+
+	strayUse atomic.Pointer[string] // the first report of a use after the end of a lease
 
 	describedTypes, describedTasks []object
 }
@@ -95,6 +107,7 @@ type entityType struct {
 	Entity
 	name     string
 	state    *codec
+	tables   []field
 	handlers map[string]*handler // by stored name
 }
 
@@ -110,7 +123,7 @@ func compile(app *App, seed int64) (*program, error) {
 	p := &program{App: *app, codecs: codecs{}, types: map[string]*entityType{},
 		handlers: map[uintptr]*handler{}, tasks: map[string]*task{}, fakes: map[string]fakeType{},
 		random:   rand.New(rand.NewSource(seed)),
-		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults}}
+		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults, tablesFeature}}
 	p.Version = orDefault(p.Version, 1)
 	for _, entity := range app.Entities {
 		if err := p.addEntity(entity); err != nil {
@@ -136,9 +149,10 @@ func (p *program) addEntity(entity Entity) (err error) {
 	}
 	t := &entityType{Entity: entity, name: typ.Name(), handlers: map[string]*handler{}}
 	p.types[t.StoredName] = t
-	if t.state, err = p.codecs.of(typ); err != nil {
+	if t.state, err = p.codecs.ofEntity(typ); err != nil {
 		return fmt.Errorf("%s%w", t.name, err)
 	}
+	t.tables = without(t.state.fields, func(f field) bool { return f.codec.table == nil })
 	access := map[uintptr]string{}
 	for kind, listed := range [][]any{entity.Public, entity.Queries} {
 		for _, method := range listed {
@@ -209,7 +223,7 @@ func (p *program) addHandler(h *handler, described object) (err error) {
 		if h.result, err = p.codecs.of(f.Out(0)); err != nil {
 			return fmt.Errorf("result%w", err)
 		}
-		described["result"] = h.result.wholeSchema()
+		described["result"] = h.result.withDefinitions(h.result.schema)
 	}
 	if h.access == "internal" {
 		return nil
@@ -276,6 +290,15 @@ func contains[T any](list []T, wanted T) bool {
 		}
 	}
 	return false
+}
+
+func sortedKeys[V any](m map[string]V) []string {
+	keys := make([]string, 0, len(m))
+	for key := range m {
+		keys = append(keys, key)
+	}
+	sort.Strings(keys)
+	return keys
 }
 
 func orDefault[T comparable](value, fallback T) T {

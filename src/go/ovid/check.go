@@ -56,11 +56,11 @@ func predicate(name, kind string, p, goal func(*World) bool) Check {
 	}}
 }
 
-// A World is what a check sees. Its functions return copies.
+// A World is what a check sees. Its functions return copies, whose tables it can only read.
 type World struct {
-	program *program
-	lists   map[string][]item
-	reply   *reply // says what the check has read, because Ovid sends only that
+	lease
+	lists map[string][]item
+	reply *reply // says what the check has read, because Ovid sends only that
 }
 
 func (w *World) list(name string) []item {
@@ -70,12 +70,32 @@ func (w *World) list(name string) []item {
 	return w.lists[name]
 }
 
+// view loads an entity of a check or of a request to decode.
+func (w *World) view(stored item) (*loadedEntity, error) {
+	entity, err := w.program.load(stored, &w.lease, func(read *tableRead) tableAnswer {
+		if w.request.Type == "check" {
+			read.EntityType, read.EntityKey = stored.EntityType, stored.EntityKey
+		}
+		return w.request.readTable(read)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range entity.tables {
+		t.isReadOnly = true
+		if t.isCleared { // The state has all of its entries.
+			t.read = new(memoryTables).read
+		}
+	}
+	return entity, nil
+}
+
 // Entities returns the existing entities of type E, by key.
 func Entities[E any](w *World) map[string]E {
 	t, entities := w.program.entityTypeOf(typeOf[E]()), map[string]E{}
 	for _, each := range w.list("entities") {
 		if each.EntityType == t.StoredName {
-			entities[each.EntityKey] = *must(w.program.load(each)).Interface().(*E)
+			entities[each.EntityKey] = *must(w.view(each)).Interface().(*E)
 		}
 	}
 	return entities
@@ -186,6 +206,7 @@ func (h *handler) recordedArguments(text string) reflect.Value {
 	for i := 0; i < len(given) && i < len(c.fields); i++ {
 		_ = json.Unmarshal(given[i], args.FieldByIndex(c.fields[i].index).Addr().Interface())
 	}
+	c.makeMaps(args)
 	return args
 }
 
@@ -239,7 +260,7 @@ func (c *Caller) add(method any, key string, args any) {
 	for i, f := range fields {
 		values[i] = reflect.ValueOf(args).FieldByIndex(f.index)
 	}
-	call := h.addressed(key, new(encoder).arguments(fields, values...))
+	call := h.addressed(key, (&encoder{form: clientForm}).arguments(fields, values...))
 	if h.access == "public" { // A query changes nothing, and so takes no key.
 		call.IdempotencyKey = c.idempotencyKey
 	}

@@ -1,7 +1,6 @@
 package ovid
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // The errors of codecs.of and encoder.value continue a path, such as ".Items[0]: reason". Their
@@ -24,8 +22,11 @@ type object = map[string]any
 type codec struct {
 	reflect.Type
 	schema         object
-	custom         bool // whether the type marshals itself
-	recursive      bool // whether a schema inside of its own has only its name
+	custom         bool       // whether the type marshals itself
+	recursive      bool       // whether a schema inside of its own has only its name
+	flat           bool       // whether its values have no pointers, maps or slices, apart from those of a time
+	holdsTables    bool       // whether it is an entity's struct with tables
+	table          *tableType // nil unless it is a Table
 	key, elem      *codec
 	fields, sorted []field // in the order of declaration, and by name
 }
@@ -46,7 +47,12 @@ func (cs codecs) of(t reflect.Type) (c *codec, err error) {
 		c.recursive = c.recursive || c.schema[typeKeyword] != nil && c.schema["type"] == nil
 		return c, nil
 	}
-	c = &codec{Type: t, schema: object{}} // Where a type contains itself, any value is allowed.
+	if isTable(t) {
+		return nil, errors.New(": a Table must be a field of an entity itself, and cannot be in " +
+			"another value, a fake, an argument or a result")
+	}
+	// Where a type contains itself, any value is allowed.
+	c = &codec{Type: t, schema: object{}, flat: isFlat(t)}
 	// Other types are not shared, since []Node has less of a schema inside of Node than outside.
 	if t.Name() != "" || t.Kind() == reflect.Struct {
 		cs[t] = c
@@ -79,6 +85,38 @@ func (cs codecs) of(t reflect.Type) (c *codec, err error) {
 		err = fmt.Errorf(": JSON cannot hold %v", t)
 	}
 	return c, err
+}
+
+// ofEntity is like of, but allows tables.
+func (cs codecs) ofEntity(t reflect.Type) (*codec, error) {
+	c := &codec{Type: t, schema: object{}}
+	for _, f := range reflect.VisibleFields(t) {
+		if isTable(f.Type) && (marshals(t) || f.Tag.Get("json") == "-") {
+			return nil, fmt.Errorf(`.%s: a Table is always stored, so it cannot have the tag "-", `+
+				"and its entity cannot marshal itself", f.Name)
+		}
+		c.holdsTables = c.holdsTables || isTable(f.Type)
+	}
+	if !c.holdsTables {
+		return cs.of(t)
+	}
+	return c, cs.initStruct(c)
+}
+
+func isFlat(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface:
+		return false
+	case reflect.Array:
+		return isFlat(t.Elem())
+	case reflect.Struct:
+		for i := 0; t != typeOf[time.Time]() && i < t.NumField(); i++ {
+			if !isFlat(t.Field(i).Type) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func marshals(t reflect.Type) bool {
@@ -183,7 +221,7 @@ func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 		var err error
 		switch {
 		case tag == "-" || f.Name == "_":
-		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct:
+		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct && !isTable(f.Type):
 			err = cs.addFields(c, f.Type, at)
 		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Pointer:
 			err = errors.New(": an embedded pointer needs a name in a json tag")
@@ -195,7 +233,11 @@ func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 			added := field{name: orDefault(name, f.Name), goName: f.Name, index: at,
 				omitEmpty: options != "", optional: options != "" || f.Type.Kind() == reflect.Pointer,
 				description: f.Tag.Get("description")}
-			added.codec, err = cs.of(f.Type)
+			if c.holdsTables && isTable(f.Type) {
+				added.codec, err = cs.ofTable(f.Type)
+			} else {
+				added.codec, err = cs.of(f.Type)
+			}
 			c.fields = append(c.fields, added)
 		}
 		if err != nil {
@@ -220,9 +262,9 @@ func (cs codecs) parameter(t reflect.Type) (field, error) {
 func (c *codec) describeFields() ([]object, error) {
 	parameters := []object{}
 	for _, f := range c.fields {
-		schema := withDescription(f.codec.wholeSchema(), f.description)
+		schema := withDescription(f.codec.withDefinitions(acceptingNull(f.codec.schema)), f.description)
 		if f.optional {
-			zero, err := f.codec.encode(f.goName, reflect.Zero(f.codec.Type))
+			zero, err := f.codec.encodeIn(clientForm, f.goName, reflect.Zero(f.codec.Type))
 			if err != nil {
 				return nil, err
 			}
@@ -233,8 +275,8 @@ func (c *codec) describeFields() ([]object, error) {
 	return parameters, nil
 }
 
-// wholeSchema also defines the recursive structs within c, of which c.schema may have only names.
-func (c *codec) wholeSchema() object {
+// withDefinitions adds the recursive structs within c to its schema, which may have only their names.
+func (c *codec) withDefinitions(schema object) object {
 	definitions, seen := object{}, map[*codec]bool{nil: true}
 	var visit func(*codec)
 	visit = func(each *codec) {
@@ -251,9 +293,42 @@ func (c *codec) wholeSchema() object {
 		}
 	}
 	if visit(c); len(definitions) == 0 {
-		return c.schema
+		return schema
 	}
-	return merged(c.schema, object{"$defs": definitions})
+	return merged(schema, object{"$defs": definitions})
+}
+
+// acceptingNull returns the schema of a parameter. It allows null for each slice and map, because
+// a client in Go sends that for an empty one. Results never have such a null.
+func acceptingNull(schema object) object {
+	copied := merged(schema, nil)
+	for _, keyword := range []string{"items", "additionalProperties"} {
+		if part, ok := schema[keyword].(object); ok {
+			copied[keyword] = acceptingNull(part)
+		}
+	}
+	if properties, ok := schema["properties"].(object); ok {
+		each := object{}
+		for name, part := range properties {
+			each[name] = acceptingNull(part.(object))
+		}
+		copied["properties"] = each
+	}
+	if choices, isPointer := schema["anyOf"].([]object); isPointer {
+		if target := acceptingNull(choices[0]); target["anyOf"] != nil {
+			copied["anyOf"] = target["anyOf"]
+		} else {
+			copied["anyOf"] = []object{target, choices[1]}
+		}
+	}
+	_, isMap := schema["additionalProperties"].(object)
+	isSlice := schema["type"] == "array" && schema["maxItems"] == nil
+	if !isMap && !isSlice && schema["contentEncoding"] == nil {
+		return copied
+	}
+	description, _ := schema["description"].(string)
+	delete(copied, "description")
+	return withDescription(object{"anyOf": []object{copied, {"type": "null"}}}, description)
 }
 
 // merged returns a new object, because schemas are shared.
@@ -272,303 +347,4 @@ func withDescription(described object, text string) object {
 		return described
 	}
 	return merged(described, object{"description": text})
-}
-
-// encode returns equal text for equal values. Errors begin with name.
-func (c *codec) encode(name string, v reflect.Value) (string, error) {
-	var e encoder
-	if err := e.value(c, v, 0); err != nil {
-		return "", fmt.Errorf("%s%w", name, err)
-	}
-	return e.String(), nil
-}
-
-// encodeResult is like encode, for a task's result. It stops at the size limit, because a small
-// value with shared pointers can expand to more JSON than fits in memory.
-func (c *codec) encodeResult(name string, v reflect.Value) (string, error) {
-	e := encoder{limited: true}
-	switch err := e.value(c, v, 0); {
-	case e.isFull():
-		return "", fmt.Errorf("%s has over %d bytes of JSON, which is the limit", name, jsonBytesMax)
-	case err != nil:
-		return "", fmt.Errorf("%s%w", name, err)
-	}
-	return e.String(), nil
-}
-
-const (
-	jsonBytesMax = 1 << 20
-	depthMax     = 5000 // encoding/json decodes twice as deep
-	pathDepthMax = 12   // Errors name no more steps of a path.
-)
-
-type encoder struct {
-	bytes.Buffer
-	sparse  bool // whether all fields count as omitempty
-	limited bool // whether it stops after jsonBytesMax
-	pending int  // a lower bound on the bytes that it has yet to write
-}
-
-func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
-
-// reserve returns an error if that many further bytes would exceed the limit.
-func (e *encoder) reserve(size int) error {
-	if e.pending += size; e.isFull() {
-		return errors.New(": the value is too large")
-	}
-	return nil
-}
-
-func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
-	size := 0
-	if !c.custom && (v.Kind() == reflect.String || v.Kind() == reflect.Slice) {
-		size = v.Len()
-	}
-	if err := e.reserve(size); err != nil {
-		return err
-	}
-	e.pending -= size
-	switch {
-	case depth > depthMax:
-		return errors.New(": the value contains itself, or is nested too deeply")
-	case c.custom:
-		return e.custom(v)
-	case v.CanInt():
-		e.WriteString(strconv.FormatInt(v.Int(), 10))
-	case v.Kind() == reflect.String && !utf8.ValidString(v.String()):
-		return fmt.Errorf(": %.40q is not valid UTF-8; use []byte", v.String())
-	case v.Kind() == reflect.Pointer && !v.IsNil():
-		return e.value(c.elem, v.Elem(), depth+1)
-	case v.Kind() == reflect.Struct:
-		return e.members(c, v, depth)
-	case v.Kind() == reflect.Map:
-		return e.entries(c, v, depth)
-	case c.isBytes():
-		return e.marshal(append([]byte{}, v.Bytes()...))
-	case v.Kind() == reflect.Slice || v.Kind() == reflect.Array:
-		e.WriteByte('[')
-		for i := 0; i < v.Len(); i++ {
-			e.separate()
-			if err := e.value(c.elem, v.Index(i), depth+1); err != nil {
-				return within(fmt.Sprintf("[%d]", i), depth, err)
-			}
-		}
-		e.WriteByte(']')
-	default:
-		return e.marshal(v.Interface())
-	}
-	return nil
-}
-
-func (e *encoder) members(c *codec, v reflect.Value, depth int) error {
-	e.WriteByte('{')
-	for _, f := range c.sorted {
-		member := v.FieldByIndex(f.index)
-		if (f.omitEmpty || e.sparse) && isEmpty(member) {
-			continue
-		}
-		e.separate()
-		e.WriteString(`"` + f.name + `":`)
-		if err := e.value(f.codec, member, depth+1); err != nil {
-			return within("."+f.goName, depth, err)
-		}
-	}
-	return e.WriteByte('}')
-}
-
-func (e *encoder) entries(c *codec, v reflect.Value, depth int) error {
-	keys, values := make([]string, 0, v.Len()), make(map[string]reflect.Value, v.Len())
-	for entry := v.MapRange(); entry.Next(); {
-		key, err := c.key.encode("[key]", entry.Key())
-		if err != nil {
-			return err
-		}
-		if key[0] != '"' {
-			key = `"` + key + `"`
-		}
-		if err := e.reserve(len(key)); err != nil {
-			return err
-		}
-		if values[key].IsValid() {
-			return fmt.Errorf(": two keys are both %s in JSON", key)
-		}
-		keys, values[key] = append(keys, key), entry.Value()
-	}
-	sort.Strings(keys)
-	e.WriteByte('{')
-	for _, key := range keys {
-		e.separate()
-		e.WriteString(key + ":")
-		e.pending -= len(key)
-		if err := e.value(c.elem, values[key], depth+1); err != nil {
-			return within("["+key+"]", depth, err)
-		}
-	}
-	return e.WriteByte('}')
-}
-
-// custom also reads the value back, because an entity with an unreadable state would be stuck.
-func (e *encoder) custom(v reflect.Value) error {
-	start, pointer := e.Len(), reflect.New(v.Type())
-	pointer.Elem().Set(v)
-	if err := e.marshal(pointer.Interface()); err != nil {
-		return err
-	}
-	if !utf8.Valid(e.Bytes()[start:]) {
-		return errors.New(": its JSON is not valid UTF-8")
-	}
-	if err := json.Unmarshal(e.Bytes()[start:], reflect.New(v.Type()).Interface()); err != nil {
-		return fmt.Errorf(": its JSON cannot be read back: %w", err)
-	}
-	return nil
-}
-
-func (e *encoder) marshal(value any) error {
-	standard := json.NewEncoder(&e.Buffer)
-	standard.SetEscapeHTML(false)
-	if err := standard.Encode(value); err != nil {
-		return fmt.Errorf(": %w", err)
-	}
-	e.Truncate(e.Len() - len("\n"))
-	return nil
-}
-
-func (e *encoder) separate() {
-	if last := e.Bytes()[e.Len()-1]; last != '[' && last != '{' {
-		e.WriteByte(',')
-	}
-}
-
-// arguments returns a JSON array of the values, without a final None.
-func (e *encoder) arguments(parameters []field, values ...reflect.Value) string {
-	e.WriteByte('[')
-	for i, v := range values {
-		if i == len(values)-1 && v.Type() == typeOf[None]() && parameters[i].index == nil {
-			break
-		}
-		e.separate()
-		if err := e.value(parameters[i].codec, v, 0); err != nil {
-			panic(fmt.Errorf("argument %s%w", parameters[i].name, err))
-		}
-	}
-	return e.String() + "]"
-}
-
-func within(step string, depth int, err error) error {
-	if depth >= pathDepthMax {
-		return err
-	}
-	return fmt.Errorf("%s%w", step, err)
-}
-
-func isEmpty(v reflect.Value) bool {
-	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
-		return v.Len() == 0
-	}
-	return v.Kind() != reflect.Struct && v.Kind() != reflect.Array && v.IsZero()
-}
-
-func strictDecoder(text string) *json.Decoder {
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.DisallowUnknownFields()
-	decoder.UseNumber()
-	return decoder
-}
-
-// decodeArguments returns a value for each parameter, from a JSON array.
-func decodeArguments(text string, parameters []field) ([]reflect.Value, error) {
-	decoder := strictDecoder(text)
-	if token, _ := decoder.Token(); token != json.Delim('[') {
-		return nil, errors.New("the arguments are not a JSON array")
-	}
-	values := make([]reflect.Value, len(parameters))
-	for i, parameter := range parameters {
-		pointer := reflect.New(parameter.codec.Type)
-		values[i] = pointer.Elem()
-		if decoder.More() {
-			if err := decoder.Decode(pointer.Interface()); err != nil {
-				var all []json.RawMessage
-				if json.Unmarshal([]byte(text), &all) == nil {
-					err = parameter.codec.explain(all[i], err, 0)
-				}
-				return nil, fmt.Errorf("argument %s: %w", parameter.name, err)
-			}
-		} else if !parameter.optional {
-			return nil, fmt.Errorf("missing argument %s", parameter.name)
-		}
-	}
-	if decoder.More() {
-		return nil, errors.New("too many arguments")
-	}
-	return values, nil
-}
-
-// explain rewords the error of decoding raw, with the path to the wrong part and with what is
-// expected there. It covers what a JSON Schema leaves open, and returns any other error as it is.
-func (c *codec) explain(raw json.RawMessage, err error, depth int) error {
-	expected := ""
-	switch zero := reflect.Zero(c.Type); {
-	case c.Type == typeOf[time.Time]():
-		expected = `a time in RFC 3339, such as "2030-01-02T03:04:05+01:00"`
-	case c.custom:
-		return fmt.Errorf("%.100s is not a valid %v: %.200s", raw, c.Type, err)
-	case c.isBytes():
-		expected = `bytes in standard base64 with padding, such as "AP8="`
-	case zero.CanInt():
-		least := int64(-1) << (c.Bits() - 1)
-		expected = fmt.Sprintf("an integer from %d to %d", least, ^least)
-	case zero.CanUint():
-		expected = fmt.Sprintf("an integer from 0 to %d", ^uint64(0)>>(64-c.Bits()))
-	case c.Kind() == reflect.Float32:
-		expected = "a number from -3.4e38 to 3.4e38"
-	case c.Kind() == reflect.Pointer:
-		return c.elem.explain(raw, err, depth)
-	case depth < pathDepthMax:
-		if inner := c.explainParts(raw, depth+1); inner != nil {
-			return inner
-		}
-	}
-	if expected == "" {
-		return err
-	}
-	return fmt.Errorf("expected %s, not %.100s", expected, raw)
-}
-
-// explainParts returns the error of the first item, field or key that cannot be decoded, or nil.
-func (c *codec) explainParts(raw json.RawMessage, depth int) (first error) {
-	check := func(place string, part *codec, value json.RawMessage) {
-		if first != nil || value == nil {
-			return
-		}
-		if err := strictDecoder(string(value)).Decode(reflect.New(part.Type).Interface()); err != nil {
-			first = fmt.Errorf("%s: %w", place, part.explain(value, err, depth))
-		}
-	}
-	var items []json.RawMessage
-	var members map[string]json.RawMessage
-	switch kind := c.Kind(); {
-	case (kind == reflect.Slice || kind == reflect.Array) && json.Unmarshal(raw, &items) == nil:
-		for i, item := range items {
-			check("item "+strconv.Itoa(i), c.elem, item)
-		}
-	case kind == reflect.Struct && json.Unmarshal(raw, &members) == nil:
-		for _, f := range c.sorted {
-			check("field "+f.name, f.codec, members[f.name])
-		}
-	case kind == reflect.Map && json.Unmarshal(raw, &members) == nil:
-		names := make([]string, 0, len(members))
-		for name := range members {
-			names = append(names, name)
-		}
-		sort.Strings(names)
-		for _, name := range names {
-			key, _ := json.Marshal(name)
-			if !c.key.custom && c.key.Kind() != reflect.String && json.Valid([]byte(name)) {
-				key = []byte(name) // An integer is a string only as a key.
-			}
-			check("a key", c.key, key)
-			check(fmt.Sprintf("key %.40q", name), c.elem, members[name])
-		}
-	}
-	return first
 }

@@ -174,7 +174,7 @@ func (p *program) fakeOf(typ reflect.Type) fakeType {
 // load returns a pointer to a new struct. An empty state stands for the initial one.
 func (f fakeType) load(state string) reflect.Value {
 	fake := reflect.New(f.Type)
-	if err := strictDecoder(orDefault(state, f.initial)).Decode(fake.Interface()); err != nil {
+	if err := f.decode(orDefault(state, f.initial), fake.Elem()); err != nil {
 		panic(fmt.Errorf("cannot read the state of %s: %v", f.Name(), err))
 	}
 	return fake
@@ -198,7 +198,7 @@ type testAttempt struct {
 // runWithFakes is given a function that runs the task's Func.
 func (p *program) runWithFakes(ctx context.Context, t *task, req *request, rep *reply,
 	run func(context.Context)) {
-	attempt := &testAttempt{task: t, step: &Context{program: p, request: req, reply: rep},
+	attempt := &testAttempt{task: t, step: &Context{lease: lease{program: p, request: req}, reply: rep},
 		states: map[string]string{}}
 	for name, state := range req.Fakes {
 		attempt.states[name] = state
@@ -250,6 +250,9 @@ func (a *testAttempt) callFake(service AnyOutside, method, args any, call func(a
 		made.Reply = "error: " + truncated(err.Error(), shownBytesMax)
 	} else {
 		made.Reply = orDefault(shown(result), "ok")
+	}
+	if err := checkSharing(func(s *sharing) { s.root(made.Fake, f.codec, fake.Elem()) }); err != nil {
+		panic(err)
 	}
 	made.State = must(f.encode(made.Fake, fake.Elem()))
 	a.states[made.Fake], rep.Calls, hasReturned = made.State, append(rep.Calls, made), true

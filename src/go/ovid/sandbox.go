@@ -16,12 +16,14 @@ import (
 // A test ends a task with [Finish], [Sandbox.Refuse] or [Sandbox.GiveUp]. If the task has
 // Uses, [Sandbox.Attempt] runs its Func against fakes, which the sandbox holds.
 type Sandbox[E any] struct {
-	State E      // the zero value after a deletion
+	State E      // is that of a new entity after a deletion; a test may read and change its tables
 	World *World // has the entity's [Messages], [Timers] and [Tasks], and each [FakeState]
 	Log   []string
 
 	delayMin time.Duration // makes a timer that repeats without delay let time pass
 	owner    *entityType
+	tables   memoryTables
+	shown    *loadedEntity // has the tables that State was given
 	key      string
 	now      time.Duration // also the time since the Unix epoch
 	tasks    []*openTask   // oldest first
@@ -36,30 +38,61 @@ type openTask struct {
 	attempts, failures int
 }
 
-// NewSandbox returns a sandbox with this entity. It panics if the application is invalid.
+// NewSandbox returns a sandbox with a copy of this entity, and of the entries that its tables have.
+// It panics if the application or the entity is invalid.
 func NewSandbox[E any](app *App, key string, state E) *Sandbox[E] {
 	p := must(compile(app, 1))
-	world := &World{p, map[string][]item{}, new(reply)}
-	return &Sandbox[E]{State: state, World: world, owner: p.entityTypeOf(typeOf[E]()), key: key}
+	world := &World{lease: lease{program: p}, lists: map[string][]item{}, reply: new(reply)}
+	s := &Sandbox[E]{World: world, owner: p.entityTypeOf(typeOf[E]()), key: key}
+	s.show("")
+	s.State = state
+	s.show(s.storeState())
+	return s
+}
+
+func (s *Sandbox[E]) stored(state string) item {
+	return item{EntityType: s.owner.StoredName, EntityKey: s.key, State: state,
+		StateVersion: s.World.program.Version}
+}
+
+// show sets State. Its tables read a copy of the present entries, without limits.
+func (s *Sandbox[E]) show(state string) {
+	copied := s.tables
+	s.shown = must(s.World.program.load(s.stored(state), new(lease), copied.read))
+	s.State = *s.shown.Interface().(*E)
+}
+
+// storeState takes over what a test has done to State, and returns its JSON.
+func (s *Sandbox[E]) storeState() string {
+	s.shown.Elem().Set(reflect.ValueOf(s.State))
+	s.shown.adoptTables()
+	state, changes, err := s.shown.save()
+	s.tables.apply(must(changes, err), s.World.program.Version)
+	return state
 }
 
 // Step runs f, which calls a handler, as one step: if it returns an error, nothing has changed.
 func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
-	p, lists := s.World.program, s.World.lists
-	self := item{EntityType: s.owner.StoredName, EntityKey: s.key, StateVersion: p.Version}
-	self.State = must(s.owner.state.encode(s.owner.name, reflect.ValueOf(s.State)))
-	req, rep := &request{item: self, Now: s.now.Seconds(), UnixTime: s.now.Seconds()}, &reply{}
+	p, lists, self := s.World.program, s.World.lists, s.stored(s.storeState())
+	defer func() { s.show(self.State) }()
+	copied := s.tables
+	copied.isLimited = true
+	req, rep := &request{item: self, Now: s.now.Seconds(), UnixTime: s.now.Seconds(),
+		readTable: copied.read}, &reply{}
 	err := p.step(s.owner, req, rep, false, func(entity reflect.Value, ctx *Context) error {
 		return f(entity.Interface().(*E), ctx)
 	})
 	for _, line := range rep.Log {
 		s.Log = append(s.Log, line.Text)
 	}
+	if err == nil {
+		err = checkWriteLimits(self, rep.TableChanges)
+	}
 	if err != nil {
 		return err
 	}
 	self.State = rep.State
-	s.State = *must(p.load(self)).Interface().(*E)
+	s.tables.apply(rep.TableChanges, p.Version)
 	for _, sent := range rep.Sends {
 		sent.SenderType, sent.SenderKey = self.EntityType, s.key
 		lists["messages"] = append(lists["messages"], sent)
@@ -69,7 +102,7 @@ func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
 		s.setTimer(timer)
 	}
 	if rep.Deletes {
-		lists["timers"] = nil
+		lists["timers"], s.tables = nil, memoryTables{}
 	}
 	return nil
 }
@@ -207,7 +240,7 @@ func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
 	if err != nil {
 		return err
 	}
-	switch rep, err := s.attempt(open, 0); {
+	switch rep, err := s.attempt(open, allCalls); {
 	case err != nil:
 		return err
 	case rep.Refusal != nil:
@@ -230,7 +263,7 @@ func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
 func (s *Sandbox[E]) LostAttempt(task AnyTask, index int) error {
 	_, open, err := s.find(task, index)
 	if err == nil {
-		_, err = s.attempt(open, 0)
+		_, err = s.attempt(open, allCalls)
 	}
 	return err
 }
@@ -238,8 +271,8 @@ func (s *Sandbox[E]) LostAttempt(task AnyTask, index int) error {
 // CutOffAttempt is like [Sandbox.LostAttempt], but the attempt stops after this many calls of
 // fakes. It returns an error if Func makes fewer.
 func (s *Sandbox[E]) CutOffAttempt(task AnyTask, index, calls int) error {
-	if calls < 1 {
-		return fmt.Errorf("cannot cut an attempt off after %d calls; expected at least 1", calls)
+	if calls < 0 {
+		return fmt.Errorf("cannot cut an attempt off after %d calls; expected at least 0", calls)
 	}
 	_, open, err := s.find(task, index)
 	if err == nil {
@@ -254,7 +287,7 @@ func (s *Sandbox[E]) LateAttempt(task AnyTask, index int) error {
 	ended := without(s.started, func(each *openTask) bool { return contains(s.tasks, each) })
 	_, run, err := s.findAmong(ended, "ended", task, index)
 	if err == nil {
-		_, err = s.attempt(run, 0)
+		_, err = s.attempt(run, allCalls)
 	}
 	return err
 }
@@ -270,7 +303,9 @@ func (s *Sandbox[E]) setFake(name, state string) {
 	s.World.lists["fakes"] = append(others, item{EntityType: name, State: state})
 }
 
-// attempt runs Func to its end, and keeps the effects of its first calls, or of all for 0.
+const allCalls = -1
+
+// attempt runs Func to its end, and keeps the effects of its first calls.
 func (s *Sandbox[E]) attempt(run *openTask, calls int) (rep *reply, err error) {
 	req := &request{item: item{EntityKey: s.key, Name: run.Name, Arguments: run.Arguments},
 		Type: "attempt", TaskID: run.id, Attempt: run.attempts + 1, Fakes: map[string]string{},
@@ -286,9 +321,11 @@ func (s *Sandbox[E]) attempt(run *openTask, calls int) (rep *reply, err error) {
 	case calls > len(rep.Calls):
 		return nil, fmt.Errorf("task %s makes %d calls of fakes, so it cannot be cut off after %d",
 			run.Name, len(rep.Calls), calls)
+	case calls == allCalls:
+		calls = len(rep.Calls)
 	}
 	run.attempts++
-	for _, call := range rep.Calls[:orDefault(calls, len(rep.Calls))] {
+	for _, call := range rep.Calls[:calls] {
 		s.setFake(call.Fake, call.State)
 	}
 	return rep, nil

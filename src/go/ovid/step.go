@@ -1,7 +1,6 @@
 package ovid
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -14,32 +13,42 @@ import (
 )
 
 // A Context belongs to one step of one entity, and is valid until the handler returns. Its
-// functions panic if they are misused, which fails the step.
+// functions panic if they are misused, which fails the step. Goroutines may share it while the
+// handler waits for them. A later use ends its goroutine, is logged, and fails a test.
 type Context struct {
-	program *program
+	lease
 	owner   *entityType
-	request *request
 	reply   *reply
 	effects effects
 }
 
 // Key returns the entity's key.
-func (c *Context) Key() string { return c.request.EntityKey }
+func (c *Context) Key() string {
+	defer c.enter("Context.Key").Unlock()
+	return c.request.EntityKey
+}
 
 // Now returns the time of day in UTC. It is constant during a step, and may jump between steps.
 func (c *Context) Now() time.Time {
+	defer c.enter("Context.Now").Unlock()
 	c.reply.UsedTime = true
 	return time.UnixMicro(int64(math.Round(c.request.UnixTime * 1e6))).UTC()
 }
 
 // Elapsed returns the time that timers follow. Compare it only within one entity.
 func (c *Context) Elapsed() time.Duration {
+	defer c.enter("Context.Elapsed").Unlock()
 	c.reply.UsedTime = true
 	return duration(c.request.Now)
 }
 
 // Rand returns the step's source of random numbers.
-func (c *Context) Rand() *Rand { return c.program.newRand(c.request, c.reply) }
+func (c *Context) Rand() *Rand {
+	defer c.enter("Context.Rand").Unlock()
+	r := c.program.newRand(c.request, c.reply)
+	r.lease = &c.lease
+	return r
+}
 
 // A Level is the severity of a line in the log.
 type Level string
@@ -55,41 +64,59 @@ const (
 // Logf writes a line to the box's log, even if the step fails. It keeps the first 64 KiB.
 func (c *Context) Logf(level Level, format string, args ...any) {
 	text := truncated(fmt.Sprintf(format, args...), logBytesMax)
+	defer c.enter("Context.Logf").Unlock()
 	c.reply.Log = append(c.reply.Log, logLine{level, text})
 }
 
-// Delete drops the entity's state, timers and the results of its open tasks when the step ends.
-func (c *Context) Delete() { c.effects.Deletes = true }
+// Delete drops the entity's state, tables, timers and the results of its open tasks when the step
+// ends. A timer that is set after it fails the step.
+func (c *Context) Delete() {
+	defer c.enter("Context.Delete").Unlock()
+	c.effects.Deletes = true
+}
 
 // Send calls a method of the entity with this key later, once, and after this entity's earlier
 // sends to it:
 //
 //	ovid.Send(ctx, (*Stock).Reserve, "tea", ctx.Key())
 func Send[E, A any](ctx *Context, method func(*E, *Context, A) error, key string, args A) {
+	defer ctx.enter("ovid.Send").Unlock()
 	h := ctx.target(method)
 	sent := h.addressed(key, new(encoder).arguments(h.parameters, reflect.ValueOf(args)))
 	ctx.effects.Sends = append(ctx.effects.Sends, sent)
 }
 
 // After sets a timer that calls a method of this entity. It replaces the timer with the same
-// method and arguments.
+// method and arguments. With a negative delay, it is due at once.
 func After[E, A any](ctx *Context, d time.Duration, method func(*E, *Context, A) error, args A) {
+	defer ctx.enter("ovid.After").Unlock()
 	seconds := math.Max(0, d.Seconds())
 	ctx.setTimer(method, args, &seconds)
+}
+
+// At is like [After], for a date. One that has passed is due at once.
+func At[E, A any](ctx *Context, date time.Time, method func(*E, *Context, A) error, args A) {
+	After(ctx, date.Sub(ctx.Now()), method, args)
 }
 
 // Cancel removes the timer with this method and these arguments, if there is one. For a task, use
 // [CancelTask].
 func Cancel[E, A any](ctx *Context, method func(*E, *Context, A) error, args A) {
+	defer ctx.enter("ovid.Cancel").Unlock()
 	ctx.setTimer(method, args, nil)
 }
 
 func (c *Context) setTimer(method, args any, delay *float64) {
 	h := c.ownTarget(method)
-	e := encoder{sparse: true} // so that a timer keeps its identity when its struct gains a field
-	text := e.arguments(h.parameters, reflect.ValueOf(args))
-	c.effects.Timers = append(c.effects.Timers,
-		item{Method: h.storedName, Arguments: text, Delay: delay})
+	if c.effects.Deletes && delay != nil {
+		c.fail(fmt.Errorf("the timer %s is set after delete, and so would never fire", h.label))
+	}
+	// The text is sparse, so that a timer keeps its identity when its struct gains a field.
+	for _, text := range identities(true, h.parameters, args) {
+		c.effects.Timers = append(c.effects.Timers,
+			item{Method: h.storedName, Arguments: text, Delay: delay})
+		delay = nil
+	}
 }
 
 func (c *Context) target(method any) *handler {
@@ -121,14 +148,16 @@ type Rand struct {
 	decided  []uint32
 	bounds   *[]uint32
 	fallback *rand.Rand
+	lease    *lease
 }
 
 func (p *program) newRand(req *request, rep *reply) *Rand {
-	return &Rand{req.Choices, &rep.Choices, p.random}
+	return &Rand{req.Choices, &rep.Choices, p.random, new(lease)}
 }
 
 // Intn returns a number in [0, n). It panics unless 0 < n < 2³².
 func (r *Rand) Intn(n int) int {
+	defer r.lease.enter("Rand").Unlock()
 	if n <= 0 || int64(n) > math.MaxUint32 {
 		panic(fmt.Sprintf("Intn(%d): expected 1 to 2³² - 1", n))
 	}
@@ -185,7 +214,7 @@ func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value)
 	if err := errorIn(out); err != nil || h.result == nil {
 		return "null", err
 	}
-	return h.result.encode("the result of "+h.label, out[0])
+	return h.result.encodeIn(clientForm, "the result of "+h.label, out[0])
 }
 
 // errorIn returns the last of a function's results. It replaces an error that cannot be examined.
@@ -232,26 +261,30 @@ func (h *handler) decode(text string, fromClient bool) ([]reflect.Value, error) 
 // step runs a handler on the request's entity. If it succeeds, the reply gets its effects.
 func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 	run func(entity reflect.Value, ctx *Context) error) error {
-	entity, err := p.load(req.item)
+	ctx := &Context{lease: lease{program: p, request: req}, owner: t, reply: rep}
+	entity, err := p.load(req.item, &ctx.lease, req.readTable)
 	if err != nil {
 		return err
 	}
 	var before string
 	if readOnly {
 		before = must(t.state.encode(t.name, entity.Elem()))
+		entity.forgetChanges()
 	}
-	ctx := &Context{program: p, owner: t, request: req, reply: rep}
-	if err := run(entity, ctx); err != nil {
+	if req.Level < tablesLevel {
+		entity.dropped = nil // No table can have entries yet, so these markers were strings.
+	}
+	if err := ctx.during(func() error { return run(entity.Value, ctx) }); err != nil {
 		return err
 	}
 	done := ctx.effects
 	if !done.Deletes {
-		if done.State, err = t.state.encode(t.name, entity.Elem()); err != nil {
+		if done.State, done.TableChanges, err = entity.save(); err != nil {
 			return err
 		}
 	}
 	count := len(done.Sends) + len(done.Timers) + len(done.Tasks) + len(done.Cancellations)
-	if readOnly && (done.State != before || count > 0) {
+	if readOnly && (done.State != before || count > 0 || len(done.TableChanges) > 0) {
 		return fmt.Errorf("the query %s has changed the state, or has had another effect; list "+
 			"it in Public instead", t.handlers[req.Method].label)
 	}
@@ -285,42 +318,6 @@ func (done *effects) check() error {
 		}
 	}
 	return nil
-}
-
-// load returns a pointer to the struct of a stored or new entity.
-func (p *program) load(stored item) (reflect.Value, error) {
-	t, text := p.types[stored.EntityType], stored.State
-	if t == nil {
-		return reflect.Value{}, fmt.Errorf("no type is stored as %s", stored.EntityType)
-	}
-	entity := reflect.New(t.state.Type)
-	if text == "" {
-		return entity, nil
-	}
-	var err error
-	if t.Upgrade != nil && stored.StateVersion < p.Version {
-		text, err = t.upgraded(text, stored.StateVersion)
-	}
-	if err == nil {
-		err = strictDecoder(text).Decode(entity.Interface())
-	}
-	if err != nil {
-		return entity, fmt.Errorf("cannot read the state of %s from version %d (see "+
-			"Entity.Upgrade): %v", t.name, stored.StateVersion, err)
-	}
-	return entity, nil
-}
-
-func (t *entityType) upgraded(text string, version int) (string, error) {
-	var state object
-	if err := strictDecoder(text).Decode(&state); err != nil {
-		return "", err
-	}
-	if err := t.Upgrade(state, version); err != nil {
-		return "", err
-	}
-	edited, err := json.Marshal(state)
-	return string(edited), err
 }
 
 func duration(seconds float64) time.Duration { return time.Duration(math.Round(seconds * 1e9)) }

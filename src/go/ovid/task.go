@@ -163,7 +163,10 @@ type Started[R any] struct {
 //
 //	ovid.Then(ovid.Run(ctx, charge, payment), (*Order).Charged)
 func Run[A, R any](ctx *Context, task *Task[A, R], args A) Started[R] {
-	start := &taskStart{taskCall: ctx.taskCall(task.Name, task, args)}
+	defer ctx.enter("ovid.Run").Unlock()
+	t := ctx.program.taskOf(task.Name, task)
+	arguments := new(encoder).arguments(t.parameters, reflect.ValueOf(args))
+	start := &taskStart{taskCall: taskCall{t.name, arguments}}
 	ctx.effects.Tasks = append(ctx.effects.Tasks, start)
 	return Started[R]{ctx, start}
 }
@@ -172,39 +175,39 @@ func Run[A, R any](ctx *Context, task *Task[A, R], args A) Started[R] {
 // there are any. Neither [Then] nor [Otherwise] runs for them, and the context of a running attempt
 // ends. Their work may still happen. A later [Run] in the same step starts the task anew.
 func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
-	call, done := ctx.taskCall(task.Name, task, args), &ctx.effects
-	done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
-	done.Cancellations = append(done.Cancellations, call)
-}
-
-func (c *Context) taskCall(name string, declared AnyTask, args any) taskCall {
-	t := c.program.taskOf(name, declared)
-	return taskCall{t.name, new(encoder).arguments(t.parameters, reflect.ValueOf(args))}
+	defer ctx.enter("ovid.CancelTask").Unlock()
+	t, done := ctx.program.taskOf(task.Name, task), &ctx.effects
+	for _, text := range identities(false, t.parameters, args) {
+		call := taskCall{t.name, text}
+		done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
+		done.Cancellations = append(done.Cancellations, call)
+	}
 }
 
 // Then passes the task's result to a method of this entity.
 func Then[E, R any](s Started[R], method func(*E, *Context, R) error) {
-	s.start.Then = s.ctx.continuation(method)
+	s.ctx.continueWith(&s.start.Then, method)
 }
 
 // ThenWith is like [Then], and also passes a value that tells open tasks apart.
 func ThenWith[E, R, V any](s Started[R], method func(*E, *Context, R, V) error, value V) {
-	s.start.Then = s.ctx.continuation(method, reflect.ValueOf(value))
+	s.ctx.continueWith(&s.start.Then, method, reflect.ValueOf(value))
 }
 
 // Otherwise passes the task's refusal, or its reason for giving up, to a method of this entity.
 func Otherwise[E, R any](s Started[R], method func(*E, *Context, Refused) error) {
-	s.start.Otherwise = s.ctx.continuation(method)
+	s.ctx.continueWith(&s.start.Otherwise, method)
 }
 
 // OtherwiseWith is like [Otherwise], and also passes a value that tells open tasks apart.
 func OtherwiseWith[E, R, V any](s Started[R], method func(*E, *Context, Refused, V) error, value V) {
-	s.start.Otherwise = s.ctx.continuation(method, reflect.ValueOf(value))
+	s.ctx.continueWith(&s.start.Otherwise, method, reflect.ValueOf(value))
 }
 
-func (c *Context) continuation(method any, values ...reflect.Value) *continuation {
+func (c *Context) continueWith(next **continuation, method any, values ...reflect.Value) {
+	defer c.enter("ovid.Then or ovid.Otherwise").Unlock()
 	h := c.ownTarget(method)
-	return &continuation{h.storedName, new(encoder).arguments(h.parameters[1:], values...)}
+	*next = &continuation{h.storedName, new(encoder).arguments(h.parameters[1:], values...)}
 }
 
 // runTask runs a real attempt, an attempt against fakes, or the task's own fake.

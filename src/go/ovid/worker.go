@@ -37,6 +37,7 @@ const (
 	taskLimits        = "task_limits"
 	retryAfter        = "retry_after"
 	unstorableResults = "unstorable_results"
+	tablesFeature     = "tables"
 
 	needsNewerBox = "needs Ovid 0.6.0 or later"
 )
@@ -82,6 +83,11 @@ type request struct {
 	World    map[string][]item `json:"world"`
 	Caller   int               `json:"caller"`
 	Round    int               `json:"round"`
+	Level    int               `json:"level"`
+	InTest   bool              `json:"in_test"`
+
+	tableAnswer // if the Type is "entries", and this is no request
+	readTable   tableReader
 }
 
 type reply struct {
@@ -115,12 +121,13 @@ type callsRead struct {
 }
 
 type effects struct {
-	State         string       `json:"state,omitempty"`
-	Deletes       bool         `json:"deletes,omitempty"`
-	Sends         []item       `json:"sends,omitempty"`
-	Timers        []item       `json:"timers,omitempty"`
-	Tasks         []*taskStart `json:"tasks,omitempty"`
-	Cancellations []taskCall   `json:"cancellations,omitempty"`
+	State         string        `json:"state,omitempty"`
+	Deletes       bool          `json:"deletes,omitempty"`
+	Sends         []item        `json:"sends,omitempty"`
+	Timers        []item        `json:"timers,omitempty"`
+	Tasks         []*taskStart  `json:"tasks,omitempty"`
+	Cancellations []taskCall    `json:"cancellations,omitempty"`
+	TableChanges  []tableChange `json:"table_changes,omitempty"`
 }
 
 type taskCall struct {
@@ -160,6 +167,9 @@ func (a *App) Main() {
 	w := &worker{socket: os.NewFile(socketFD, "ovid")}
 	w.lines = bufio.NewReaderSize(w.socket, 64<<10)
 	w.program, w.invalid = compile(a, time.Now().UnixNano()^int64(os.Getpid())<<32)
+	if w.invalid == nil {
+		w.isWorker = true
+	}
 	go exitOnHangup()
 	go w.serve()
 	select {}
@@ -184,6 +194,7 @@ type worker struct {
 	invalid  error // why there is no program
 	socket   *os.File
 	lines    *bufio.Reader
+	waiting  []*request // have arrived while a handler was reading a table
 	running  runningAttempts
 	confined sync.Once
 }
@@ -232,20 +243,17 @@ func (r *runningAttempts) cancel(taskID string) {
 func (w *worker) serve() {
 	defer func() { go w.serve() }() // A handler may end this goroutine with runtime.Goexit.
 	for {
-		req := new(request)
-		line, err := w.lines.ReadBytes('\n')
-		if err == nil {
-			err = json.Unmarshal(line, req)
+		var req *request
+		if len(w.waiting) > 0 {
+			req, w.waiting = w.waiting[0], w.waiting[1:]
+		} else {
+			req = w.receive()
 		}
+		req.readTable = func(read *tableRead) tableAnswer { return w.readTable(req.ID, read) }
 		if req.Type == "attempt" {
 			w.confined.Do(confine)
 		}
 		switch {
-		case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
-			os.Exit(0)
-		case err != nil:
-			fmt.Fprintln(os.Stderr, "error: cannot read a request:", err)
-			os.Exit(1)
 		case w.invalid != nil:
 			w.send(&reply{ID: req.ID, Error: w.invalid.Error()})
 		case req.Type == "hello":
@@ -263,6 +271,36 @@ func (w *worker) serve() {
 		default:
 			w.answer(context.Background(), req, w.send)
 		}
+	}
+}
+
+// receive returns the next line from Ovid, and exits if there is none.
+func (w *worker) receive() *request {
+	req := new(request)
+	line, err := w.lines.ReadBytes('\n')
+	if err == nil {
+		err = json.Unmarshal(line, req)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		os.Exit(0)
+	} else if err != nil {
+		fmt.Fprintln(os.Stderr, "error: cannot read a request:", err)
+		os.Exit(1)
+	}
+	return req
+}
+
+// readTable runs only under the lease of the current request, so nothing else reads the socket.
+func (w *worker) readTable(id uint64, read *tableRead) tableAnswer {
+	if !w.tryWrite(object{"id": id, "table_read": read}) {
+		return tableAnswer{Error: "the step has changed over 64 MiB of keys"}
+	}
+	for {
+		line := w.receive()
+		if line.Type == "entries" {
+			return line.tableAnswer
+		}
+		w.waiting = append(w.waiting, line)
 	}
 }
 
@@ -297,14 +335,20 @@ func (w *worker) repeat(req *request) {
 
 func (w *worker) send(rep *reply) { w.write(rep.ID, rep) }
 
-// write may run concurrently, because an os.File completes one Write before it starts the next.
 func (w *worker) write(id uint64, message any) {
+	if !w.tryWrite(message) {
+		w.send(&reply{ID: id, Error: "the reply cannot be encoded within 64 MiB"})
+	}
+}
+
+// tryWrite may run concurrently, because an os.File completes one Write before it starts the next.
+func (w *worker) tryWrite(message any) bool {
 	var line encoder
 	if err := line.marshal(message); err != nil || line.Len() >= lineBytesMax {
-		w.send(&reply{ID: id, Error: "the reply cannot be encoded within 64 MiB"})
-		return
+		return false
 	}
 	_, _ = w.socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
+	return true
 }
 
 func (p *program) supports(feature string) bool { return contains(p.features, feature) }
@@ -315,6 +359,12 @@ func (p *program) hello(req *request) object {
 		if t := declared.erased(); t.mayGiveUp() && !p.supports(taskLimits) {
 			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
 				"task %s has Attempts or GiveUpAfter, which %s", t.name, needsNewerBox)}
+		}
+	}
+	for _, name := range sortedKeys(p.types) {
+		if t := p.types[name]; len(t.tables) > 0 && !p.supports(tablesFeature) {
+			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
+				"%s.%s is a table, which %s", t.name, t.tables[0].goName, needsNewerBox)}
 		}
 	}
 	var hash uint32
@@ -427,11 +477,21 @@ func truncated(text string, bytesMax int) string {
 }
 
 func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err error) {
+	world := func() *World {
+		return &World{lease: lease{program: p, request: req}, lists: req.World, reply: rep}
+	}
 	switch req.Type {
 	case "handle":
 		err = p.handle(req, rep)
 	case "decode":
-		_, err = p.load(req.item)
+		w := world()
+		err = w.during(func() error {
+			entity, err := w.view(req.item)
+			for i := 0; err == nil && i < len(entity.tables); i++ {
+				entity.tables[i].items(Range{})
+			}
+			return err
+		})
 	case "decode_arguments":
 		if problem := p.checkArguments(req); problem != nil {
 			rep.Error = problem.Error()
@@ -439,7 +499,10 @@ func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err e
 	case "task", "fake", "attempt":
 		err = p.runTask(ctx, req, rep)
 	case "check":
-		err = p.Checks[req.Check].run(&World{p, req.World, rep}, rep)
+		w := world()
+		if err = w.during(func() error { return p.Checks[req.Check].run(w, rep) }); err != nil {
+			rep.Holds, rep.GoalHolds = false, false
+		}
 	case "workload":
 		caller := Caller{ID: req.Caller, Round: req.Round, Rand: p.newRand(req, rep),
 			round: &round{program: p}}

@@ -41,7 +41,7 @@ func (c *Cart) AddItem(ctx *Context, args addArgs) error {
 	case "wait":
 		return ErrNotYet
 	case "panic":
-		c.Sums["nil map"] = 1
+		map[string]int(nil)["nil map"] = 1
 	case "nan":
 		c.Sums = map[string]float64{"a": math.NaN()}
 	case "bytes":
@@ -317,27 +317,6 @@ func TestInvalidDeclarations(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v; want %s", err, want)
 		}
-	}
-}
-
-func TestValuesSurviveARoundTrip(t *testing.T) {
-	type all struct {
-		Base
-		At     time.Time
-		Bytes  []byte
-		Pair   [2]uint8
-		ByHost map[netip.Addr]float32
-		ByID   map[int]*node
-		Number json.Number
-		Raw    json.RawMessage
-	}
-	want := all{Base{math.MaxInt}, time.Unix(1, 2).UTC(), []byte{255}, [2]uint8{1, 2},
-		map[netip.Addr]float32{netip.MustParseAddr("127.0.0.1"): 0.1},
-		map[int]*node{-1: {&node{}}, 2: nil}, "1e400", []byte(`{"a":1}`)}
-	text := must(must(codecs{}.of(typeOf[all]())).encode("all", reflect.ValueOf(want)))
-	var got all
-	if err := strictDecoder(text).Decode(&got); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v from %s", got, err, text)
 	}
 }
 

@@ -250,6 +250,7 @@ func items(word string) map[string]int {
 }
 
 type Subject struct {
+	Values
 	Notes     []string          `json:"notes"`
 	Reactions map[string]Script `json:"reactions"`
 }
@@ -318,9 +319,6 @@ func (s *Subject) perform(ctx *ovid.Context, script Script) (result string, err 
 		case "log":
 			ctx.Logf(ovid.Info, "%s", text(action[1]))
 		case "on":
-			if s.Reactions == nil {
-				s.Reactions = map[string]Script{}
-			}
 			s.Reactions[action[1]] = append(s.Reactions[action[1]], action[2:])
 		case "send":
 			ovid.Send(ctx, (*Subject).Ring, text(action[1]), text(action[2]))
@@ -333,7 +331,7 @@ func (s *Subject) perform(ctx *ovid.Context, script Script) (result string, err 
 		case "delete":
 			ctx.Delete()
 		default:
-			if result, err = common(action); err != nil {
+			if result, err = s.use(ctx, action, result); err != nil {
 				return "", err
 			}
 		}
@@ -372,13 +370,20 @@ func run(ctx *ovid.Context, name, word string, continuations []string) {
 }
 
 var app = &ovid.App{
-	Entities: []ovid.Entity{{Type: Subject{}, Public: []any{(*Subject).Act, (*Subject).Add},
-		Queries: []any{(*Subject).Peek}}},
+	Entities: []ovid.Entity{{Type: Subject{},
+		Public:  []any{(*Subject).Act, (*Subject).Add, (*Subject).Pay},
+		Queries: []any{(*Subject).Peek, (*Subject).Deadline}}, shelves},
 	Tasks: []ovid.AnyTask{perform, produce, pack,
 		tasks["charge"], tasks["mail"], tasks["hold"], tasks["ship"], tasks["post"]},
 }
 
 func main() {
+	switch os.Getenv("VARIANT") {
+	case "unlimited":
+		app.Entities = app.Entities[:1]
+	case "later":
+		app.Version = 2
+	}
 	if len(os.Args) > 1 {
 		serveSandbox()
 	} else {

@@ -16,10 +16,13 @@ type request struct {
 	Type, Task, Text string
 	Script           Script
 	Notes            []string
+	Words            map[string][]string
 	Seconds          float64
 }
 
 type sandbox = ovid.Sandbox[Subject]
+
+var shelf *ovid.Sandbox[Shelf]
 
 func obey(s *sandbox, req request) (result any, err error) {
 	defer func() {
@@ -33,6 +36,11 @@ func obey(s *sandbox, req request) (result any, err error) {
 			"call": (*Subject).Act, "query": (*Subject).Peek}[req.Type]
 		err = s.Step(func(entity *Subject, ctx *ovid.Context) (err error) {
 			result, err = method(entity, ctx, Scripted{req.Script})
+			return err
+		})
+	case "shelf_call", "shelf_query":
+		err = shelf.Step(func(entity *Shelf, ctx *ovid.Context) (err error) {
+			result, err = entity.Act(ctx, Scripted{req.Script})
 			return err
 		})
 	case "advance":
@@ -79,6 +87,7 @@ func view(s *sandbox) map[string]any {
 	return map[string]any{"timers": timers, "tasks": open,
 		"notes": append([]string{}, s.State.Notes...), "log": append([]string{}, s.Log...),
 		"entries": append([]string{}, ovid.FakeState[FakeLedger](s.World).Entries...),
+		"words":   listed(shelf.State.Words.Items(ovid.Range{})),
 		"sends":   pairs(none, "", ovid.Messages(s.World, (*Subject).Ring))}
 }
 
@@ -93,6 +102,11 @@ func serveSandbox() {
 		}
 		if req.Type == "new" {
 			s = ovid.NewSandbox(app, "k", Subject{Notes: req.Notes})
+			var given Shelf
+			for key, value := range req.Words {
+				given.Words.Put(key, value)
+			}
+			shelf = ovid.NewSandbox(app, "k", given)
 		}
 		result, err := obey(s, req)
 		reply := view(s)
