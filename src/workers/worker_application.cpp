@@ -203,6 +203,7 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
   std::string line;
   write_handle_request(line, input);
   nlohmann::json request = nlohmann::json::parse(line);
+  request["in_test"] = true;
   if (child == Child::Second) request["repeats"] = true;
   const nlohmann::json reply = ask(
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child,

@@ -140,6 +140,15 @@ def test_the_date_of_the_machine_is_reported_but_not_its_time_zone(project, monk
         assert done.returncode == (case != "constant") and "JSON" not in done.stdout
 
 
+def test_an_effect_of_a_goroutine_that_outlives_its_handler_fails_a_search(project):
+    built(project, ('"fmt"', '"fmt"\n"time"'),
+          ("a.Cents += args.Cents", "a.Cents += args.Cents\ngo func() { "
+           "time.Sleep(20 * time.Millisecond); ctx.Delete() }()"),
+          ("Deposit(_ *ovid.Context", "Deposit(ctx *ovid.Context"))
+    done = run(project, support.OVID, "explore", "log.toml", "--exhaustive", "--calls", "1")
+    assert done.returncode == 1 and "was used after Account.Deposit had returned" in done.stdout
+
+
 def test_a_worker_survives_goexit_runs_tasks_concurrently_and_exits_with_its_socket(project):
     program = built(project, ('"fmt"', '"context"\n"fmt"\n"runtime"'), appended=WAITING)
     ours, theirs = socket.socketpair()
