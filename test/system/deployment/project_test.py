@@ -13,7 +13,10 @@ SERVE = '''import * as ovid from "%s/ovid.mjs";
 class A extends ovid.Entity {}
 ovid.serve(import.meta.url, { entities: { A } });
 '''
-LIBRARY = (ROOT / "src/js/ovid.mjs").read_text()
+LIBRARY = {str(path.relative_to(ROOT / "src/js")): path.read_text()
+           for path in (ROOT / "src/js").rglob("*.mjs")}
+LIBRARY_THAT_LISTS_NOTHING = {name: text.replace("files, packages: [...this.#packages] ", "")
+                              for name, text in LIBRARY.items()}
 
 needs_node = unittest.skipUnless(shutil.which("node"), "node is not installed")
 needs_python = unittest.skipUnless(has_feature("python"), "this build runs no Python")
@@ -57,7 +60,7 @@ class Project(unittest.TestCase):
             "dist/old.cjs": 'require("./table"); require("./folder");', "dist/table.json": "1",
             "dist/folder/package.json": '{"main": "main.js"}', "dist/folder/main.js": "",
             "dist/la te.js": "", "lib/fees.js": "", "lib/p/x.js": "", "self.js": "",
-            "ovid.mjs": LIBRARY}
+            **LIBRARY}
         self.write({**needed, "../common/a.mjs": 'import "./b.mjs";', "../common/b.mjs": "",
                     "../outside.mjs": "", "plugins/one.js": "", "app.test.mjs": "",
                     "node_modules/left-pad/index.js": ""})
@@ -71,9 +74,8 @@ class Project(unittest.TestCase):
 
     @needs_node
     def test_a_script_whose_library_lists_nothing_is_deployed(self):
-        library = LIBRARY.replace("files, packages: [...this.#packages] ", "")
-        self.assertNotEqual(library, LIBRARY)
-        needed = {"app.mjs": SERVE % "." + 'import "./lib/a.cjs";', "ovid.mjs": library,
+        self.assertNotEqual(LIBRARY_THAT_LISTS_NOTHING, LIBRARY)
+        needed = {"app.mjs": SERVE % "." + 'import "./lib/a.cjs";', **LIBRARY_THAT_LISTS_NOTHING,
                   "lib/a.cjs": 'require("./b");', "lib/b/index.js": 'require("../table");',
                   "lib/table.json": "1"}
         self.write({**needed, "credentials.json": "", "tool.mjs": ""})
@@ -84,7 +86,7 @@ class Project(unittest.TestCase):
     @needs_node
     def test_an_index_beside_a_script_whose_library_lists_nothing_is_deployed(self):
         needed = {"dist/app.mjs": SERVE % "." + 'import "./index.mjs";', "dist/index.mjs": "",
-                  "dist/ovid.mjs": LIBRARY.replace("files, packages: [...this.#packages] ", "")}
+                  **{f"dist/{name}": text for name, text in LIBRARY_THAT_LISTS_NOTHING.items()}}
         self.write(needed)
         self.deploy("worker:dist/app.mjs")
         self.assert_copied(needed)

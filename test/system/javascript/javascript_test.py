@@ -40,7 +40,7 @@ def test_a_double_charge_is_found(tmp_path):
 
 
 def test_a_new_project_passes_its_tests(project):
-    for name in ("ovid.mjs", "ovid.d.mts"):
+    for name in (path.relative_to(ROOT / "src/js") for path in (ROOT / "src/js").rglob("*.m?s")):
         assert not (project / name).is_symlink()
         assert (project / name).read_text() == (ROOT / "src/js" / name).read_text()
     assert "crashes and partitions" in run(project, "node", "--test")

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { charge, Customer, FakeBank } from "./billing.mjs";
 import { start } from "./worker.mjs";
 
 const PROGRAM = fileURLToPath(new URL("outside.mjs", import.meta.url));
-const LIBRARY = new URL("../../../src/js/ovid.mjs", import.meta.url);
+const LIBRARY = fileURLToPath(new URL("../../../src/js", import.meta.url));
 
 const request = (type, body, port = 0) => ({
   type,
@@ -227,7 +227,7 @@ test("the constants are the numbers of the application's own code", async (t) =>
   const directory = mkdtempSync(join(tmpdir(), "ovid-test-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const write = (name, text) => writeFileSync(join(directory, name), text);
-  copyFileSync(LIBRARY, join(directory, "ovid.mjs"));
+  cpSync(LIBRARY, directory, { recursive: true });
   write(
     "main.mjs",
     `import * as ovid from "./ovid.mjs";

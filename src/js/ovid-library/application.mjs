@@ -1,0 +1,423 @@
+// Answers the requests of the worker protocol with the code of an application.
+
+import { worldOf } from "./checks.mjs";
+import { constantsOf } from "./constants.mjs";
+import { byStoredName, checkKey, Entity, lineage, randomFrom, Step, typeOf } from "./entity.mjs";
+import {
+  ERROR_LENGTH_MAX,
+  fail,
+  failure,
+  InvalidCall,
+  isDelay,
+  isInstance,
+  isRecord,
+  needsNewerBox,
+  NotYet,
+  own,
+  reasonOf,
+  refusalOrFailure,
+  Refused,
+  rejectOptions,
+  RetryAfter,
+  shortened,
+  show,
+  synchronous,
+  unlessEmpty,
+  unlessThrown,
+  Unstorable,
+} from "./errors.mjs";
+import { Fake, FakedAttempt, services } from "./outside.mjs";
+import { Attempt, Task } from "./task.mjs";
+import { decode, encodeResult, pathTo, unsafeIntegerIn } from "./values.mjs";
+
+const IDEMPOTENCY_KEY_BYTES_MAX = 255;
+
+function checkIdempotencyKey(key, method) {
+  if (method.access === "query") fail(`the query ${method.label} takes no idempotency key`);
+  if (typeof key === "string" && key && Buffer.byteLength(key) <= IDEMPOTENCY_KEY_BYTES_MAX) return;
+  fail(`invalid idempotency key ${show(key)}; expected 1 to 255 bytes of text`);
+}
+
+/** Runs an action while the clock shows 1970, so that a handler which reads it behaves otherwise. */
+function inThePast(action) {
+  const real = Date;
+  globalThis.Date = new Proxy(real, {
+    apply: () => String(new real(0)),
+    construct: (_, args, derived) => Reflect.construct(real, args.length ? args : [0], derived),
+    get: (_, name) => (name === "now" ? () => 0 : real[name]),
+  });
+  const restore = () => (globalThis.Date = real);
+  let result;
+  try {
+    result = action();
+    return result instanceof Promise ? result.finally(restore) : result;
+  } finally {
+    if (!(result instanceof Promise)) restore();
+  }
+}
+
+/** Translates between the requests of the protocol and the code of an application. */
+export class Application {
+  #storedNames = new Map();
+  #running = new Set();
+  #features = [];
+  #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
+
+  constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
+    rejectOptions(others, "ovid.serve");
+    if (!Number.isInteger(codeVersion)) {
+      fail(`codeVersion is ${show(codeVersion)}; expected an integer`);
+    }
+    if (!isRecord(entities) || !isRecord(tasks) || !isRecord(checks)) {
+      fail("entities, tasks and checks are objects, as in `entities: { Stock, Order }`");
+    }
+    const register = (members, what, details) => {
+      const entries = Object.entries(members).map(([name, member]) => {
+        const entry = { name, ...details(member), storedName: own(member, "storedAs") ?? name };
+        this.#storedNames.set(member, entry.storedName);
+        return entry;
+      });
+      return byStoredName(entries, what);
+    };
+    this.entities = register(entities, "classes", (Class) => ({ type: typeOf(Class) }));
+    this.tasks = register(tasks, "tasks", (task) =>
+      task instanceof Task ? task : fail(`${show(task)} is not the result of ovid.task`),
+    );
+    for (const { uses = [] } of this.tasks.values()) {
+      for (const { name, Class } of uses.map((each) => services.get(each))) {
+        if ((this.#fakes.get(name) ?? Class) !== Class) fail(`two fakes have the name ${name}`);
+        this.#fakes.set(name, Class);
+      }
+    }
+    this.checks = Object.entries(checks).map(([name, check]) =>
+      check?.kind ? { name, ...check } : fail(`wrap the check ${name}, as in ovid.invariant(...)`),
+    );
+    Object.assign(this, { workload, codeVersion });
+  }
+
+  /** Returns the description for a box with these features, and uses no others from then on. */
+  greet(features) {
+    this.#features = features ?? [];
+    const describeTask = (task) => {
+      const { name, storedName, timeout, concurrency, attempts, giveUpAfter } = task;
+      if ((attempts || giveUpAfter) && !this.#features.includes("task_limits")) {
+        fail(needsNewerBox(`the option ${attempts ? "attempts" : "giveUpAfter"} of task ${name}`));
+      }
+      const limits = { timeout, concurrency, attempts, give_up_after: giveUpAfter };
+      const uses = task.uses && [...new Set(task.uses.map((each) => services.get(each).name))];
+      return { name, stored_name: storedName, ...limits, uses };
+    };
+    const describeMethod = ({ name, storedName, access, parameters, result, description }) => ({
+      name,
+      stored_name: storedName,
+      access,
+      parameters: parameters?.map(([name, schema]) => ({ name, schema })),
+      result,
+      description,
+    });
+    return {
+      code_version: this.codeVersion,
+      types: [...this.entities.values()].map(({ name, storedName, type }) => ({
+        name,
+        stored_name: storedName,
+        description: type.description,
+        methods: type.methods.map(describeMethod),
+      })),
+      tasks: [...this.tasks.values()].map(describeTask),
+      checks: this.checks.map(({ name, kind, furtherCalls }) => ({
+        name,
+        kind,
+        further_calls: furtherCalls,
+      })),
+      workload: Boolean(this.workload),
+      decodes_arguments: true,
+    };
+  }
+
+  /** Returns the numbers in the code that tests run, given the texts of its modules. */
+  constants(modules) {
+    const classes = [...this.entities.values()].flatMap(({ type }) => lineage(type.Class, Entity));
+    const tasks = [...this.tasks.values()];
+    return constantsOf(
+      [...classes, ...tasks.flatMap(({ uses, run }) => (uses ? [run] : []))],
+      modules,
+      [
+        ...[...this.#fakes.values()].flatMap((Class) => lineage(Class, Fake)),
+        ...tasks.map(({ fake }) => fake),
+        ...this.checks.flatMap(({ holds, goal }) => [holds, goal]),
+        this.workload,
+      ],
+    );
+  }
+
+  storedNameOf(member) {
+    if (this.#storedNames.has(member)) return this.#storedNames.get(member);
+    fail(`${member instanceof Task ? "the task" : show(member)} is not listed in ovid.serve`);
+  }
+
+  stored({ state, state_version: version }) {
+    return { state, oldVersion: state && version < this.codeVersion ? version : undefined };
+  }
+
+  typeOf({ entity_type: name }) {
+    const hint = "if it was renamed, set storedAs";
+    return this.entities.get(name)?.type ?? fail(`unknown class ${name}; ${hint}`, InvalidCall);
+  }
+
+  methodOf(request) {
+    const { storedMethods, Class } = this.typeOf(request);
+    if (storedMethods.has(request.method)) return storedMethods.get(request.method);
+    const hint = "if it was renamed, set storedNames";
+    fail(`${Class.name} has no method ${request.method}; ${hint}`, InvalidCall);
+  }
+
+  /** Returns the reply, or for a task or an attempt a promise of it. It never throws. */
+  reply(request) {
+    try {
+      switch (request.type) {
+        case "handle":
+          return request.repeats ? inThePast(() => this.#handle(request)) : this.#handle(request);
+        case "decode":
+          this.typeOf(request).decode(new Step(request.entity_key), this.stored(request));
+          return {};
+        case "decode_arguments":
+          this.#checkArguments(request);
+          return {};
+        case "task":
+          return this.#runTask(request);
+        case "cancel":
+          for (const attempt of this.#running) if (attempt.id === request.task_id) attempt.cancel();
+          return {};
+        case "fake":
+          return this.#fakeTask(request);
+        case "attempt":
+          return request.repeats ? inThePast(() => this.#test(request)) : this.#test(request);
+        case "check":
+          return this.#check(request);
+        case "workload":
+          return this.#nextCalls(request);
+        case "ping":
+          return {};
+        default:
+          return { error: `unknown request ${request.type}` };
+      }
+    } catch (error) {
+      const isInvalid = isInstance(error, InvalidCall) && request.type === "handle";
+      return isInvalid ? { invalid: reasonOf(error) } : failure(error);
+    }
+  }
+
+  /** Throws unless the stored arguments fit their task or method, and runs neither. */
+  #checkArguments(request) {
+    if (request.name !== undefined) {
+      const { task, args } = this.#attempt(request);
+      if (args.length >= task.run.length) return;
+      fail(`${task.name} expects ${task.run.length - 1} arguments, not ${args.length - 1}`);
+    }
+    const method = this.methodOf(request);
+    if (method.access === "query") fail(`only a client can call the query ${method.label}`);
+    method.decodeArguments(request.context ?? request.arguments, request.context ? 1 : 0);
+  }
+
+  #handle(request) {
+    const method = this.methodOf(request);
+    const isFromClient = request.cause === "call" || request.cause === "query";
+    if (method.access === (isFromClient ? "internal" : "query")) {
+      return { invalid: `a ${request.cause} cannot reach ${method.label}` };
+    }
+    const unsafe = isFromClient && unsafeIntegerIn(request.arguments);
+    if (unsafe) {
+      const values = decode(request.arguments);
+      const named = Object.fromEntries(method.parameters.map(([name], at) => [name, values[at]]));
+      const place = `${method.label}: ${pathTo(Number(unsafe), named)?.slice(1)}`;
+      const range = `expected ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`;
+      return { invalid: `${place} is ${unsafe}, beyond JavaScript's safe integers; ${range}` };
+    }
+    const args = method.decodeArguments(request.arguments);
+
+    const choices = [];
+    const random = randomFrom(request.choices ?? [], choices);
+    const step = new Step(request.entity_key, {
+      now: request.now,
+      unixTime: request.unix_time,
+      random,
+    });
+    let outcome;
+    try {
+      const { result, state } = method.run(step, args, this.stored(request));
+      outcome = step.isQuery ? { result } : this.#outcome(step, result, state);
+    } catch (error) {
+      if (!isInstance(error, NotYet)) outcome = refusalOrFailure(error);
+      else if (step.isQuery) outcome = { not_yet: reasonOf(error) };
+      else outcome = { error: `${method.label} has thrown NotYet, which only a query may throw` };
+    }
+    outcome.log = unlessEmpty(step.log);
+    outcome.choices = unlessEmpty(choices);
+    if (step.usedTime) outcome.used_time = true;
+    return outcome;
+  }
+
+  #message({ method, key, args }) {
+    const type = this.storedNameOf(method.type.Class);
+    return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
+  }
+
+  #outcome({ deletes, sends, timers, tasks, cancellations }, result, state) {
+    const cancelled = unlessEmpty(cancellations)?.map(({ task, args }) => ({
+      name: this.storedNameOf(task),
+      arguments: args,
+    }));
+    if (cancelled && !this.#features.includes("cancel_tasks")) {
+      fail(needsNewerBox(`cancelling the task ${this.tasks.get(cancelled[0].name).name}`));
+    }
+    const continuation = (next) =>
+      next && { method: next.method.storedName, context: next.context };
+    return {
+      result,
+      state: deletes ? undefined : state,
+      deletes: deletes || undefined,
+      sends: unlessEmpty(sends)?.map((send) => this.#message(send)),
+      timers: unlessEmpty(timers)?.map(({ method, args, delay }) => ({
+        method: method.storedName,
+        arguments: args,
+        delay,
+      })),
+      tasks: unlessEmpty(tasks)?.map(({ task, args, onResult, onRefusal }) => ({
+        name: this.storedNameOf(task),
+        arguments: args,
+        then: continuation(onResult),
+        otherwise: continuation(onRefusal),
+      })),
+      cancellations: cancelled,
+    };
+  }
+
+  #attempt(request) {
+    const task = this.tasks.get(request.name);
+    if (task) return new Attempt(task, request);
+    fail(`unknown task ${request.name}; if it was renamed, set storedAs`);
+  }
+
+  /** Returns the reply for a task that has returned. */
+  #returned(value, path) {
+    try {
+      return { result: encodeResult(value, path) };
+    } catch (error) {
+      const reason = isInstance(error, Unstorable)
+        ? shortened(error.message, ERROR_LENGTH_MAX)
+        : `${path} cannot be encoded: ${failure(error).error}`;
+      if (this.#features.includes("unstorable_results")) return { unstorable: reason };
+      return { error: `${needsNewerBox("parking an unstorable result")}; ${reason}` };
+    }
+  }
+
+  /** Returns the reply for a task that has thrown. */
+  #thrown(error) {
+    const reply = refusalOrFailure(error);
+    const seconds = unlessThrown(() => error instanceof RetryAfter && error.seconds);
+    if (!isDelay(seconds)) return reply;
+    if (this.#features.includes("retry_after")) return { error: reply.error, retry_after: seconds };
+    return { error: `${needsNewerBox("the delay of RetryAfter")}; ${reply.error}` };
+  }
+
+  /** Registers the attempt before it returns, because the next request may cancel it. */
+  #runTask(request) {
+    const attempt = this.#attempt(request);
+    const { task, args } = attempt;
+    const execute = async () => {
+      try {
+        for (const each of task.uses ?? []) await services.get(each).prepare();
+        let value = task.run(...args);
+        // `await` alone would take a result whose `then` cannot be read for an exception.
+        if (unlessThrown(() => value?.then)) value = await value;
+        return this.#returned(value, `the result of ${task.name}`);
+      } catch (error) {
+        return this.#thrown(error);
+      }
+    };
+    this.#running.add(attempt);
+    return attempt.run(execute).finally(() => this.#running.delete(attempt));
+  }
+
+  /** Runs the body of a task against the fakes of its services. */
+  #test(request) {
+    const attempt = this.#attempt(request);
+    const { name, uses } = attempt.task;
+    if (!uses) fail(`the task ${name} has no uses`);
+    const choices = [];
+    const random = randomFrom(request.choices ?? [], choices);
+    const step = new Step(undefined, { now: request.now, unixTime: request.unix_time, random });
+    const faked = new FakedAttempt(attempt, Object.entries(request.fakes ?? {}), step);
+    return faked.run({ isAlone: true }).then(({ value, ...outcome }) => ({
+      ...("error" in outcome
+        ? this.#thrown(outcome.error)
+        : this.#returned(value, `the result of ${name}`)),
+      calls: faked.calls,
+      mistake: faked.mistake && shortened(faked.mistake.message, ERROR_LENGTH_MAX),
+      choices,
+      used_time: step.usedTime || undefined,
+    }));
+  }
+
+  #fakeTask(request) {
+    const { task, args } = this.#attempt(request);
+    if (task.uses) fail(needsNewerBox(`testing the task ${task.name}, which has uses,`));
+    const choices = [];
+    try {
+      let options = task.fake;
+      if (typeof options === "function") {
+        const made = synchronous(`the fake of ${task.name}`, options(...args));
+        options = made?.[Symbol.toStringTag] === "Generator" ? [...made] : [made];
+      }
+      if (!options?.length)
+        fail(`task ${task.name} needs uses, or fake results, as in fake: [true, false]`);
+      const random = randomFrom(request.choices ?? [], choices);
+      const result = options.length > 1 ? random.choice(options) : options[0];
+      if (isInstance(result, Refused) || isInstance(result, RetryAfter)) throw result;
+      return { ...this.#returned(result, `the fake of ${task.name}`), choices };
+    } catch (error) {
+      return { ...this.#thrown(error), choices };
+    }
+  }
+
+  #check(request) {
+    const { name, holds, goal, isCondition } = this.checks[request.check];
+    const read = new Set();
+    const callsRead = new Map();
+    const world = worldOf(this, request.world ?? {}, read, callsRead);
+    const readings = () => ({ read: [...read], calls_read: unlessEmpty([...callsRead.values()]) });
+    const passes = (predicate) => {
+      const value = synchronous(name, predicate(world));
+      return Boolean(value) || (value === undefined && !isCondition);
+    };
+    try {
+      return { holds: passes(holds), goal_holds: goal && passes(goal), ...readings() };
+    } catch (error) {
+      return { ...failure(error), ...readings() };
+    }
+  }
+
+  #nextCalls({ caller, round, choices: given = [] }) {
+    const calls = [];
+    const choices = [];
+    let count = 0;
+    const call = (Class, key, { idempotencyKey, ...others } = {}) =>
+      typeOf(Class).stub((method, args) => {
+        rejectOptions(others, "caller.call");
+        if (method.access === "internal") fail(`a client cannot call ${method.label}`);
+        if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey, method);
+        calls.push({
+          ...this.#message({ method, key: checkKey(key), args: method.encodeArguments(args) }),
+          idempotency_key: idempotencyKey,
+        });
+      });
+    const unique = () => `${caller}.${round}.${++count}`;
+    const random = randomFrom(given, choices);
+    try {
+      synchronous("the workload", this.workload({ number: caller, round, random, unique, call }));
+      return { calls, choices };
+    } catch (error) {
+      return { ...failure(error), choices };
+    }
+  }
+}

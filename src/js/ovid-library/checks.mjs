@@ -1,0 +1,84 @@
+// The checks of a test, and the world that they see.
+
+import { checkKey, Step, typeOf } from "./entity.mjs";
+import { fail, unlessThrown } from "./errors.mjs";
+import { fakeTypeOf, frozen } from "./outside.mjs";
+import { decode } from "./values.mjs";
+
+export const invariant = (holds) => ({ kind: "invariant", holds });
+export const atEnd = (holds, options) => ({ kind: "at_end", holds, ...options });
+export const eventually = (holds, options) => ({ kind: "eventually", holds, ...options });
+export const sometimes = (holds) => ({ kind: "sometimes", holds, isCondition: true });
+export const constraint = (holds) => ({ kind: "constraint", holds, isCondition: true });
+export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCondition: true });
+
+/**
+ * What a check sees. It adds the name of each list that it uses to `read`, and each kind of call
+ * to `callsRead`.
+ */
+export function worldOf(application, lists, read, callsRead) {
+  const list = (name) => {
+    read.add(name);
+    return lists[name] ?? [];
+  };
+  const select = (name, Class) => {
+    const type = Class && application.storedNameOf(Class);
+    return list(name).filter((item) => !Class || item.entity_type === type);
+  };
+  const entityOf = (Class, item) =>
+    Object.freeze(typeOf(Class).decode(new Step(item.entity_key), application.stored(item)));
+  const methodOf = (Class, name) =>
+    typeOf(Class).methods.find((each) => each.property === name) ??
+    fail(`${Class.name} has no handler ${name}`);
+  const invocationOf = (item) => {
+    const method = application.methodOf(item);
+    const senderType = application.entities.get(item.sender_type)?.name ?? item.sender_type;
+    return {
+      type: method.type.Class,
+      key: item.entity_key,
+      method: method.property,
+      args: method.decodeArguments(item.arguments),
+      ...("result" in item && { result: decode(item.result) }),
+      ...("refusal" in item && { reason: item.refusal }),
+      ...(senderType && { sender: `${senderType}/${item.sender_key}` }),
+    };
+  };
+  const pending = (listName, Class, name) => {
+    const wanted = name && methodOf(Class, name).storedName;
+    return select(listName, Class)
+      .filter((item) => !wanted || item.method === wanted)
+      .map(invocationOf);
+  };
+  const calls = (refused, Class, name) => {
+    const { access, storedName: method } = name ? methodOf(Class, name) : {};
+    if (access !== "public") fail("callsTo expects a public method");
+    const reading = { entity_type: application.storedNameOf(Class), method, refused };
+    callsRead.set(JSON.stringify(reading), reading);
+    return (
+      select("calls", Class)
+        .filter((item) => item.method === method && (refused ? "refusal" : "result") in item)
+        // The arguments of a call to earlier code may not fit any more.
+        .flatMap((item) => unlessThrown(() => invocationOf(item)) ?? [])
+    );
+  };
+  return {
+    entities: (Class) => select("entities", Class).map((item) => entityOf(Class, item)),
+    entity(Class, key) {
+      const item = select("entities", Class).find((each) => each.entity_key === key);
+      return entityOf(Class, item ?? { entity_key: checkKey(key) });
+    },
+    outside(Class) {
+      const type = fakeTypeOf(Class);
+      const item = list("fakes").find((each) => each.entity_type === Class.name);
+      return frozen(type.decode(new Step(), item ?? {}));
+    },
+    callsTo: (Class, name) => calls(false, Class, name),
+    refusalsOf: (Class, name) => calls(true, Class, name),
+    messages: (Class, name) => pending("messages", Class, name),
+    timers: (Class, name) => pending("timers", Class, name),
+    tasks: (task) =>
+      select("tasks")
+        .filter((item) => !task || item.name === application.storedNameOf(task))
+        .map((item) => ({ key: item.entity_key, args: decode(item.arguments) })),
+  };
+}

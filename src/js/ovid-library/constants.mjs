@@ -1,0 +1,106 @@
+// Finds the numbers in an application's source, from which tests derive arguments.
+
+const CONSTANTS_MAX = 200;
+const SCANNED_LENGTH_MAX = 2 ** 18; // This bounds the time that the search for constants takes.
+
+const TOKEN = new RegExp(
+  [
+    /\s+|\/\/.*|\/\*[^]*?\*\/|^#!.*/,
+    /(0[box][\da-f_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:e[-+]?\d+)?)n?/,
+    /([\w$#\x80-\uffff]+|"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*'|\*\*|\+\+|--|\.\.\.|[^])/,
+  ]
+    .map((part) => part.source)
+    .join("|"),
+  "iy",
+);
+const TEMPLATE_TEXT = /(?:[^`\\$]|\\[^]|\$(?!\{))*(`|\$\{)?/y;
+const REGEXP_REST = /(?:[^/\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])*\/\w*/y;
+const KEYWORD = /^(?:await|case|delete|do|else|in|instanceof|of|return|throw|typeof|void|yield)$/;
+
+const endsOperand = (token) =>
+  typeof token === "number" ||
+  (/^[\w$#\x80-\uffff"')\]]|^(\+\+|--)$/.test(token ?? "") && !KEYWORD.test(token));
+
+/** Splits source text into numbers and the texts of other tokens. It leaves out comments. */
+function tokensOf(text) {
+  const tokens = [];
+  const braces = []; // Each open brace is true if it belongs to a template.
+  let at = 0;
+  const take = (pattern) => {
+    pattern.lastIndex = at;
+    const match = pattern.exec(text);
+    if (match) at = pattern.lastIndex;
+    return match;
+  };
+  while (at < text.length) {
+    const [, number, other] = take(TOKEN);
+    if (other === "{") braces.push(false);
+    if (number) {
+      tokens.push(Number(number.replaceAll("_", "")));
+    } else if (other === "`" || (other === "}" && braces.pop())) {
+      const continues = take(TEMPLATE_TEXT)[1] === "${";
+      if (continues) braces.push(true);
+      tokens.push(continues ? "," : '""');
+    } else if (other) {
+      const isRegExp = other === "/" && !endsOperand(tokens.at(-1)) && take(REGEXP_REST);
+      tokens.push(isRegExp ? '""' : other);
+    }
+  }
+  return tokens;
+}
+
+/** Returns whether the tokens at this index begin the definition of a task, or `ovid.serve`. */
+const beginsOptions = (tokens, at) =>
+  tokens[at + 1] === "(" &&
+  ((tokens[at] === "task" && tokens[at + 2] === "{") ||
+    (tokens[at] === "serve" && ["import", "__filename"].includes(tokens[at + 2])));
+
+/** Returns the numbers in source text, with products folded. `named` collects its constants. */
+export function numbersIn(text, named) {
+  const tokens = tokensOf(text);
+  const numbers = [];
+  const valueAt = (at) =>
+    typeof tokens[at] === "number" ? tokens[at] : tokens[at - 1] !== "." && named.get(tokens[at]);
+  const hasValue = (at) => typeof valueAt(at) === "number";
+  for (let at = 0; at < tokens.length; at++) {
+    if (beginsOptions(tokens, at)) {
+      at += 1;
+      for (let depth = 1; depth > 0 && ++at < tokens.length; ) {
+        depth += Number(tokens[at] === "(") - Number(tokens[at] === ")");
+      }
+    }
+    if (!hasValue(at)) continue;
+    const isNegative = tokens[at - 1] === "-" && !endsOperand(tokens[at - 2]);
+    const before = isNegative ? at - 2 : at - 1;
+    const follows = (...operators) => operators.includes(tokens[at + 1]) && hasValue(at + 2);
+    const power = () => (follows("**") ? valueAt(at) ** valueAt((at += 2)) : valueAt(at));
+    let value = isNegative ? -power() : power();
+    // In `x / 2 * 3`, the two numbers do not belong together.
+    while (!["/", "%", "**"].includes(tokens[before]) && follows("*", "/")) {
+      at += 2;
+      value = tokens[at - 1] === "*" ? value * power() : value / power();
+    }
+    const isDeclared = tokens[before - 2] === "const" && tokens[before] === "=";
+    if (isDeclared && !/^[-+*/%?<>=]/.test(tokens[at + 1])) named.set(tokens[before - 1], value);
+    numbers.push(value + 0); // This turns -0 into 0.
+  }
+  return numbers;
+}
+
+/**
+ * Returns the sorted constants of the `first` functions and classes, and of the texts of the
+ * modules without the `excluded` ones. If there are too many, the earlier ones have priority.
+ */
+export function constantsOf(first, modules, excluded) {
+  const sourceOf = (code) => Function.prototype.toString.call(code);
+  const omitted = excluded.filter((each) => typeof each === "function").map(sourceOf);
+  const strip = (text) => omitted.reduce((rest, each) => rest.replaceAll(each, " "), text);
+  let room = SCANNED_LENGTH_MAX;
+  const fits = (text) => text.length <= room && (room -= text.length) >= 0;
+  const texts = [...first.map(sourceOf).filter(fits), ...modules.filter(fits).map(strip)];
+  const named = new Map();
+  // A module comes before those that it imports, whose constants it may use.
+  const lists = texts.reverse().map((text) => numbersIn(text, named));
+  const numbers = new Set(lists.reverse().flat().filter(Number.isFinite));
+  return [...numbers].slice(0, CONSTANTS_MAX).sort((a, b) => a - b);
+}

@@ -1,0 +1,100 @@
+// The library's errors, and how it inspects and describes the values of an application.
+
+import { createHash } from "node:crypto";
+import { inspect } from "node:util";
+
+export const ERROR_LENGTH_MAX = 4096;
+const TRACEBACK_LENGTH_MAX = 16384;
+export const RESULT_BYTES_MAX = 2 ** 20;
+const DELAY_SECONDS_MAX = 100 * 365 * 86400;
+
+export class Refused extends Error {
+  name = "Refused";
+}
+
+export class NotYet extends Error {
+  name = "NotYet";
+}
+
+export class RetryAfter extends Error {
+  name = "RetryAfter";
+
+  constructor(seconds, reason, options) {
+    checkDelay(seconds);
+    super(reason ?? `the task has asked for a delay of ${seconds} s`, options);
+    Object.defineProperty(this, "seconds", { value: seconds, enumerable: true });
+  }
+}
+
+/** A method is unknown, or the arguments do not fit it. */
+export class InvalidCall extends TypeError {}
+
+/** A value cannot be stored. The message names its path. */
+export class Unstorable extends TypeError {}
+
+export const show = (value) =>
+  inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });
+export const isObject = (value) => typeof value === "object" && value !== null;
+export const isRecord = (value) =>
+  isObject(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value));
+export const own = (object, key) => (Object.hasOwn(object, key) ? object[key] : undefined);
+export const unlessEmpty = (list) => (list.length > 0 ? list : undefined);
+export const digest32 = (text) => createHash("sha256").update(text).digest().readUInt32BE();
+
+export function fail(message, Type = TypeError) {
+  throw new Type(message);
+}
+
+export function rejectOptions(options, owner) {
+  for (const name of Object.keys(options)) fail(`unknown option ${name} of ${owner}`);
+}
+
+/** Returns undefined if `read` throws, as any look at a value of the application can. */
+export function unlessThrown(read) {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+export const isInstance = (value, Class) => unlessThrown(() => value instanceof Class);
+export const isDelay = (value) =>
+  typeof value === "number" && value >= 0 && value <= DELAY_SECONDS_MAX;
+
+export function checkDelay(seconds) {
+  if (isDelay(seconds)) return;
+  fail(`the delay is ${show(seconds)}; expected 0 seconds to 100 years`, RangeError);
+}
+
+export function synchronous(label, result) {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => {});
+  fail(`${label} has returned a promise; only a task may be async`);
+}
+
+export const shortened = (text, length) =>
+  text.length > length ? `${text.slice(0, length)}...` : text;
+
+/** Describes any thrown value, and never throws. */
+export function failure(error) {
+  const details = unlessThrown(() => inspect(error));
+  const summary = unlessThrown(() =>
+    error instanceof Error ? `${error.name}: ${error.message}` : undefined,
+  );
+  const text = summary || details || "a value that cannot be shown was thrown";
+  return {
+    error: shortened(text, ERROR_LENGTH_MAX),
+    traceback: shortened(details || text, TRACEBACK_LENGTH_MAX),
+  };
+}
+
+export function reasonOf(error) {
+  const reason = unlessThrown(() => String(error.message)) ?? "the reason cannot be shown";
+  return reason.length > RESULT_BYTES_MAX ? shortened(reason, ERROR_LENGTH_MAX) : reason;
+}
+
+export const refusalOrFailure = (error) =>
+  isInstance(error, Refused) ? { refusal: reasonOf(error) } : failure(error);
+
+export const needsNewerBox = (what) => `${what} needs Ovid 0.6.0 or later`;

@@ -1,0 +1,198 @@
+// One entity without a service, for unit tests.
+
+import { checkKey, randomFrom, Step, typeOf } from "./entity.mjs";
+import { digest32, fail, failure, reasonOf, Refused, rejectOptions, show } from "./errors.mjs";
+import { copied, FakedAttempt, fakeTypeOf, frozen } from "./outside.mjs";
+import { Attempt, withoutRun } from "./task.mjs";
+import { encodeResult } from "./values.mjs";
+
+const nanoseconds = (seconds) => Math.round(seconds * 1e9);
+
+export class Sandbox {
+  sends = [];
+  log = [];
+  #type;
+  #key;
+  #state;
+  #now = 0; // This and each `due` are whole nanoseconds, so that sums of fractions are exact.
+  #timers = [];
+  #tasks = [];
+  #runs = []; // These are all tasks that were ever started. Each open task has one as its `run`.
+  #fakes = new Map();
+  #isAttempting = false;
+  #draws = 0;
+  #random = randomFrom([], [], () => digest32(String(this.#draws++)) / 2 ** 32);
+
+  constructor(Class, key, fields) {
+    this.#type = typeOf(Class);
+    this.#key = checkKey(key);
+    if (fields) this.#state = this.#type.encode(Object.assign(new Class(), fields));
+    this.call = this.#type.stub((method, args) => this.#step(method, method.encodeArguments(args)));
+  }
+
+  get state() {
+    const entity = this.#type.decode(new Step(this.#key), { state: this.#state });
+    return JSON.parse(JSON.stringify({ ...entity }));
+  }
+
+  get exists() {
+    return this.#state !== undefined;
+  }
+
+  get timers() {
+    return this.#timers.map(({ method, args, due }) => [
+      method.property,
+      (due - this.#now) / 1e9,
+      ...JSON.parse(args),
+    ]);
+  }
+
+  get tasks() {
+    return this.#tasks.map(({ task, args }) => [task, ...JSON.parse(args)]);
+  }
+
+  advance(seconds) {
+    if (!(seconds >= 0)) fail(`cannot advance by ${show(seconds)} seconds`, RangeError);
+    const end = this.#now + nanoseconds(seconds);
+    for (;;) {
+      const expiring = this.#tasks.filter(({ due }) => due !== undefined);
+      const [next] = [...this.#timers.slice(0, 1), ...expiring].sort((a, b) => a.due - b.due);
+      if (!(next?.due <= end)) break;
+      this.#now = next.due;
+      if (next.task) {
+        this.#end(next, new Refused("gave up at its deadline"));
+      } else {
+        this.#timers.shift();
+        this.#step(next.method, next.args, 0.001); // A repeating timer must let time pass.
+      }
+    }
+    this.#now = end;
+  }
+
+  finish(task, result, index = 0) {
+    this.#end(this.#openRun(task, index), result);
+  }
+
+  giveUp(task, error = "failed", index = 0) {
+    this.#giveUp(this.#openRun(task, index), error);
+  }
+
+  #giveUp(start, error) {
+    const { attempts, giveUpAfter } = start.task;
+    if (!attempts && !giveUpAfter) fail("a task without attempts or giveUpAfter never gives up");
+    const failures = attempts > 1 ? `${attempts} failed attempts` : "1 failed attempt";
+    const text = typeof error === "string" ? error : failure(error).error;
+    this.#end(start, new Refused(`gave up after ${failures}: ${text}`));
+  }
+
+  outside(Class, fields) {
+    const type = fakeTypeOf(Class);
+    const fake = type.decode(new Step(), { state: this.#fakes.get(Class.name) });
+    if (fields) this.#fakes.set(Class.name, type.encode(Object.assign(fake, fields)));
+    return Object.freeze(Object.assign(new Class(), frozen(copied({ ...fake }))));
+  }
+
+  async attempt(task, { index = 0, lost = false, stopAfter, ...others } = {}) {
+    rejectOptions(others, "attempt");
+    const { run } = this.#openRun(task, index);
+    const outcome = await this.#attempt(run, stopAfter);
+    const start = this.#tasks.find((each) => each.run === run);
+    if (lost || stopAfter !== undefined || !start) return undefined;
+    const { value, error } = outcome;
+    if ("error" in outcome && !(error instanceof Refused)) {
+      if (++run.failures === task.attempts) this.#giveUp(start, error);
+      throw error;
+    }
+    this.#end(start, error ?? value);
+    return error ?? value;
+  }
+
+  async lateAttempt(task, { index = 0, stopAfter, ...others } = {}) {
+    rejectOptions(others, "lateAttempt");
+    const isOpen = (run) => this.#tasks.some((each) => each.run === run);
+    const run = this.#runs.filter((each) => each.task === task && !isOpen(each))[index];
+    if (!run) fail(`the task has no ended run with index ${index}`, RangeError);
+    await this.#attempt(run, stopAfter);
+  }
+
+  /** Runs the body, and keeps what its first calls have done to the fakes. */
+  async #attempt(run, stopAfter) {
+    const { task, args, id } = run;
+    if (!task.uses) fail("only a task with `uses` runs in a sandbox; end any other with finish");
+    if (stopAfter !== undefined && !(Number.isInteger(stopAfter) && stopAfter >= 0)) {
+      fail(`stopAfter is ${show(stopAfter)}; expected a number of calls`, RangeError);
+    }
+    if (this.#isAttempting) fail("another attempt is still running; await it first");
+    const request = {
+      task_id: id,
+      attempt: ++run.attempts,
+      entity_key: this.#key,
+      arguments: args,
+    };
+    const faked = new FakedAttempt(new Attempt(task, request), this.#fakes, this.#nextStep());
+    this.#isAttempting = true;
+    const outcome = await faked.run().finally(() => (this.#isAttempting = false));
+    if (faked.mistake) throw faked.mistake;
+    for (const { fake, state } of faked.calls.slice(0, stopAfter)) this.#fakes.set(fake, state);
+    return outcome;
+  }
+
+  #openRun(task, index) {
+    const start = this.#tasks.filter((each) => each.task === task)[index];
+    return start ?? fail(`the task has no open run with index ${index}`, RangeError);
+  }
+
+  #end(start, result) {
+    const isRefused = result instanceof Refused;
+    const next = isRefused ? start.onRefusal : start.onResult;
+    // A result that cannot be stored leaves the task open, as a service parks it.
+    const first = next && encodeResult(isRefused ? reasonOf(result) : result, "the task's result");
+    this.#tasks = this.#tasks.filter((each) => each !== start);
+    if (next) {
+      const args = [JSON.parse(first), ...JSON.parse(next.context)];
+      this.#step(next.method, next.method.encodeArguments(args));
+    } else if (start.onResult) {
+      fail("the task has no onRefusal, so its entity would wait forever");
+    }
+  }
+
+  #nextStep() {
+    const now = this.#now / 1e9;
+    return new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random });
+  }
+
+  #step(method, args, delayMin = 0) {
+    const step = this.#nextStep();
+    let outcome;
+    try {
+      outcome = method.run(step, method.decodeArguments(args), { state: this.#state });
+    } finally {
+      this.log.push(...step.log.map(({ text }) => text));
+    }
+    for (const { method, key, args } of step.sends) {
+      this.sends.push([method.type.Class, key, method.property, ...JSON.parse(args)]);
+    }
+    for (const { method, args, delay } of step.timers) {
+      this.#timers = this.#timers.filter((each) => each.method !== method || each.args !== args);
+      if (delay === undefined) continue;
+      this.#timers.push({ method, args, due: this.#now + nanoseconds(Math.max(delay, delayMin)) });
+    }
+    this.#timers.sort((a, b) => a.due - b.due);
+    this.#tasks = step.cancellations.reduce(withoutRun, this.#tasks);
+    for (const start of step.tasks) {
+      const { giveUpAfter } = start.task;
+      const id = `${this.#type.Class.name}/${this.#key}/${this.#runs.length + 1}`;
+      const run = { task: start.task, args: start.args, id, attempts: 0, failures: 0 };
+      this.#runs.push(run);
+      this.#tasks.push({ ...start, run, due: giveUpAfter && this.#now + nanoseconds(giveUpAfter) });
+    }
+    if (step.deletes) {
+      this.#state = undefined;
+      this.#timers = [];
+      this.#tasks = this.#tasks.map(({ task, args, run, due }) => ({ task, args, run, due }));
+    } else if (!step.isQuery) {
+      this.#state = outcome.state;
+    }
+    return JSON.parse(outcome.result);
+  }
+}

@@ -1,0 +1,124 @@
+// Finds the files and the packages of a program, for its hash and for `ovid deploy`.
+
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { builtinModules, createRequire } from "node:module";
+import { basename, dirname, extname, join, relative, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+import { numbersIn } from "./constants.mjs";
+import { digest32 } from "./errors.mjs";
+
+const IMPORT = /\b(?:from|import|require)(?:[\s(]|\/\*[^*]*\*\/)*(?=(["'`])([^\n]{1,1024}?)\1)/g;
+const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
+// After an fstat of a socket, the other implementation leaves symbolic links unresolved.
+const realPath = realpathSync.native;
+
+/** Returns whether a file belongs to a package or to this library. */
+export const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
+
+/** Returns the package.json that applies to a module, with its path from the module's directory. */
+function packageOf(module) {
+  for (let directory = dirname(module); ; directory = dirname(directory)) {
+    const file = join(directory, "package.json");
+    try {
+      return { ...JSON.parse(readFileSync(file, "utf8")), file: relative(dirname(module), file) };
+    } catch {
+      if (directory === dirname(directory)) return {};
+    }
+  }
+}
+
+/** Returns what `imports` or `exports` of a package.json map a name to, under any condition. */
+function targetsOf(map, name) {
+  const strings = (value) =>
+    typeof value === "string" ? [value] : Object.values(value ?? {}).flatMap(strings);
+  const entries = Object.entries(typeof map === "string" ? { ".": map } : (map ?? {}));
+  return entries.flatMap(([key, value]) => {
+    const [start, end] = (/^[.#]/.test(key) ? key : ".").split("*");
+    if (end === undefined) return start === name ? strings(value) : [];
+    if (!name.startsWith(start) || !name.endsWith(end)) return [];
+    const match = name.slice(start.length, name.length - end.length);
+    return strings(value).map((target) => target.split("*").join(match));
+  });
+}
+
+/** Finds the modules and the packages that a program imports by literal names, early or late. */
+export class Sources {
+  #files = new Map(); // This has the real path of each file, by the path at which it is imported.
+  #paths = new Map(); // This counts those paths for each real path.
+  #packages = new Set();
+  #hashed = "";
+  texts = []; // These are the application's own modules, without this library.
+
+  constructor(main) {
+    this.#add(main, realPath(main));
+    for (const [path, source] of this.#files) this.#scan(path, source);
+  }
+
+  describe() {
+    const files = [...this.#files].map(([path, source]) => ({ path, source }));
+    return { code_hash: digest32(this.#hashed), files, packages: [...this.#packages] };
+  }
+
+  #add(path, source) {
+    const count = this.#paths.get(source) ?? 0;
+    if (this.#files.get(path) === source || count >= PATHS_PER_MODULE_MAX) return;
+    this.#paths.set(source, count + 1);
+    this.#files.set(this.#files.has(path) ? source : path, source);
+  }
+
+  #scan(path, source) {
+    if (basename(source) === "package.json") return; // `npm install` may rewrite it.
+    const text = readFileSync(source, "utf8");
+    this.#hashed += text;
+    if ([".json", ".node"].includes(extname(source))) return;
+    const isLibrary = isLibraryFile(source) || text.includes(String(numbersIn));
+    if (!isLibrary) this.texts.push(text);
+    const scope = packageOf(source);
+    const addFile = (name) => this.#addImported(dirname(path), dirname(source), name);
+    if (scope.file && extname(source) === ".js") addFile(scope.file);
+    for (const [, , name] of text.matchAll(IMPORT)) {
+      const isOwn = scope.exports && `${name}/`.startsWith(`${scope.name}/`);
+      const targets = isOwn
+        ? targetsOf(scope.exports, `.${name.slice(scope.name.length)}`)
+        : targetsOf(name.startsWith("#") ? scope.imports : {}, name);
+      if (targets.length > 0) addFile(scope.file);
+      for (const target of targets) {
+        if (target.startsWith(".")) addFile(join(dirname(scope.file), target));
+        else this.#addPackage(source, scope, target);
+      }
+      if (/^(\.|\/|file:)/.test(name)) addFile(name);
+      else if (targets.length === 0) this.#addPackage(source, scope, name);
+    }
+  }
+
+  /** Node.js resolves a name from the real directory, but a copy has no symbolic links. */
+  #addImported(directory, realDirectory, name) {
+    const asUrl = () => fileURLToPath(new URL(name, pathToFileURL(join(realDirectory, "/"))));
+    const asPath = () => resolve(realDirectory, name) + (name.endsWith("/") ? "/" : "");
+    for (const locate of [asPath, asUrl]) {
+      try {
+        const wanted = locate();
+        const source = realPath(createRequire(wanted).resolve(wanted));
+        const start = /^(\/|file:)/.test(name) ? realDirectory : directory;
+        const path = resolve(start, relative(realDirectory, wanted));
+        const ending = ["", ".js", ".json", ".node"].find(
+          (each) => existsSync(wanted + each) && realPath(wanted + each) === source,
+        );
+        if (ending !== undefined) return this.#add(path + ending, source);
+        this.#add(join(path, relative(realPath(wanted), source)), source);
+        return this.#addImported(path, wanted, "package.json");
+      } catch {
+        // The match was in a comment or a string, or the import is optional.
+      }
+    }
+  }
+
+  #addPackage(source, { dependencies }, name) {
+    if (name.startsWith("node:") || builtinModules.includes(name)) return;
+    const wanted = name.split("/", name.startsWith("@") ? 2 : 1).join("/");
+    const directories = createRequire(source).resolve.paths(wanted) ?? [];
+    const isInstalled = directories.some((directory) => existsSync(join(directory, wanted)));
+    if (isInstalled || Object.hasOwn(dependencies ?? {}, wanted)) this.#packages.add(wanted);
+  }
+}

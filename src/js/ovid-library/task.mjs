@@ -1,0 +1,95 @@
+// The declaration of a task, and one attempt of it.
+
+import { setTimeout as delay } from "node:timers/promises";
+
+import { checkDelay, fail, isDelay, rejectOptions, show } from "./errors.mjs";
+import { services } from "./outside.mjs";
+import { attemptArguments, encode } from "./values.mjs";
+
+const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
+
+export class Task {
+  constructor({ run, timeout, fake, concurrency = 256, storedAs, ...more }) {
+    const { attempts, giveUpAfter, uses, ...others } = more;
+    rejectOptions(others, "ovid.task");
+    if (typeof run !== "function") fail("a task needs a function `run`");
+    if (!Number.isFinite(timeout) || timeout <= 0) fail("a task needs a `timeout` in seconds");
+    if (fake !== undefined && typeof fake !== "function" && !Array.isArray(fake)) {
+      fail(`fake is ${show(fake)}; expected an array of results, or a function`);
+    }
+    if (uses !== undefined && !(Array.isArray(uses) && uses.every((each) => services.has(each)))) {
+      fail("uses expects an array of results of ovid.outside, as in uses: [bank]");
+    }
+    if (uses && fake) fail("a task cannot have both `fake` and `uses`");
+    this.uses = uses && [...uses];
+    const isCount = Number.isInteger(attempts) && attempts >= 1 && attempts < 2 ** 32;
+    if (attempts !== undefined && !isCount) {
+      fail(`attempts is ${show(attempts)}; expected an integer from 1 to 2 ** 32 - 1`, RangeError);
+    }
+    if (giveUpAfter !== undefined && !(isDelay(giveUpAfter) && giveUpAfter >= 0.001)) {
+      fail(`giveUpAfter is ${show(giveUpAfter)}; expected 0.001 seconds to 100 years`, RangeError);
+    }
+    Object.assign(this, { run, timeout, fake, concurrency, storedAs, attempts, giveUpAfter });
+  }
+}
+
+export const task = (definition) => new Task(definition);
+
+export const runOf = (task, args) => ({ task, args: encode(args, "the task's arguments") });
+export const withoutRun = (runs, { task, args }) =>
+  runs.filter((each) => each.task !== task || each.args !== args);
+
+/** One execution of a task. */
+export class Attempt {
+  #controller = new AbortController();
+  #timer;
+  wait = (seconds) => this.#wait(seconds * 1000); // An attempt against fakes replaces this.
+
+  constructor(task, request) {
+    const { task_id: id, attempt, entity_key: key, timeout = task.timeout } = request;
+    const first = { id, attempt, key, timeout };
+    const sleep = (seconds) => {
+      checkDelay(seconds);
+      return this.wait(seconds);
+    };
+    // These are hidden, so that a copy of the argument is still JSON.
+    Object.defineProperty(first, "signal", { value: this.#controller.signal });
+    Object.defineProperty(first, "sleep", { value: sleep });
+    attemptArguments.add(first);
+    const args = [first, ...JSON.parse(request.arguments)];
+    Object.assign(this, { task, id, timeout, args });
+  }
+
+  /** Returns a promise of the reply. `execute` returns one too, which must not reject. */
+  run(execute) {
+    this.#expireIn(this.timeout * 1000);
+    return execute().finally(() => clearTimeout(this.#timer));
+  }
+
+  cancel() {
+    this.#abort("the task was cancelled", "AbortError");
+  }
+
+  async #wait(ms) {
+    const { signal } = this.#controller;
+    try {
+      for (; ms > TIMER_MS_MAX; ms -= TIMER_MS_MAX) await delay(TIMER_MS_MAX, true, { signal });
+      return await delay(ms, true, { signal });
+    } catch {
+      return false;
+    }
+  }
+
+  #abort(message, name) {
+    this.#controller.abort(new DOMException(message, name));
+  }
+
+  #expireIn(ms) {
+    const next = () => (ms > TIMER_MS_MAX ? this.#expireIn(ms - TIMER_MS_MAX) : this.#expire());
+    this.#timer = setTimeout(next, Math.min(ms, TIMER_MS_MAX));
+  }
+
+  #expire() {
+    this.#abort(`the attempt has timed out after ${this.timeout} s`, "TimeoutError");
+  }
+}

@@ -1,0 +1,138 @@
+// The process that a box starts: its socket, and its loop over the requests.
+
+import { existsSync, fstatSync, readSync, realpathSync, writeSync } from "node:fs";
+import { Socket } from "node:net";
+import { basename, resolve } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import { setImmediate } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+
+import { Application } from "./application.mjs";
+import { fail, failure, unlessThrown } from "./errors.mjs";
+import { allowRealServices } from "./outside.mjs";
+import { Sources } from "./sources.mjs";
+
+const PROTOCOL = 1;
+const DESCRIPTOR = 3;
+const LINE_BYTES_MAX = 64 * 2 ** 20;
+const READS_PER_TURN = 64;
+
+/** Logs an exception or a rejection that nothing has caught, which would end the process. */
+function reportStray(kind, error) {
+  process.stderr.write(`${kind}: ${failure(error).traceback}\n`);
+}
+
+/** Returns a function that takes the next bytes of the stream, and returns complete requests. */
+function requestParser() {
+  const decoder = new StringDecoder();
+  let partial = "";
+  return (bytes) => {
+    const lines = decoder.write(bytes).split("\n");
+    lines[0] = partial + lines[0];
+    partial = lines.pop();
+    return lines.map((line) => JSON.parse(line));
+  };
+}
+
+function replyLine({ id }, reply) {
+  reply.id = id;
+  // A lone surrogate, as in a text that was cut short, would make the line malformed.
+  const repair = (text) =>
+    text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd");
+  // The text may also exceed the longest string that Node.js can hold.
+  const text = unlessThrown(() => JSON.stringify(reply));
+  const line = text?.length < LINE_BYTES_MAX && Buffer.from(`${repair(text)}\n`);
+  if (line && line.length <= LINE_BYTES_MAX) return line;
+  return replyLine({ id }, { error: "the state, result, effects and log exceed 64 MiB" });
+}
+
+/** Performs a blocking read or write of the socket, and exits if that is closed. */
+function transfer(operation, buffer, offset) {
+  for (;;) {
+    try {
+      return operation(DESCRIPTOR, buffer, offset, buffer.length - offset, null) || process.exit(0);
+    } catch (error) {
+      if (error.code === "EPIPE" || error.code === "ECONNRESET") process.exit(0);
+      if (error.code !== "EINTR") throw error;
+    }
+  }
+}
+
+function serveTasks(application) {
+  allowRealServices();
+  const socket = new Socket({ fd: DESCRIPTOR });
+  const parse = requestParser();
+  for (const event of ["end", "error"]) socket.on(event, () => process.exit(0));
+  socket.on("data", (bytes) => {
+    parse(bytes).forEach(async (request) => {
+      socket.write(replyLine(request, await application.reply(request)));
+    });
+  });
+}
+
+async function work(file, definition) {
+  for (const stream of [process.stdout, process.stderr]) {
+    // Node.js would otherwise queue the output for a pipe in memory, and drop it at the exit.
+    stream._handle?.setBlocking?.(true);
+    stream.on("error", () => {});
+  }
+  await setImmediate(); // The rest of the main module runs first.
+  process.on("uncaughtException", (error) => reportStray("uncaught exception", error));
+  process.on("unhandledRejection", (error) => reportStray("unhandled rejection", error));
+
+  let application;
+  const greet = ({ features, role }) => {
+    try {
+      application = new Application(definition);
+      const description = application.greet(features);
+      const sources = new Sources(file);
+      if (role !== "tasks") {
+        description.constants = unlessThrown(() => application.constants(sources.texts));
+      }
+      return { protocol: PROTOCOL, ...sources.describe(), pipelining: true, ...description };
+    } catch (error) {
+      return { protocol: PROTOCOL, ...failure(error) };
+    }
+  };
+  const buffer = Buffer.alloc(2 ** 16);
+  const parse = requestParser();
+  for (let reads = 1; ; reads++) {
+    for (const request of parse(buffer.subarray(0, transfer(readSync, buffer, 0)))) {
+      const isHello = request.type === "hello";
+      const reply = isHello ? greet(request) : application.reply(request);
+      const line = replyLine(request, reply instanceof Promise ? await reply : reply);
+      for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
+      if (isHello && request.role === "tasks") return serveTasks(application);
+    }
+    // Blocking reads are fastest, but console.log leaves callbacks that only the event loop frees.
+    if (reads % READS_PER_TURN === 0) await setImmediate();
+  }
+}
+
+function hasSocket() {
+  try {
+    return fstatSync(DESCRIPTOR).isSocket();
+  } catch {
+    return false;
+  }
+}
+
+export function serve(main, definition) {
+  if (typeof main !== "string") fail("serve expects import.meta.url as its first argument");
+  const file = main.startsWith("file:") ? fileURLToPath(main) : main;
+  const started = process.argv[1] ?? "";
+  if (!existsSync(started) || realpathSync(started) !== realpathSync(file)) return;
+  if (hasSocket()) {
+    work(resolve(started), definition).catch((error) => {
+      console.error(error);
+      process.exit(1);
+    });
+    return;
+  }
+  const names = [...new Application(definition).entities.values()].map(({ name }) => name);
+  console.error(
+    `${basename(file)} is an application for Ovid, with the entities ${names.join(", ")}.\n` +
+      `Write type = "worker:${basename(file)}" in a service file, and run \`ovid grid FILE\`.`,
+  );
+  process.exit(2);
+}
