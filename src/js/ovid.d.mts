@@ -1,6 +1,8 @@
 // The API of ovid.mjs, for TypeScript 4.8 and later.
 
 declare const valueType: unique symbol;
+declare const inputType: unique symbol;
+declare const inputsType: unique symbol;
 declare const signatureType: unique symbol;
 declare const outsideType: unique symbol;
 
@@ -15,13 +17,32 @@ declare global {
 
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
-/** A JSON Schema for the values of type `T`. */
-export interface Schema<T = unknown> {
+/** A JSON Schema for the values of type `T`. Callers pass `Input`, which a transform changes. */
+export interface Schema<T = unknown, Input = T> {
   readonly [valueType]: T;
+  readonly [inputType]: Input;
 }
 
+/** A schema of zod or of another library. It must also implement Standard JSON Schema. */
+export interface StandardSchema<T = unknown, Input = T> {
+  readonly "~standard": {
+    readonly types?: { readonly input: Input; readonly output: T } | undefined;
+    readonly jsonSchema: object;
+  };
+}
+
+export type AnySchema = Schema | StandardSchema;
+
 /** The type of a schema's values: `Infer<typeof address>`. */
-export type Infer<S extends Schema> = S[typeof valueType];
+export type Infer<S> = S extends Schema<infer T, unknown> | StandardSchema<infer T, unknown>
+  ? T
+  : never;
+type Input<S> = S extends Schema<unknown, infer T> | StandardSchema<unknown, infer T> ? T : never;
+type Adapted<S> = Schema<Infer<S>, Input<S>>;
+
+type OptionalKeys<T> = { [K in keyof T]: undefined extends T[K] ? K : never }[keyof T];
+type Flat<T> = { [K in keyof T]: T[K] };
+type WithOptional<T> = Flat<Omit<T, OptionalKeys<T>> & Partial<Pick<T, OptionalKeys<T>>>>;
 
 export const string: Schema<string>;
 /** An integer of at most 53 bits, which JavaScript represents exactly. */
@@ -29,45 +50,151 @@ export const integer: Schema<number>;
 export const number: Schema<number>;
 export const boolean: Schema<boolean>;
 export const json: Schema<Json>;
+/** Clients send and get a string of RFC 3339. */
+export const date: Schema<Date>;
 export function oneOf<T extends string | number>(...values: T[]): Schema<T>;
-export function array<T>(items: Schema<T>): Schema<T[]>;
+export function array<S extends AnySchema>(items: S): Schema<Infer<S>[], Input<S>[]>;
+/** Clients send and get an array. */
+export function set<S extends AnySchema>(items: S): Schema<Set<Infer<S>>, Set<Input<S>>>;
 /** An object with any keys. */
-export function record<T>(values: Schema<T>): Schema<Record<string, T>>;
-/** An object with exactly these keys. */
-export function object<P extends Record<string, Schema>>(
+export function record<S extends AnySchema>(
+  values: S,
+): Schema<Record<string, Infer<S>>, Record<string, Input<S>>>;
+/** Clients send and get an object. The keys are `string`, `integer` or `oneOf`. */
+export function map<K extends string | number, S extends AnySchema>(
+  keys: Schema<K>,
+  values: S,
+): Schema<Map<K, Infer<S>>, Map<K, Input<S>>>;
+/** An object with exactly these keys, apart from the optional ones. */
+export function object<P extends Record<string, AnySchema>>(
   properties: P,
-): Schema<{ [K in keyof P]: Infer<P[K]> }>;
-export function nullable<T>(schema: Schema<T>): Schema<T | null>;
+): Schema<
+  WithOptional<{ [K in keyof P]: Infer<P[K]> }>,
+  WithOptional<{ [K in keyof P]: Input<P[K]> }>
+>;
+export function nullable<S extends AnySchema>(schema: S): Schema<Infer<S> | null, Input<S> | null>;
+/** Lets a caller omit a parameter or a property, which is then undefined. */
+export function optional<S extends AnySchema>(
+  schema: S,
+): Schema<Infer<S> | undefined, Input<S> | undefined>;
 /** Lets a client omit a parameter or a property. */
-export function withDefault<S extends Schema>(schema: S, value: Infer<S>): S;
+export function withDefault<S extends AnySchema>(schema: S, value: Input<S>): Adapted<S>;
 /** Describes a parameter or a property in the OpenAPI document. */
-export function withDescription<S extends Schema>(schema: S, text: string): S;
+export function withDescription<S extends AnySchema>(schema: S, text: string): Adapted<S>;
 /** Makes a schema a named type of the OpenAPI document, and so of generated clients. */
-export function named<S extends Schema>(name: string, schema: S, description?: string): S;
+export function named<S extends AnySchema>(
+  name: string,
+  schema: S,
+  description?: string,
+): Adapted<S>;
 
-type Parameter = readonly [name: string, schema: Schema];
+type Parameter = readonly [name: string, schema: AnySchema];
 type Values<P extends Parameter[]> = { [I in keyof P]: Infer<P[I][1]> };
+type Inputs<P extends Parameter[]> = { [I in keyof P]: Input<P[I][1]> };
 
-/** How clients call a method. */
-export interface Signature<Access, Args extends unknown[], Result> {
+/** How clients call a method. The method gets `Args`, and its callers pass `Given`. */
+export interface Signature<Access, Args extends unknown[], Result, Given = Args> {
   readonly access: Access;
   readonly [signatureType]: (...args: Args) => Result;
-  /** Declares the result. By default a public method has none, and a query returns any JSON. */
-  returns<T>(schema: Schema<T>): Signature<Access, Args, T>;
+  readonly [inputsType]: Given;
+  /** Declares the result. By default a public method has none, and a query returns any value. */
+  returns<S extends AnySchema>(schema: S): Signature<Access, Args, Input<S>, Given>;
   /** Describes the method in the OpenAPI document. */
-  describe(text: string): Signature<Access, Args, Result>;
+  describe(text: string): Signature<Access, Args, Result, Given>;
 }
 
-/** Lets clients call a method: `static api = { add: ovid.public(["count", ovid.integer]) }`. */
+/**
+ * Lets clients call a method: `static api = { add: ovid.public(["count", ovid.integer]) }`.
+ * The parameters must be in the method's order.
+ */
 declare function publicMethod<P extends Parameter[]>(
   ...parameters: P
-): Signature<"public", Values<P>, void | undefined>;
+): Signature<"public", Values<P>, void | undefined, Inputs<P>>;
 export { publicMethod as public };
 
 /** Like `public`, for a method that only reads, and may throw `NotYet`. */
 export function query<P extends Parameter[]>(
   ...parameters: P
-): Signature<"query", Values<P>, unknown>;
+): Signature<"query", Values<P>, unknown, Inputs<P>>;
+
+declare const unstorable: unique symbol;
+
+/** No value has this type. It marks the part of a type that cannot be stored. */
+interface CannotBeStored {
+  readonly [unstorable]: never;
+}
+
+/** `T` fits this type unless it has a function, a method, a bigint, a symbol or a table. */
+type Stored<T> = unknown extends T
+  ? T
+  : T extends string | number | boolean | null | undefined | void | Date
+    ? T
+    : T extends Function | bigint | symbol | Table<any, any> | Promise<unknown>
+      ? CannotBeStored
+      : T extends ReadonlyMap<infer K, infer V>
+        ? ReadonlyMap<Stored<K>, Stored<V>>
+        : T extends ReadonlySet<infer Item>
+          ? ReadonlySet<Stored<Item>>
+          : T extends readonly (infer Item)[]
+            ? readonly Stored<Item>[]
+            : { [K in keyof T]: Stored<T[K]> };
+
+/** No value fits this type unless `T` can be stored. */
+type IfStored<T, Problem> = [T] extends [Stored<T>] ? unknown : Problem;
+
+export type TableKey = string | number | readonly (string | number)[];
+
+/** The first items of a tuple. */
+type Leading<K> = K extends readonly [...infer Head, unknown]
+  ? Readonly<K> | Leading<Head>
+  : K extends readonly unknown[]
+    ? Readonly<K>
+    : K;
+
+/** Selects keys of a table. For tuples, a bound may be shorter than the keys. */
+export interface Bounds<K> {
+  /** The keys from this one on. */
+  readonly start?: Leading<K> | null | undefined;
+  /** The keys below this one. */
+  readonly before?: Leading<K> | null | undefined;
+  /** The strings that begin with this string, or the tuples that begin with these items. */
+  readonly prefix?:
+    | (K extends number ? never : K extends string ? string : Leading<K>)
+    | null
+    | undefined;
+}
+
+export interface Range<K> extends Bounds<K> {
+  /** Begins with the last key. */
+  readonly reverse?: boolean | undefined;
+  /** Returns at most so many entries. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * An ordered map, whose entries Ovid stores and reads one by one. It can only be the default of an
+ * entity's field: `messages = new ovid.Table<number, Message>()`.
+ *
+ * A key is a string, a safe integer, or an array of those, which is compared by its items.
+ * A value that is changed in place is stored.
+ */
+export class Table<K extends TableKey = any, V = any> {
+  /** With `ovid.integer` or `ovid.string`, the table checks the type of its keys at run time. */
+  constructor(keys?: Schema<K>);
+  get size(): number;
+  get(key: K): V | undefined;
+  has(key: K): boolean;
+  set(key: K, value: V): this;
+  delete(key: K): boolean;
+  clear(): void;
+  /** Counts keys in logarithmic time, and reads no entries. */
+  count(bounds?: Bounds<K>): number;
+  keys(range?: Range<K>): K[];
+  values(range?: Range<K>): V[];
+  entries(range?: Range<K>): [K, V][];
+  forEach(action: (value: V, key: K, table: this) => void, self?: unknown): void;
+  [Symbol.iterator](): IterableIterator<[K, V]>;
+}
 
 /** Declines a call or ends a task on purpose. The message is the reason. */
 export class Refused extends Error {}
@@ -111,7 +238,7 @@ export interface Attempt {
 }
 
 /**
- * Stands in for an outside service in tests. Its fields are JSON with defaults, like an entity's.
+ * Stands in for an outside service in tests. Its fields are stored values, like an entity's.
  * Its methods may be async, and may throw. What they write stays, even if they or the task throw.
  */
 export abstract class Fake {
@@ -165,7 +292,7 @@ type FakeResults<Args extends unknown[], Result> =
 export interface Task<Args extends unknown[] = any, Result = unknown> {
   /**
    * Runs until it returns, throws `Refused`, gives up or is cancelled. Other errors are retried.
-   * A result that is not JSON of at most 1 MiB parks the task, if an `onResult` waits for it.
+   * A result that cannot be stored in 1 MiB parks the task, if an `onResult` waits for it.
    */
   readonly run: (attempt: Attempt, ...args: Args) => Result | Promise<Result>;
   /** The seconds after which another attempt begins. The late one may still take effect. */
@@ -183,6 +310,8 @@ export interface Task<Args extends unknown[] = any, Result = unknown> {
 /** Declares a task, which runs in a separate process and may use the network. */
 export function task<Args extends unknown[], Result>(
   definition: Task<Args, Result> &
+    IfStored<NoInference<Args>, "the arguments of this task cannot be stored"> &
+    IfStored<NoInference<Result>, "the result of this task cannot be stored"> &
     (
       | {
           /** For tests: the possible results, or a function that returns or yields them. */
@@ -202,7 +331,10 @@ type Context<H> = H extends (first: any, ...context: infer C) => unknown ? C : n
 
 /** A started task. Its end calls a handler of the same entity, with `context` after the value. */
 export interface Started<Result> {
-  onResult<H extends (result: Result, ...context: any[]) => unknown>(
+  /** The handler gets null if the task has returned undefined. */
+  onResult<
+    H extends (result: Result extends undefined ? null : Result, ...context: any[]) => unknown,
+  >(
     handler: H,
     ...context: Context<H>
   ): this;
@@ -216,7 +348,7 @@ export interface Started<Result> {
 export interface EntityClass {
   new (): Entity;
   /** The public methods and the queries. All other methods are internal. */
-  readonly api?: Record<string, Signature<"public" | "query", any, unknown>>;
+  readonly api?: Record<string, Signature<"public" | "query", any, unknown, unknown>>;
   /** Describes the class in the OpenAPI document. Subclasses do not inherit it. */
   readonly description?: string;
   /** The earlier name of a renamed class. */
@@ -225,21 +357,35 @@ export interface EntityClass {
   readonly storedNames?: Record<string, string>;
   /** Converts a state that an earlier `codeVersion` has stored. Fields have their stored names. */
   upgradeState?(state: Record<string, any>, version: number): object;
+  /** Converts an entry that an earlier `codeVersion` has stored. `table` is the stored name. */
+  upgradeEntry?(table: string, key: any, value: any, version: number): unknown;
 }
 
 type Members<C extends EntityClass> = Omit<InstanceType<C>, keyof Entity>;
-type KeysOf<T, V> = { [K in keyof T]: T[K] extends V ? K : never }[keyof T];
+type KeysOf<T, V> = { [K in keyof T]-?: T[K] extends V ? K : never }[keyof T];
 type Fields<C extends EntityClass> = Omit<Members<C>, KeysOf<Members<C>, Handler>>;
 type Handlers<C extends EntityClass> = Exclude<KeysOf<Members<C>, Handler>, `_${string}`>;
 type Declared<C extends EntityClass, Access> = KeysOf<C["api"], { access: Access }>;
 type Receivers<C extends EntityClass> = Exclude<Handlers<C>, Declared<C, "query">>;
 type MethodOf<C extends EntityClass, K> = Extract<Members<C>[K & keyof Members<C>], Handler>;
+/** Adds the shorter lists of arguments that leave out optional ones. */
+type Shortened<Args> = Args extends [...infer Head, infer Last]
+  ? Args | (undefined extends Last ? Shortened<Head> : never)
+  : Args;
+/** What a caller passes. It differs from the method's parameters if a schema transforms them. */
+type ArgumentsOf<C extends EntityClass, K> = C["api"] extends {
+  [Name in K & string]: Signature<unknown, infer Args, unknown, infer Given>;
+}
+  ? [Args, Given] extends [Given, Args]
+    ? Parameters<MethodOf<C, K>>
+    : Extract<Shortened<Given>, unknown[]>
+  : Parameters<MethodOf<C, K>>;
 type Stub<C extends EntityClass, Names extends PropertyKey> = {
-  [K in Names]: (...args: Parameters<MethodOf<C, K>>) => void;
+  [K in Names]: (...args: ArgumentsOf<C, K>) => void;
 };
 
 /**
- * An object for each key, whose fields Ovid stores as JSON. Each field needs a default.
+ * An object for each key, whose fields Ovid stores. Each field needs a default, or is optional.
  *
  * Methods are handlers, unless their names begin with "#" or "_". Each event runs one of them as a
  * step, whose fields, sends, timers and tasks commit together unless it throws. To serve a handler
@@ -255,8 +401,11 @@ export abstract class Entity {
   log(text: unknown, level?: "debug" | "info" | "warning" | "error"): void;
   /** Calls another entity later, once and without a reply: `this.send(Stock, "tea").add(1)`. */
   send<C extends EntityClass>(type: C, key: string): Stub<C, Receivers<C>>;
-  /** Sets a timer, replacing one with equal arguments: `this.after(900, this.expire)`. */
-  after<H extends Handler>(seconds: number, handler: H, ...args: Parameters<H>): void;
+  /**
+   * Sets a timer, replacing one with equal arguments: `this.after(900, this.expire)`.
+   * `when` is seconds or a date. A negative delay, or a date that has passed, is due at once.
+   */
+  after<H extends Handler>(when: number | Date, handler: H, ...args: Parameters<H>): void;
   /** Removes the timer with this handler and equal arguments, if there is one. */
   cancel<H extends Handler>(handler: H, ...args: Parameters<H>): void;
   /** Removes the entity's runs of a task with equal arguments. None of their handlers runs. */
@@ -266,7 +415,7 @@ export abstract class Entity {
     task: Task<Args, Result>,
     ...args: NoInference<Args>
   ): Started<Result>;
-  /** Drops the fields, the timers and the results of open tasks, when the step ends. */
+  /** Drops the fields, the tables, the timers and the results of open tasks, when the step ends. */
   delete(): void;
 }
 
@@ -356,9 +505,28 @@ type Consistent<C> = C extends { api: infer Api }
   ? new () => { [K in keyof Api]: Api[K] extends { [signatureType]: infer F } ? F : never }
   : unknown;
 
+/** The type that a member must have so that its values can be stored. */
+type StoredMember<C extends EntityClass, K, T> = unknown extends T
+  ? unknown
+  : [T] extends [Handler]
+    ? IfStored<ArgumentsOf<C, K>, "the arguments of this method cannot be stored"> &
+        (K extends keyof C["api"]
+          ? IfStored<ReturnType<T>, "the result of this method cannot be stored">
+          : unknown)
+    : [T] extends [Table<any, infer V>]
+      ? IfStored<V, "the values of this table cannot be stored">
+      : Stored<T>;
+
+/** A class whose fields, arguments and results can be stored. Helpers are exempt. */
+type Storable<C> = C extends EntityClass
+  ? new () => {
+      [K in keyof Members<C>]: K extends `_${string}` ? unknown : StoredMember<C, K, Members<C>[K]>;
+    }
+  : unknown;
+
 export interface Application<Entities> {
   /** The classes, by the names under which they are served: `{ Stock, Order }`. */
-  entities: Entities & { [K in keyof Entities]: Consistent<Entities[K]> };
+  entities: Entities & { [K in keyof Entities]: Consistent<Entities[K]> & Storable<Entities[K]> };
   tasks?: Record<string, Task>;
   checks?: Record<string, Check>;
   /** Runs once for each round of each caller, until a round has no calls. */
@@ -383,18 +551,29 @@ interface AttemptOptions {
   readonly stopAfter?: number;
 }
 
+type Shown<F> = { [K in keyof F]: F[K] extends Table<infer Key, infer V> ? Map<Key, V> : F[K] };
+type Initial<F> = {
+  [K in keyof F]?: F[K] extends Table<infer Key, infer V>
+    ?
+        | ReadonlyMap<Key, V>
+        | readonly (readonly [Key, V])[]
+        | (Key extends string ? Record<string, V> : never)
+    : F[K];
+};
+
 /** One entity without a service, for unit tests. It records sends, and runs tasks on request. */
 export class Sandbox<C extends EntityClass> {
-  constructor(type: C, key: string, fields?: Partial<Fields<C>>);
+  /** The first entries of a table are a Map, an array of pairs, or an object. */
+  constructor(type: C, key: string, fields?: Initial<Fields<C>>);
   /** Runs any handler as one step: `order.call.place("tea", 450)`. */
-  readonly call: Pick<Members<C>, Handlers<C>>;
-  /** A copy of the fields. */
-  get state(): Fields<C>;
+  readonly call: { [K in Handlers<C>]: (...args: ArgumentsOf<C, K>) => ReturnType<MethodOf<C, K>> };
+  /** A copy of the fields, with a Map for each table. */
+  get state(): Shown<Fields<C>>;
   get exists(): boolean;
   readonly log: string[];
-  readonly sends: [type: EntityClass, key: string, method: string, ...args: Json[]][];
-  get timers(): [method: string, secondsLeft: number, ...args: Json[]][];
-  get tasks(): [task: Task, ...args: Json[]][];
+  readonly sends: [type: EntityClass, key: string, method: string, ...args: unknown[]][];
+  get timers(): [method: string, secondsLeft: number, ...args: unknown[]][];
+  get tasks(): [task: Task, ...args: unknown[]][];
   /** Lets time pass. Each timer fires when it is due, and each task gives up at its deadline. */
   advance(seconds: number): void;
   /** Ends an open run of a task, by default the oldest, and calls its continuation. */

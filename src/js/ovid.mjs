@@ -16,19 +16,24 @@ export { Sandbox } from "./ovid-library/sandbox.mjs";
 export {
   array,
   boolean,
+  date,
   integer,
   json,
+  map,
   named,
   nullable,
   number,
   object,
   oneOf,
+  optional,
   publicMethod as public,
   query,
   record,
+  set,
   string,
   withDefault,
   withDescription,
 } from "./ovid-library/schema.mjs";
+export { Table } from "./ovid-library/table.mjs";
 export { task } from "./ovid-library/task.mjs";
 export { serve } from "./ovid-library/worker.mjs";

@@ -1,5 +1,7 @@
 // Answers the requests of the worker protocol with the code of an application.
 
+import { setImmediate } from "node:timers/promises";
+
 import { worldOf } from "./checks.mjs";
 import { constantsOf } from "./constants.mjs";
 import { byStoredName, checkKey, Entity, lineage, randomFrom, Step, typeOf } from "./entity.mjs";
@@ -26,9 +28,9 @@ import {
   unlessThrown,
   Unstorable,
 } from "./errors.mjs";
-import { Fake, FakedAttempt, services } from "./outside.mjs";
-import { Attempt, Task } from "./task.mjs";
-import { decode, encodeResult, pathTo, unsafeIntegerIn } from "./values.mjs";
+import { Fake, FakedAttempt } from "./outside.mjs";
+import { Attempt, services, Task } from "./task.mjs";
+import { encodeResult } from "./values.mjs";
 
 const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 
@@ -38,7 +40,7 @@ function checkIdempotencyKey(key, method) {
   fail(`invalid idempotency key ${show(key)}; expected 1 to 255 bytes of text`);
 }
 
-/** Runs an action while the clock shows 1970, so that a handler which reads it behaves otherwise. */
+/** Runs an action while the clock shows 1970, so that a handler which reads it differs. */
 function inThePast(action) {
   const real = Date;
   globalThis.Date = new Proxy(real, {
@@ -107,13 +109,19 @@ export class Application {
       const uses = task.uses && [...new Set(task.uses.map((each) => services.get(each).name))];
       return { name, stored_name: storedName, ...limits, uses };
     };
-    const describeMethod = ({ name, storedName, access, parameters, result, description }) => ({
-      name,
-      stored_name: storedName,
-      access,
-      parameters: parameters?.map(([name, schema]) => ({ name, schema })),
-      result,
-      description,
+    const tasks = [...this.tasks.values()].map(describeTask);
+    for (const { name, type } of this.entities.values()) {
+      if (type.tables.length > 0 && !this.#features.includes("tables")) {
+        fail(needsNewerBox(`the table ${name}.${type.tables[0].name}`));
+      }
+    }
+    const describeMethod = (method) => ({
+      name: method.name,
+      stored_name: method.storedName,
+      access: method.access,
+      parameters: method.parameters?.map(({ name, described }) => ({ name, schema: described })),
+      result: method.describedResult,
+      description: method.description,
     });
     return {
       code_version: this.codeVersion,
@@ -123,7 +131,7 @@ export class Application {
         description: type.description,
         methods: type.methods.map(describeMethod),
       })),
-      tasks: [...this.tasks.values()].map(describeTask),
+      tasks,
       checks: this.checks.map(({ name, kind, furtherCalls }) => ({
         name,
         kind,
@@ -155,8 +163,11 @@ export class Application {
     fail(`${member instanceof Task ? "the task" : show(member)} is not listed in ovid.serve`);
   }
 
-  stored({ state, state_version: version }) {
-    return { state, oldVersion: state && version < this.codeVersion ? version : undefined };
+  /** Returns what is stored of the entity of a request, whose tables `read` reads. */
+  stored({ state, state_version: version, level }, read) {
+    const { codeVersion } = this;
+    const oldVersion = state && version < codeVersion ? version : undefined;
+    return { state, oldVersion, read, codeVersion, level };
   }
 
   typeOf({ entity_type: name }) {
@@ -171,14 +182,18 @@ export class Application {
     fail(`${Class.name} has no method ${request.method}; ${hint}`, InvalidCall);
   }
 
-  /** Returns the reply, or for a task or an attempt a promise of it. It never throws. */
-  reply(request) {
+  /**
+   * Returns the reply, or a promise of it. It never throws.
+   * `readTable` sends a `table_read`, and returns Ovid's answer.
+   */
+  reply(request, readTable) {
+    const handle = () => this.#handle(request, readTable);
     try {
       switch (request.type) {
         case "handle":
-          return request.repeats ? inThePast(() => this.#handle(request)) : this.#handle(request);
+          return request.repeats ? inThePast(handle) : handle();
         case "decode":
-          this.typeOf(request).decode(new Step(request.entity_key), this.stored(request));
+          this.#decode(request, readTable);
           return {};
         case "decode_arguments":
           this.#checkArguments(request);
@@ -193,7 +208,7 @@ export class Application {
         case "attempt":
           return request.repeats ? inThePast(() => this.#test(request)) : this.#test(request);
         case "check":
-          return this.#check(request);
+          return this.#check(request, readTable);
         case "workload":
           return this.#nextCalls(request);
         case "ping":
@@ -207,33 +222,33 @@ export class Application {
     }
   }
 
+  /** Throws unless the code can read the state, and all entries that Ovid offers. */
+  #decode(request, readTable) {
+    const type = this.typeOf(request);
+    const entity = type.decode(new Step(request.entity_key), this.stored(request, readTable));
+    for (const { name } of type.tables) entity[name].entries();
+  }
+
   /** Throws unless the stored arguments fit their task or method, and runs neither. */
   #checkArguments(request) {
     if (request.name !== undefined) {
-      const { task, args } = this.#attempt(request);
-      if (args.length >= task.run.length) return;
-      fail(`${task.name} expects ${task.run.length - 1} arguments, not ${args.length - 1}`);
+      this.#attempt(request);
+      return;
     }
     const method = this.methodOf(request);
     if (method.access === "query") fail(`only a client can call the query ${method.label}`);
     method.decodeArguments(request.context ?? request.arguments, request.context ? 1 : 0);
   }
 
-  #handle(request) {
+  #handle(request, readTable) {
     const method = this.methodOf(request);
     const isFromClient = request.cause === "call" || request.cause === "query";
     if (method.access === (isFromClient ? "internal" : "query")) {
       return { invalid: `a ${request.cause} cannot reach ${method.label}` };
     }
-    const unsafe = isFromClient && unsafeIntegerIn(request.arguments);
-    if (unsafe) {
-      const values = decode(request.arguments);
-      const named = Object.fromEntries(method.parameters.map(([name], at) => [name, values[at]]));
-      const place = `${method.label}: ${pathTo(Number(unsafe), named)?.slice(1)}`;
-      const range = `expected ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`;
-      return { invalid: `${place} is ${unsafe}, beyond JavaScript's safe integers; ${range}` };
-    }
-    const args = method.decodeArguments(request.arguments);
+    const args = isFromClient
+      ? method.decodeArgumentsOfClient(request.arguments)
+      : method.decodeArguments(request.arguments);
 
     const choices = [];
     const random = randomFrom(request.choices ?? [], choices);
@@ -244,8 +259,8 @@ export class Application {
     });
     let outcome;
     try {
-      const { result, state } = method.run(step, args, this.stored(request));
-      outcome = step.isQuery ? { result } : this.#outcome(step, result, state);
+      const end = method.run(step, args, this.stored(request, readTable));
+      outcome = step.isQuery ? { result: end.result } : this.#outcome(step, end);
     } catch (error) {
       if (!isInstance(error, NotYet)) outcome = refusalOrFailure(error);
       else if (step.isQuery) outcome = { not_yet: reasonOf(error) };
@@ -254,7 +269,11 @@ export class Application {
     outcome.log = unlessEmpty(step.log);
     outcome.choices = unlessEmpty(choices);
     if (step.usedTime) outcome.used_time = true;
-    return outcome;
+    if (!step.hasTicks || outcome.error) return outcome;
+    const { log, used_time } = outcome;
+    const afterTicks = () =>
+      step.lateUse ? { ...failure(step.lateUse), log, choices, used_time } : outcome;
+    return setImmediate().then(afterTicks);
   }
 
   #message({ method, key, args }) {
@@ -262,7 +281,7 @@ export class Application {
     return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
   }
 
-  #outcome({ deletes, sends, timers, tasks, cancellations }, result, state) {
+  #outcome({ deletes, sends, timers, tasks, cancellations }, { result, state, tableChanges }) {
     const cancelled = unlessEmpty(cancellations)?.map(({ task, args }) => ({
       name: this.storedNameOf(task),
       arguments: args,
@@ -276,6 +295,7 @@ export class Application {
       result,
       state: deletes ? undefined : state,
       deletes: deletes || undefined,
+      table_changes: deletes ? undefined : unlessEmpty(tableChanges),
       sends: unlessEmpty(sends)?.map((send) => this.#message(send)),
       timers: unlessEmpty(timers)?.map(({ method, args, delay }) => ({
         method: method.storedName,
@@ -380,20 +400,24 @@ export class Application {
     }
   }
 
-  #check(request) {
+  #check(request, readTable) {
     const { name, holds, goal, isCondition } = this.checks[request.check];
     const read = new Set();
     const callsRead = new Map();
-    const world = worldOf(this, request.world ?? {}, read, callsRead);
+    const sessions = [];
+    const world = worldOf(this, request.world ?? {}, { read, callsRead, sessions }, readTable);
     const readings = () => ({ read: [...read], calls_read: unlessEmpty([...callsRead.values()]) });
     const passes = (predicate) => {
       const value = synchronous(name, predicate(world));
+      for (const { failure } of sessions) if (failure) throw failure.error;
       return Boolean(value) || (value === undefined && !isCondition);
     };
     try {
       return { holds: passes(holds), goal_holds: goal && passes(goal), ...readings() };
     } catch (error) {
       return { ...failure(error), ...readings() };
+    } finally {
+      for (const session of sessions) session.isOpen = false;
     }
   }
 
@@ -407,7 +431,11 @@ export class Application {
         if (method.access === "internal") fail(`a client cannot call ${method.label}`);
         if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey, method);
         calls.push({
-          ...this.#message({ method, key: checkKey(key), args: method.encodeArguments(args) }),
+          ...this.#message({
+            method,
+            key: checkKey(key),
+            args: method.encodeArgumentsOfClient(args),
+          }),
           idempotency_key: idempotencyKey,
         });
       });

@@ -14,9 +14,9 @@ export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCond
 
 /**
  * What a check sees. It adds the name of each list that it uses to `read`, and each kind of call
- * to `callsRead`.
+ * to `callsRead`, and the tables of each entity to `sessions`.
  */
-export function worldOf(application, lists, read, callsRead) {
+export function worldOf(application, lists, { read, callsRead, sessions }, readTable) {
   const list = (name) => {
     read.add(name);
     return lists[name] ?? [];
@@ -25,20 +25,32 @@ export function worldOf(application, lists, read, callsRead) {
     const type = Class && application.storedNameOf(Class);
     return list(name).filter((item) => !Class || item.entity_type === type);
   };
-  const entityOf = (Class, item) =>
-    Object.freeze(typeOf(Class).decode(new Step(item.entity_key), application.stored(item)));
+  const entityOf = (Class, item) => {
+    const { entity_type, entity_key, state } = item;
+    // An entity that does not exist has no entries.
+    const reader = state
+      ? (request) => readTable({ ...request, entity_type, entity_key })
+      : () => ({ count: 0 });
+    const step = new Step(entity_key);
+    const entity = typeOf(Class).decode(step, application.stored(item, reader));
+    sessions.push(step.tables);
+    return Object.freeze(entity);
+  };
   const methodOf = (Class, name) =>
     typeOf(Class).methods.find((each) => each.property === name) ??
     fail(`${Class.name} has no handler ${name}`);
   const invocationOf = (item) => {
+    const isCall = "result" in item || "refusal" in item;
     const method = application.methodOf(item);
     const senderType = application.entities.get(item.sender_type)?.name ?? item.sender_type;
     return {
       type: method.type.Class,
       key: item.entity_key,
       method: method.property,
-      args: method.decodeArguments(item.arguments),
-      ...("result" in item && { result: decode(item.result) }),
+      args: isCall
+        ? method.decodeArgumentsOfClient(item.arguments)
+        : method.decodeArguments(item.arguments),
+      ...("result" in item && { result: method.decodeResult(item.result) }),
       ...("refusal" in item && { reason: item.refusal }),
       ...(senderType && { sender: `${senderType}/${item.sender_key}` }),
     };

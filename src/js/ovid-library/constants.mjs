@@ -1,4 +1,5 @@
-// Finds the numbers in an application's source, from which tests derive arguments.
+// Reads an application's source: its numbers, from which tests derive arguments, and the names of
+// its parameters.
 
 const CONSTANTS_MAX = 200;
 const SCANNED_LENGTH_MAX = 2 ** 18; // This bounds the time that the search for constants takes.
@@ -40,13 +41,26 @@ function tokensOf(text) {
     } else if (other === "`" || (other === "}" && braces.pop())) {
       const continues = take(TEMPLATE_TEXT)[1] === "${";
       if (continues) braces.push(true);
-      tokens.push(continues ? "," : '""');
+      // A template's expressions become a list in parentheses.
+      tokens.push(other === "`" ? (continues ? "(" : '""') : continues ? "," : ")");
     } else if (other) {
       const isRegExp = other === "/" && !endsOperand(tokens.at(-1)) && take(REGEXP_REST);
       tokens.push(isRegExp ? '""' : other);
     }
   }
   return tokens;
+}
+
+/** Returns the first token of each parameter of a method, which is usually its name. */
+export function parameterNamesOf(method) {
+  const tokens = tokensOf(Function.prototype.toString.call(method));
+  const names = [];
+  for (let at = tokens.indexOf("("), depth = 0; at >= 0 && at < tokens.length; at++) {
+    depth += Number(/^[([{]$/.test(tokens[at])) - Number(/^[)\]}]$/.test(tokens[at]));
+    if (depth === 0) break;
+    if (depth === 1 && /^[(,]$/.test(tokens[at])) names.push(String(tokens[at + 1]));
+  }
+  return names;
 }
 
 /** Returns whether the tokens at this index begin the definition of a task, or `ovid.serve`. */

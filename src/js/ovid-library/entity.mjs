@@ -3,18 +3,59 @@
 import { createHook } from "node:async_hooks";
 import { inspect } from "node:util";
 
-import { checkDelay, fail, InvalidCall, isRecord, own, show, synchronous } from "./errors.mjs";
+import { parameterNamesOf } from "./constants.mjs";
+import {
+  checkDelay,
+  fail,
+  InvalidCall,
+  isObject,
+  isRecord,
+  own,
+  pathThrough,
+  shortened,
+  show,
+  stackTrace,
+  synchronous,
+  unlessThrown,
+  Unstorable,
+} from "./errors.mjs";
 import { conform, Signature } from "./schema.mjs";
+import { keyTypes, OpenTable, Table, TABLE_MARKER, TableSession } from "./table.mjs";
 import { runOf, Task, withoutRun } from "./task.mjs";
-import { decode, encode } from "./values.mjs";
+import {
+  copyOf,
+  decode,
+  decodeFromClient,
+  encode,
+  encodeForClient,
+  Encoder,
+  inexactNumberIn,
+  withoutOmitted,
+} from "./values.mjs";
 
 const KEY_BYTES_MAX = 1024;
+const { MAX_SAFE_INTEGER } = Number;
 const LEVELS = ["debug", "info", "warning", "error"];
 
 // What a handler defers would run after its step has ended, and its changes would be lost.
-const DEFERRALS = ["PROMISE", "Microtask", "Immediate", "Timeout"];
-let hasDeferred = false;
-const deferrals = createHook({ init: (_, type) => (hasDeferred ||= DEFERRALS.includes(type)) });
+const DEFERRALS = new Set([
+  ...["PROMISE", "Microtask", "Immediate", "Timeout"],
+  ...["FSREQCALLBACK", "GETADDRINFOREQWRAP", "PROCESSWRAP", "TCPWRAP"],
+]);
+let running; // This is the Step whose handler runs now.
+const deferrals = createHook({
+  init(_, type) {
+    if (!running) return;
+    running.hasTicks ||= type === "TickObject";
+    running.hasDeferred ||= DEFERRALS.has(type) || (type === "TickObject" && isOwnTick());
+  },
+});
+
+/** Returns whether the application has called process.nextTick. Streams and loggers do so too. */
+function isOwnTick() {
+  const [, caller] = /nextTick \(node:.*\n(.*)/.exec(stackTrace()) ?? [];
+  return caller !== undefined && !/[( ]node:|\/node_modules\//.test(caller);
+}
 
 export function checkKey(key) {
   const isPrintable =
@@ -39,11 +80,15 @@ export class Step {
   isOpen = false;
   usedTime = false;
   deletes = false;
+  hasDeferred = false;
+  hasTicks = false; // A stream or a package has asked for a callback, which may use the entity.
+  lateUse; // This is the error of the first use of the entity after its handler.
   sends = [];
   timers = [];
   tasks = [];
   cancellations = []; // These apply to the tasks of earlier steps.
   log = [];
+  tables; // This is the entity's TableSession, once its state is decoded.
 
   constructor(key, { now, unixTime, random } = {}) {
     Object.assign(this, { key, now, unixTime, random });
@@ -52,9 +97,17 @@ export class Step {
 
 export const steps = new WeakMap();
 
+function refuseLateUse(entity, message) {
+  const error = new TypeError(message);
+  if (steps.has(entity)) steps.get(entity).lateUse ??= error;
+  throw error;
+}
+
 function stepOf(entity, action, { writes = true } = {}) {
   const step = steps.get(entity);
-  if (!step?.isOpen) fail(`an entity can use ${action} only while one of its handlers runs`);
+  if (!step?.isOpen) {
+    refuseLateUse(entity, `an entity can use ${action} only while one of its handlers runs`);
+  }
   if (writes && step.isQuery) fail(`a query cannot use ${action}; declare it with ovid.public`);
   return step;
 }
@@ -69,6 +122,19 @@ function ownMethod(entity, action, body, expected = "a handler") {
   const method = typeOf(entity.constructor).methods.find((each) => each.body === body);
   if (method && method.access !== "query") return method;
   fail(`${action} expects ${expected} of this entity, such as this.expire, not ${show(body)}`);
+}
+
+/** Returns the seconds until a Date, or checks a delay. What has passed is due at once. */
+function delayUntil(entity, when) {
+  let seconds = when;
+  if (when instanceof Date) {
+    if (Number.isNaN(when.getTime())) fail("after has got an invalid Date", RangeError);
+    // A double has the time since 1970 only to a microsecond.
+    seconds = Math.round(when.getTime() * 1e3 - entity.unixTime * 1e6) / 1e6;
+  }
+  if (typeof seconds === "number" && seconds <= 0) return 0;
+  checkDelay(seconds);
+  return seconds;
 }
 
 export class Entity {
@@ -102,12 +168,12 @@ export class Entity {
     });
   }
 
-  after(seconds, body, ...args) {
+  after(when, body, ...args) {
     const step = stepOf(this, "after");
-    checkDelay(seconds);
+    const delay = delayUntil(this, when);
     if (step.deletes) fail("a timer that is set after delete would never fire");
     const method = ownMethod(this, "after", body);
-    step.timers.push({ method, args: method.encodeArguments(args), delay: seconds });
+    step.timers.push({ method, args: method.encodeArguments(args, { isCompared: true }), delay });
   }
 
   cancel(target, ...args) {
@@ -118,7 +184,7 @@ export class Entity {
       step.cancellations.push(cancellation);
     } else {
       const method = ownMethod(this, "cancel", target, "a task or a handler");
-      step.timers.push({ method, args: method.encodeArguments(args) });
+      step.timers.push({ method, args: method.encodeArguments(args, { isCompared: true }) });
     }
   }
 
@@ -130,7 +196,10 @@ export class Entity {
       stepOf(this, action);
       if (start[action]) fail(`a task can have only one ${action}`);
       const method = ownMethod(this, action, body);
-      start[action] = { method, context: encode(context, `the context of ${method.label}`) };
+      start[action] = {
+        method,
+        context: encode(withoutOmitted(context), `the context of ${method.label}`),
+      };
       return started;
     };
     const started = {
@@ -170,53 +239,122 @@ class Method {
     Object.assign(this, own(api, property));
     if (this.parameters?.length < body.length)
       fail(`${className}.api omits a parameter of ${name}`);
+    if (this.parameters?.length > 0) this.#checkOrder();
   }
 
-  encodeArguments(args) {
-    const text = encode(args, `${this.label}: arguments`);
-    this.decodeArguments(text);
+  /** Arguments are passed by position, so a name at another position would swap them. */
+  #checkOrder() {
+    const plain = (name) => name.replaceAll("_", "").toLowerCase();
+    const names = parameterNamesOf(this.body).map(plain);
+    for (const [at, { name }] of this.parameters.entries()) {
+      const found = names.indexOf(plain(name));
+      if (found < 0 || names[at] === plain(name)) continue;
+      const problem = `${name} is parameter ${found + 1} of ${this.label}, but ${at + 1}`;
+      fail(`${problem} in its api; list the parameters in the same order`);
+    }
+  }
+
+  /** `options` are those of an Encoder. */
+  encodeArguments(args, options) {
+    const text = encode(withoutOmitted(args), `${this.label}: arguments`, options);
+    if (this.parameters) this.decodeArguments(text);
     return text;
+  }
+
+  encodeArgumentsOfClient(args) {
+    this.encodeArguments(args, { copies: true });
+    const values = withoutOmitted(args).map((value, at) => this.parameters[at].forClient(value));
+    return encodeForClient(values, `${this.label}: arguments`);
   }
 
   /** The text lacks the first `skip` arguments, and so does the result. */
   decodeArguments(text, skip = 0) {
-    const { label, parameters, body } = this;
-    const args = decode(text);
-    const count = skip + args.length;
-    if (parameters ? count > parameters.length : count < body.length) {
-      const expected = (parameters ?? body).length;
-      fail(`${label} expects ${expected} arguments, not ${count}`, InvalidCall);
-    }
-    const conformed = ([name, type], at) => conform(type, args[at], `${label}: ${name}`);
-    return parameters?.slice(skip).map(conformed) ?? args;
+    return this.#conformed(decode(text), skip);
   }
 
-  /** Runs one step, and returns its result and the new state as JSON. */
+  decodeArgumentsOfClient(text) {
+    const { label, parameters } = this;
+    const { token, keys: [at, ...keys] = [] } = inexactNumberIn(text) ?? {};
+    if (token) {
+      const problem = /^-?\d+$/.test(token)
+        ? `beyond JavaScript's safe integers; expected ${-MAX_SAFE_INTEGER} to ${MAX_SAFE_INTEGER}`
+        : `which JavaScript would round to ${Number(token)}`;
+      const path = `${label}: ${parameters[at]?.name}${pathThrough(keys)}`;
+      fail(`${path} is ${shortened(token, 100)}, ${problem}`, InvalidCall);
+    }
+    const meant = (value, at) =>
+      at < parameters.length ? parameters[at].fromClient(value) : value;
+    return this.#conformed(decodeFromClient(text).map(meant), 0);
+  }
+
+  /** A method without a declaration takes any arguments, since each parameter may be optional. */
+  #conformed(args, skip) {
+    const { label, parameters } = this;
+    if (!parameters) return args;
+    const count = skip + args.length;
+    if (count > parameters.length) {
+      fail(`${label} expects ${parameters.length} arguments, not ${count}`, InvalidCall);
+    }
+    const conformed = ({ name, schema }, at) => conform(schema, args[at], `${label}: ${name}`);
+    return parameters.slice(skip).map(conformed);
+  }
+
+  /** Returns a result that a client has got, with the dates, maps and sets of its declaration. */
+  decodeResult(text) {
+    const revived = unlessThrown(() => conform(this.result, decodeFromClient(text), "", true));
+    return revived ?? decodeFromClient(text);
+  }
+
+  /** Runs one step. Returns its result as a `value` and as JSON, its `state` and `tableChanges`. */
   run(step, args, stored) {
-    const { type, label } = this;
-    const entity = type.decode(step, stored);
-    let value;
-    Object.assign(step, { isOpen: true, isQuery: this.access === "query" });
+    const entity = this.type.decode(step, stored);
+    try {
+      const value = this.#resultOf(this.#call(step, entity, args));
+      const result = encodeForClient(value, `the result of ${this.label}`);
+      const encoder = new Encoder();
+      const state = this.type.encode(entity, encoder);
+      if (step.isQuery && state !== stored.state) this.#checkUnchanged(entity, stored);
+      return { value, result, state, tableChanges: step.tables.changes(encoder) };
+    } finally {
+      this.type.expire(entity);
+    }
+  }
+
+  #call(step, entity, args) {
+    const { label } = this;
+    const isQuery = this.access === "query";
+    Object.assign(step, { isOpen: true, isQuery });
+    step.tables.isReadOnly = isQuery;
     deferrals.enable();
-    hasDeferred = false;
+    running = step;
+    let value, thrown;
     try {
       value = synchronous(label, this.body.apply(entity, args));
-    } finally {
-      step.isOpen = false;
+    } catch (error) {
+      thrown = { error };
     }
-    if (hasDeferred) fail(`${label} leaves work to a promise or a timer; use this.after or a task`);
-    const state = type.encode(entity);
-    if (step.isQuery && state !== stored.state) {
-      const before = type.decode(step, stored);
-      const changed = type.fields.find(({ name }) => encode(before[name]) !== encode(entity[name]));
-      if (changed) fail(`the query ${label} has changed the field ${changed.name}`);
-    }
-    if (this.access === "internal") return { result: "null", state };
-    const path = `the result of ${label}`;
-    const result = encode(value ?? null, path);
-    if (this.result.type === "null" && result !== "null") fail(`declare ${path} with .returns()`);
-    conform(this.result, decode(result), path);
-    return { result, state };
+    running = undefined;
+    step.isOpen = step.tables.isOpen = false;
+    thrown = step.tables.failure ?? thrown;
+    if (thrown) throw thrown.error;
+    if (!step.hasDeferred) return value;
+    fail(`${label} leaves work to a callback, a promise or a timer; use this.after or a task`);
+  }
+
+  #resultOf(value) {
+    if (this.access === "internal" || (value === undefined && this.isResultOptional)) return null;
+    const path = `the result of ${this.label}`;
+    const copy = copyOf(value ?? null, path);
+    if (this.result.type === "null" && copy !== null) fail(`declare ${path} with .returns()`);
+    return conform(this.result, copy, path) ?? null;
+  }
+
+  #checkUnchanged(entity, stored) {
+    const before = this.type.decode(new Step(entity.key), stored);
+    const changed = this.type.fields.find(
+      ({ name, isTable }) => !isTable && encode(before[name], name) !== encode(entity[name], name),
+    );
+    if (changed) fail(`the query ${this.label} has changed the field ${changed.name}`);
   }
 }
 
@@ -239,6 +377,7 @@ function checkSubclass(Class, Base) {
 /** The fields of a subclass of Entity or Fake, and the bodies of its methods by name. */
 export class StoredType {
   bodies = new Map();
+  #names;
 
   constructor(Class, Base) {
     checkSubclass(Class, Base);
@@ -253,10 +392,23 @@ export class StoredType {
       }
     }
     const defaults = new Class();
-    this.fields = Object.keys(defaults)
-      .map((name) => ({ name, storedName: this.storedNameOf(name) ?? name }))
+    this.fields = Object.entries(defaults)
+      .map(([name, value]) => ({
+        name,
+        storedName: this.storedNameOf(name) ?? name,
+        isOptional: value === undefined,
+        isContainer: isObject(value),
+        isTable: Base === Entity && value?.constructor === Table,
+        keyType: keyTypes.get(value),
+      }))
       .sort((a, b) => (a.storedName < b.storedName ? -1 : 1));
     this.storedFields = byStoredName(this.fields, `fields of ${Class.name}`);
+    if (this.storedFields.has("$ovid")) fail(`the name of ${Class.name}.$ovid is reserved`);
+    this.#names = new Set(Object.keys(defaults));
+    this.tables = this.fields.filter(({ isTable }) => isTable);
+    if (new Set(this.tables.map(({ name }) => defaults[name])).size < this.tables.length) {
+      fail(`two fields of ${Class.name} are the same Table`);
+    }
     this.encode(defaults);
   }
 
@@ -264,28 +416,42 @@ export class StoredType {
     return own(this.Class.storedNames ?? {}, property);
   }
 
-  encode(entity) {
+  encode(entity, encoder = new Encoder()) {
     const { Class, fields } = this;
-    const members = fields.map(
-      ({ name, storedName }) =>
-        `${JSON.stringify(storedName)}:${encode(entity[name], `${Class.name}.${name}`)}`,
-    );
+    const tables = steps.get(entity)?.tables.tables;
+    const members = [];
+    for (const { name, storedName, isOptional, isContainer, isTable } of fields) {
+      const [value, path] = [entity[name], `${Class.name}.${name}`];
+      if (isTable && tables && value !== tables.get(name).facade) {
+        fail(`the table ${path} cannot be replaced; use its clear and set`);
+      }
+      if (isContainer && value === TABLE_MARKER) {
+        fail(`${path} is "${TABLE_MARKER}", which would come back as a former table`, Unstorable);
+      }
+      if (isOptional && value === undefined) continue;
+      const text = encoder.encode(isTable ? TABLE_MARKER : value, path);
+      members.push(`${JSON.stringify(storedName)}:${text}`);
+    }
     const keys = Reflect.ownKeys(entity);
-    if (keys.length > fields.length) {
-      const extra = String(keys.find((key) => !fields.some(({ name }) => name === key)));
-      fail(`${Class.name}.${extra} is not a field; declare it in the class, with a default`);
+    const extra = keys.find((key) => !this.#names.has(key));
+    if (extra !== undefined) {
+      fail(
+        `${Class.name}.${String(extra)} is not a field; declare it in the class, with a default`,
+      );
     }
     return `{${members.join()}}`;
   }
 
-  /** `oldVersion` is set if earlier code has stored the state. */
-  decode(step, { state, oldVersion }) {
+  /**
+   * `oldVersion` is set if earlier code has stored the state. The other members of `stored` are
+   * those that a TableSession needs.
+   */
+  decode(step, stored) {
     const { Class } = this;
-    let values = decode(state ?? "{}");
-    if (oldVersion && Class.upgradeState) {
-      values = Class.upgradeState(values, oldVersion);
-      if (!isRecord(values)) fail(`${Class.name}.upgradeState must return the state`);
-      values = decode(encode(values, Class.name));
+    const session = (step.tables = new TableSession(Class, stored));
+    let values = decode(stored.state ?? "{}");
+    if (stored.oldVersion && Class.upgradeState) {
+      values = this.#upgraded(values, stored.oldVersion, session);
     }
     const unknown = Object.keys(values).find((name) => !this.storedFields.has(name));
     if (unknown !== undefined) {
@@ -293,17 +459,52 @@ export class StoredType {
       fail(`${Class.name} lacks the stored field ${unknown}; use ${hint}`);
     }
     const entity = new Class();
-    for (const { name, storedName } of this.fields) {
-      // A default is copied, because it may be an object that other entities share.
-      entity[name] = storedName in values ? values[storedName] : decode(encode(entity[name], name));
+    for (const field of this.fields) {
+      const { name, storedName } = field;
+      const value = values[storedName];
+      if (field.isTable) {
+        const table = new OpenTable(session, field);
+        if (value !== TABLE_MARKER && value !== undefined) table.load(value ?? {});
+        else if (session.dropped.includes(storedName)) table.clear();
+        session.tables.set(name, table);
+        entity[name] = table.facade;
+      } else if (value === TABLE_MARKER && field.isContainer) {
+        fail(`${Class.name}.${name} was stored as a table; keep the Table, or use upgradeState`);
+      } else {
+        // A default is copied, because it may be an object that other entities share.
+        entity[name] = storedName in values ? value : copyOf(entity[name], name);
+      }
     }
     steps.set(entity, step);
     return entity;
+  }
+
+  #upgraded(old, version, session) {
+    const { Class } = this;
+    const markersOf = (state) => Object.keys(state).filter((name) => state[name] === TABLE_MARKER);
+    const before = markersOf(old);
+    const unset = Object.keys(old).filter((name) => old[name] === undefined);
+    const state = Class.upgradeState(old, version);
+    if (!isRecord(state)) fail(`${Class.name}.upgradeState must return the state`);
+    const after = markersOf(state);
+    const moved = after.find(
+      (name) => !before.includes(name) && this.storedFields.get(name)?.isTable,
+    );
+    if (moved) fail(`upgradeState cannot move a table to ${Class.name}.${moved}; use storedNames`);
+    session.dropped = before.filter((name) => !after.includes(name));
+    const copy = copyOf(state, Class.name);
+    // The copy lacks these fields, which would otherwise return to their defaults.
+    for (const name of unset) {
+      if (this.storedFields.has(name) && Object.hasOwn(state, name)) copy[name] ??= state[name];
+    }
+    return copy;
   }
 }
 
 /** What is known about a subclass of Entity. */
 class EntityType extends StoredType {
+  #traps = {};
+
   constructor(Class) {
     super(Class, Entity);
     const description = own(Class, "description");
@@ -316,6 +517,17 @@ class EntityType extends StoredType {
     this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
     const hiding = this.fields.find(({ name }) => RESERVED.includes(name));
     if (hiding) fail(`the field ${Class.name}.${hiding.name} hides a member of Entity; rename it`);
+    for (const { name } of this.fields) {
+      const trap = function () {
+        refuseLateUse(this, `${Class.name}.${name} is used after the end of its handler`);
+      };
+      this.#traps[name] = { get: trap, set: trap };
+    }
+  }
+
+  /** Makes the fields throw, since what a callback wrote to them after the step would be lost. */
+  expire(entity) {
+    for (const { name } of this.fields) Reflect.defineProperty(entity, name, this.#traps[name]);
   }
 
   /** Returns an object with a function for each handler, which calls `action(method, args)`. */

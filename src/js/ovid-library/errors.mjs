@@ -41,6 +41,13 @@ export const own = (object, key) => (Object.hasOwn(object, key) ? object[key] : 
 export const unlessEmpty = (list) => (list.length > 0 ? list : undefined);
 export const digest32 = (text) => createHash("sha256").update(text).digest().readUInt32BE();
 
+export const mapValues = (object, change) =>
+  Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(value, key)]));
+
+/** Returns the path that these names and indexes lead along, such as ".lines[0]". */
+export const pathThrough = (keys) =>
+  keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`)).join("");
+
 export function fail(message, Type = TypeError) {
   throw new Type(message);
 }
@@ -71,6 +78,14 @@ export function synchronous(label, result) {
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
   fail(`${label} has returned a promise; only a task may be async`);
+}
+
+export function stackTrace() {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 50;
+  const stack = String(new Error().stack);
+  Error.stackTraceLimit = stackTraceLimit;
+  return stack;
 }
 
 export const shortened = (text, length) =>

@@ -18,10 +18,12 @@ import {
   rejectOptions,
   shortened,
   show,
+  stackTrace,
   unlessThrown,
 } from "./errors.mjs";
 import { isLibraryFile } from "./sources.mjs";
-import { attemptArguments, encode } from "./values.mjs";
+import { services } from "./task.mjs";
+import { attemptArguments, encodeForClient } from "./values.mjs";
 
 const FAKE_CALLS_MAX = 1000;
 const FAKE_CALL_TEXT_LENGTH_MAX = 200;
@@ -60,8 +62,6 @@ export function frozen(value) {
 
 /** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
 const tested = new AsyncLocalStorage();
-/** This has the Service of each result of `outside`. */
-export const services = new WeakMap();
 /** Only a box's process for tasks may touch real services. */
 let runsRealTasks = false;
 
@@ -182,10 +182,20 @@ function installGuards() {
   syncBuiltinESMExports();
 }
 
-/** Copies arrays and plain objects. Other values, such as a signal, cannot be part of a state. */
+/** Copies what can be stored. Other values, such as a signal, cannot be part of a state. */
 export function copied(value, copies = new Map()) {
-  if (!(Array.isArray(value) || isRecord(value)) || attemptArguments.has(value)) return value;
   if (copies.has(value)) return copies.get(value);
+  const prototype = isObject(value) && Object.getPrototypeOf(value);
+  if (prototype === Date.prototype) return new Date(value);
+  if (prototype === Map.prototype || prototype === Set.prototype) {
+    const copy = copies.set(value, new prototype.constructor()).get(value);
+    for (const [key, item] of value.entries()) {
+      if (copy instanceof Set) copy.add(copied(item, copies));
+      else copy.set(copied(key, copies), copied(item, copies));
+    }
+    return copy;
+  }
+  if (!(Array.isArray(value) || isRecord(value)) || attemptArguments.has(value)) return value;
   const copy = Array.isArray(value) ? [] : {};
   copies.set(value, copy);
   for (const [key, item] of Object.entries(value)) {
@@ -198,7 +208,7 @@ export function copied(value, copies = new Map()) {
 /** Shows an argument or a result of a fake in a trace. */
 function shownInTrace(value) {
   const text =
-    unlessThrown(() => encode(value, "")) ??
+    unlessThrown(() => encodeForClient(value, "")) ??
     unlessThrown(() => inspect(value, { breakLength: Infinity, compact: true })) ??
     "?";
   return shortened(text, FAKE_CALL_TEXT_LENGTH_MAX);
@@ -206,11 +216,7 @@ function shownInTrace(value) {
 
 /** Names the innermost running line of the application, such as " (shop.mjs:17)", if any. */
 function placeOfCaller() {
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 50;
-  const stack = String(new Error().stack);
-  Error.stackTraceLimit = stackTraceLimit;
-  const places = Array.from(stack.matchAll(/(\/.*):(\d+):\d+\)?$/gm));
+  const places = Array.from(stackTrace().matchAll(/(\/.*):(\d+):\d+\)?$/gm));
   const isOwn = ([, path]) =>
     path !== places[0][1] && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
   const [, path, line] = places.find(isOwn) ?? [];

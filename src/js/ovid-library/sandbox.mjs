@@ -1,11 +1,23 @@
 // One entity without a service, for unit tests.
 
 import { checkKey, randomFrom, Step, typeOf } from "./entity.mjs";
-import { digest32, fail, failure, reasonOf, Refused, rejectOptions, show } from "./errors.mjs";
+import {
+  digest32,
+  fail,
+  failure,
+  mapValues,
+  reasonOf,
+  Refused,
+  rejectOptions,
+  show,
+} from "./errors.mjs";
+import { MemoryTables } from "./memory-tables.mjs";
 import { copied, FakedAttempt, fakeTypeOf, frozen } from "./outside.mjs";
+import { Table } from "./table.mjs";
 import { Attempt, withoutRun } from "./task.mjs";
-import { encodeResult } from "./values.mjs";
+import { decode, decodeOrdinary, encode, Encoder, encodeResult } from "./values.mjs";
 
+const ordinary = (value) => decodeOrdinary(encode(value, "", { copies: true }));
 const nanoseconds = (seconds) => Math.round(seconds * 1e9);
 
 export class Sandbox {
@@ -14,6 +26,7 @@ export class Sandbox {
   #type;
   #key;
   #state;
+  #tables = new MemoryTables();
   #now = 0; // This and each `due` are whole nanoseconds, so that sums of fractions are exact.
   #timers = [];
   #tasks = [];
@@ -26,13 +39,34 @@ export class Sandbox {
   constructor(Class, key, fields) {
     this.#type = typeOf(Class);
     this.#key = checkKey(key);
-    if (fields) this.#state = this.#type.encode(Object.assign(new Class(), fields));
-    this.call = this.#type.stub((method, args) => this.#step(method, method.encodeArguments(args)));
+    if (fields) this.#begin(fields);
+    this.call = this.#type.stub((method, args) =>
+      this.#step(method, method.encodeArguments(args, { copies: true })),
+    );
+  }
+
+  #begin(fields) {
+    const step = new Step(this.#key);
+    const entity = this.#type.decode(step, {});
+    step.tables.isReadOnly = false;
+    for (const [name, value] of Object.entries(fields)) {
+      const table = step.tables.tables.get(name);
+      if (table) table.load(value);
+      else entity[name] = value;
+    }
+    const encoder = new Encoder({ copies: true });
+    this.#state = this.#type.encode(entity, encoder);
+    this.#tables.commit(step.tables.changes(encoder));
+  }
+
+  #stored(options) {
+    return { state: this.#state, read: this.#tables.reader(options) };
   }
 
   get state() {
-    const entity = this.#type.decode(new Step(this.#key), { state: this.#state });
-    return JSON.parse(JSON.stringify({ ...entity }));
+    const entity = this.#type.decode(new Step(this.#key), this.#stored({ isLimited: false }));
+    const shown = (value) => ordinary(value instanceof Table ? new Map(value) : value);
+    return mapValues(entity, shown);
   }
 
   get exists() {
@@ -43,12 +77,12 @@ export class Sandbox {
     return this.#timers.map(({ method, args, due }) => [
       method.property,
       (due - this.#now) / 1e9,
-      ...JSON.parse(args),
+      ...decodeOrdinary(args),
     ]);
   }
 
   get tasks() {
-    return this.#tasks.map(({ task, args }) => [task, ...JSON.parse(args)]);
+    return this.#tasks.map(({ task, args }) => [task, ...decodeOrdinary(args)]);
   }
 
   advance(seconds) {
@@ -149,7 +183,7 @@ export class Sandbox {
     const first = next && encodeResult(isRefused ? reasonOf(result) : result, "the task's result");
     this.#tasks = this.#tasks.filter((each) => each !== start);
     if (next) {
-      const args = [JSON.parse(first), ...JSON.parse(next.context)];
+      const args = [decode(first), ...decode(next.context)];
       this.#step(next.method, next.method.encodeArguments(args));
     } else if (start.onResult) {
       fail("the task has no onRefusal, so its entity would wait forever");
@@ -165,12 +199,16 @@ export class Sandbox {
     const step = this.#nextStep();
     let outcome;
     try {
-      outcome = method.run(step, method.decodeArguments(args), { state: this.#state });
+      outcome = method.run(step, method.decodeArguments(args), this.#stored({ isLimited: true }));
     } finally {
+      this.#tables.rollBack();
       this.log.push(...step.log.map(({ text }) => text));
     }
+    const changes = step.deletes || step.isQuery ? [] : outcome.tableChanges;
+    this.#tables.checkLimits(this.#type.Class.name, this.#key, changes);
+    this.#tables.commit(changes);
     for (const { method, key, args } of step.sends) {
-      this.sends.push([method.type.Class, key, method.property, ...JSON.parse(args)]);
+      this.sends.push([method.type.Class, key, method.property, ...decodeOrdinary(args)]);
     }
     for (const { method, args, delay } of step.timers) {
       this.#timers = this.#timers.filter((each) => each.method !== method || each.args !== args);
@@ -188,11 +226,12 @@ export class Sandbox {
     }
     if (step.deletes) {
       this.#state = undefined;
+      this.#tables = new MemoryTables();
       this.#timers = [];
       this.#tasks = this.#tasks.map(({ task, args, run, due }) => ({ task, args, run, due }));
     } else if (!step.isQuery) {
       this.#state = outcome.state;
     }
-    return JSON.parse(outcome.result);
+    return ordinary(outcome.value);
   }
 }

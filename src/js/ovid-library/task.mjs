@@ -3,10 +3,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 import { checkDelay, fail, isDelay, rejectOptions, show } from "./errors.mjs";
-import { services } from "./outside.mjs";
-import { attemptArguments, encode } from "./values.mjs";
+import { attemptArguments, decodeOrdinary, encode, withoutOmitted } from "./values.mjs";
 
 const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
+
+/** This has the Service of each result of `outside`. */
+export const services = new WeakMap();
 
 export class Task {
   constructor({ run, timeout, fake, concurrency = 256, storedAs, ...more }) {
@@ -35,7 +37,10 @@ export class Task {
 
 export const task = (definition) => new Task(definition);
 
-export const runOf = (task, args) => ({ task, args: encode(args, "the task's arguments") });
+export const runOf = (task, args) => ({
+  task,
+  args: encode(withoutOmitted(args), "the task's arguments", { isCompared: true }),
+});
 export const withoutRun = (runs, { task, args }) =>
   runs.filter((each) => each.task !== task || each.args !== args);
 
@@ -56,7 +61,7 @@ export class Attempt {
     Object.defineProperty(first, "signal", { value: this.#controller.signal });
     Object.defineProperty(first, "sleep", { value: sleep });
     attemptArguments.add(first);
-    const args = [first, ...JSON.parse(request.arguments)];
+    const args = [first, ...decodeOrdinary(request.arguments)];
     Object.assign(this, { task, id, timeout, args });
   }
 

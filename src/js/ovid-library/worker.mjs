@@ -58,6 +58,43 @@ function transfer(operation, buffer, offset) {
   }
 }
 
+/** The socket of a process for handlers, which blocks because a handler cannot wait otherwise. */
+class BlockingSocket {
+  reads = 0;
+  #buffer = Buffer.alloc(2 ** 16);
+  #parse = requestParser();
+  #requests = [];
+  #answer;
+
+  nextRequest() {
+    while (this.#requests.length === 0) this.#receive();
+    return this.#requests.shift();
+  }
+
+  write(line) {
+    for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
+  }
+
+  /** Requests that arrive before Ovid's answer wait for their turn. */
+  readTable({ id }, read) {
+    const line = Buffer.from(`${JSON.stringify({ id, table_read: read })}\n`);
+    if (line.length > LINE_BYTES_MAX) return { error: "the step has changed too many entries" };
+    this.#answer = undefined;
+    this.write(line);
+    while (!this.#answer) this.#receive();
+    return this.#answer;
+  }
+
+  #receive() {
+    this.reads++;
+    const bytes = this.#buffer.subarray(0, transfer(readSync, this.#buffer, 0));
+    for (const message of this.#parse(bytes)) {
+      if (message.type === "entries") this.#answer = message;
+      else this.#requests.push(message);
+    }
+  }
+}
+
 function serveTasks(application) {
   allowRealServices();
   const socket = new Socket({ fd: DESCRIPTOR });
@@ -94,18 +131,19 @@ async function work(file, definition) {
       return { protocol: PROTOCOL, ...failure(error) };
     }
   };
-  const buffer = Buffer.alloc(2 ** 16);
-  const parse = requestParser();
-  for (let reads = 1; ; reads++) {
-    for (const request of parse(buffer.subarray(0, transfer(readSync, buffer, 0)))) {
-      const isHello = request.type === "hello";
-      const reply = isHello ? greet(request) : application.reply(request);
-      const line = replyLine(request, reply instanceof Promise ? await reply : reply);
-      for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
-      if (isHello && request.role === "tasks") return serveTasks(application);
-    }
+  const socket = new BlockingSocket();
+  for (;;) {
+    const request = socket.nextRequest();
+    const isHello = request.type === "hello";
+    const readTable = (read) => socket.readTable(request, read);
+    const reply = isHello ? greet(request) : application.reply(request, readTable);
+    socket.write(replyLine(request, reply instanceof Promise ? await reply : reply));
+    if (isHello && request.role === "tasks") return serveTasks(application);
     // Blocking reads are fastest, but console.log leaves callbacks that only the event loop frees.
-    if (reads % READS_PER_TURN === 0) await setImmediate();
+    if (socket.reads >= READS_PER_TURN) {
+      socket.reads = 0;
+      await setImmediate();
+    }
   }
 }
 

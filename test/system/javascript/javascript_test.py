@@ -23,9 +23,15 @@ def project(tmp_path):
     return tmp_path / "bank"
 
 
-@pytest.mark.parametrize("subject", ["library", "outside"])
+@pytest.mark.parametrize("subject", ["library", "outside", "tables", "values"])
 def test_the_unit_tests_of_the_library(subject):
     run(ROOT, "node", f"test/system/javascript/{subject}.test.mjs")
+
+
+def test_the_schemas_of_zod():
+    if not (ROOT / "build-tools/npm/node_modules/zod").is_dir():
+        pytest.skip("needs the packages of .ci/package.json")
+    run(ROOT, "node", "test/system/javascript/zod.test.mjs")
 
 
 def test_a_double_charge_is_found(tmp_path):
@@ -65,7 +71,7 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
 
 @pytest.mark.parametrize("mistake, message", [
     ("this.cents -= 1", "moneyIsConserved"),
-    ("this.cents = new Set()", "Account.cents is an instance of Set"),
+    ("this.cents = /a/", "Account.cents is an instance of RegExp"),
     ("this.cents -= cents; this.after(Math.random(), this.receive, 0)", "determin")])
 def test_a_mistake_in_a_new_project_is_found(project, mistake, message):
     program = project / "bank.mjs"

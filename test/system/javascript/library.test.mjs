@@ -54,12 +54,26 @@ test("the process for handlers", async (t) => {
       assert.ok((await call(method)).invalid, method);
     }
     assert.match((await call("addItem", "[]")).invalid, /name is missing/);
-    assert.match((await call("remind", "[]", { cause: "timer" })).invalid, /expects 1/);
     const { invalid } = await call("attach", '[{"a":[9007199254740993]}]');
     assert.match(invalid, /: \w+\.a\[0\] is 9007199254740993, .* to 9007199254740991$/);
     assert.match((await call("addItem", '["a",1e16]')).invalid, /safe integer/);
     const exact = '["\\"9007199254740993",9007199254740991,0.12345678901234568]';
     assert.ok((await call("attach", `[${exact}]`)).state.includes(exact));
+  });
+
+  await t.test("rejects a number that a double would change", async () => {
+    for (const number of ["1234.000000000000000001", "9007199254740993.0", "1e-400", "-1e400"]) {
+      const { invalid } = await call("attach", `[{"a:":"1,","b":[0,${number}]}]`);
+      assert.ok(invalid.startsWith(`Cart.attach: data.b[1] is ${number}, which`), invalid);
+    }
+    assert.match((await call("addItem", '["a",1.00000000000000001]')).invalid, /round to 1$/);
+    const exact =
+      "[[0.10000000000000001,1.50000000000000000000,1e300,5e-324,0.000000000000000000]]";
+    assert.match((await call("attach", exact)).state, /\[0.1,1.5,1e\+300,5e-324,0\]/);
+  });
+
+  await t.test("takes no object of a client for a Date, a Map or a Set", async () => {
+    assert.match((await call("attach", '[{"$ovid":-0.0,"$set":[]}]')).error, /\$ovid is -0/);
   });
 
   await t.test("reports effects under their stored names", async () => {
@@ -90,9 +104,17 @@ test("the process for handlers", async (t) => {
   });
 
   await t.test("fails a handler that defers work", async () => {
-    for (const method of ["later", "eventually"]) {
+    for (const method of ["later", "eventually", "tick", "microtask"]) {
       assert.match((await call(method, "[]", { cause: "send" })).error, /a promise or a timer/);
     }
+  });
+
+  await t.test("fails a step in which a callback uses an entity too late", async () => {
+    const send = (method) => call(method, "[]", { cause: "send" });
+    const late = /Cart\.notes is used after the end of its handler/;
+    assert.match((await send("stream")).error, late);
+    assert.equal((await send("listen")).result, "null");
+    assert.match((await send("emit")).error, late);
   });
 
   await t.test("moves the clock for a repeated request", async () => {
@@ -122,7 +144,7 @@ test("the process for handlers", async (t) => {
     assert.equal(hello.decodes_arguments, true);
     assert.equal(await error({ method: "fail", arguments: '["text"]' }), undefined);
     assert.match(await error({ method: "addItem", arguments: "[1]" }), /name is 1/);
-    assert.match(await error({ method: "remind", arguments: "[]" }), /expects 1/);
+    assert.equal(await error({ method: "remind", arguments: "[]" }), undefined); // It is optional.
     assert.match(await error({ method: "peek", arguments: "[]" }), /the query Cart\.peek/);
     assert.match(await error({ method: "", arguments: "[]" }), /has no method/);
     assert.equal(await error({ method: "remind", context: "[]" }), undefined);
@@ -130,7 +152,7 @@ test("the process for handlers", async (t) => {
     assert.match(await error({ method: "addItem", context: '["tea"]' }), /count is/);
     assert.match(await error({ method: "draw", context: "[]" }), /expects 0 arguments, not 1/);
     assert.equal(await error({ name: "repeat", arguments: '["throw"]' }), undefined);
-    assert.match(await error({ name: "repeat", arguments: "[]" }), /expects 1 arguments, not 0/);
+    assert.match(await error({ name: "echo", arguments: "[]" }), /unknown task echo/);
   });
 
   await t.test("runs fakes, checks and the workload", async () => {
@@ -156,7 +178,8 @@ test("the process for handlers", async (t) => {
     for (let count = 0; count < 3; count++) assert.equal((await call("print")).result, "null");
     worker.socket.end();
     assert.deepEqual(await once(worker.child, "close"), [0, null]);
-    assert.equal(worker.output.length, 3 * (2 ** 20 + 1));
+    assert.equal(worker.output.match(/^x{1000,}\n/gm).join("").length, 3 * (2 ** 20 + 1));
+    assert.match(worker.output, /uncaught exception: TypeError: Cart\.notes is used after/);
   });
 });
 
@@ -169,7 +192,7 @@ test("tasks run concurrently, harm no other, and end with the socket", async (t)
   assert.equal((await run("stray")).result, '{"attempt":2,"id":"9","key":"a","timeout":5}');
   assert.equal((await run("refuse")).refusal, "declined");
   assert.equal((await run("throw")).error, "RangeError: broken");
-  assert.match((await run("set")).error, /echo\.tags is an instance of Set/);
+  assert.match((await run("set")).error, /echo\.tags is an instance of WeakSet/);
   worker.socket.end();
   assert.deepEqual(await once(worker.child, "close"), [0, null]);
   assert.match(worker.output, /stray rejection[^]*SyntaxError/);
@@ -306,8 +329,15 @@ test("a program that is run by hand says what it is for", () => {
 test("what JSON would drop or change is an error with its path", () => {
   const cycle = [];
   cycle.push(cycle);
-  const scalars = [1n, undefined, NaN, Infinity, () => {}, Symbol("s")];
-  const instances = [new Set(), new Map(), new Date(), new (class Money {})(), Buffer.alloc(1)];
+  const scalars = [1n, NaN, Infinity, () => {}, Symbol("s")];
+  const instances = [
+    /a/,
+    new Date(NaN),
+    new (class Money {})(),
+    new (class extends Map {})(),
+    Buffer.alloc(1),
+    Object.assign(new Set(), { name: "a" }),
+  ];
   const partial = [cycle, new Array(1), "a".match(/a/), { [Symbol("s")]: 1 }];
   const surrogates = ["🍵"[0], { ["🍵"[1]]: 1 }];
   const computed = {
@@ -341,7 +371,9 @@ test("mistakes in a class are named", () => {
   // prettier-ignore
   const mistakes = [
     [/A\.#count is a private field/, class A extends Entity { #count = 0; go() { this.#count++; } }],
-    [/A\.count is undefined/, class A extends Entity { count; }],
+    [/to is parameter 2 of A\.go, but 1/, class A extends Entity { static api = { go: ovid.public(["to", ovid.string], ["from", ovid.string]) }; go(from = `${[1, 2]}`, /* , */ to) { return [from, to]; } }],
+    [/A\.a\[0\] and A\.b are the same object/, class A extends Entity { a = [{}]; b; go() { this.b = this.a[0]; } }],
+    [/invalid Date/, class A extends Entity { go() { this.after(new Date(NaN), this.go); } }],
     [/field A\.key hides/, class A extends Entity { key = ""; }],
     [/write cancel_/, class A extends Entity { cancel() {} }],
     [/A\.api\.og/, class A extends Entity { static api = { og: ovid.public() }; go() {} }],

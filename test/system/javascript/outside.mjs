@@ -96,7 +96,7 @@ const BODIES = {
   missing: () => insist(() => store.remove(1)),
   field: () => store.items,
   endless: () => insist(() => store.addAndFail(1)),
-  unstorable: () => insist(() => store.add(new Set())),
+  unstorable: () => insist(() => store.add(new WeakSet())),
   assertion: () => insist(() => store.verify()),
   nested: () => insist(() => store.forward()),
   unawaited: () => Boolean(store.add(1)),

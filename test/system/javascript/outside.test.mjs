@@ -81,7 +81,7 @@ test("a worker runs bodies against fakes", async (t) => {
       ["missing", /remove, but FakeStore has no such method/],
       ["field", /items, but FakeStore has no such method/],
       ["endless", /over 1,000 calls/],
-      ["unstorable", /items\[0\] is an instance of Set/],
+      ["unstorable", /items\[0\] is an instance of WeakSet/],
       ["assertion", /assertion of FakeStore\.verify: .*empty/],
       ["nested", /a fake that uses the service/],
       ["unawaited", /has not awaited FakeStore\.add; .*sync: true/],

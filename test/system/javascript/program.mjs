@@ -1,5 +1,8 @@
 // The application that library.test.mjs talks to.
 
+import { EventEmitter } from "node:events";
+import { PassThrough } from "node:stream";
+
 import * as ovid from "../../../src/js/ovid.mjs";
 
 const echo = ovid.task({
@@ -12,7 +15,7 @@ const echo = ovid.task({
       setTimeout(() => JSON.parse("stray timer"));
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
-    return mode === "set" ? { tags: new Set() } : attempt;
+    return mode === "set" ? { tags: new WeakSet() } : attempt;
   },
   timeout: 5,
   *fake(attempt, mode) {
@@ -23,6 +26,7 @@ const echo = ovid.task({
 });
 
 const shared = [];
+const events = new EventEmitter();
 const note = ovid.named("Note", ovid.json, "Anything.");
 
 class Cart extends ovid.Entity {
@@ -79,6 +83,22 @@ class Cart extends ovid.Entity {
   }
   eventually() {
     [1].forEach(async () => this.notes.push(await "late"));
+  }
+  tick() {
+    const { notes } = this;
+    process.nextTick(() => notes.push("late"));
+  }
+  microtask() {
+    queueMicrotask(() => {});
+  }
+  stream() {
+    new PassThrough().end("x").on("data", () => this.notes.push("late"));
+  }
+  listen() {
+    events.once("event", () => (this.notes = []));
+  }
+  emit() {
+    events.emit("event");
   }
   deadline() {
     this.notes.push(Date.now() > 1e12, new Date().getFullYear() > 2000, new Date(5).getTime());

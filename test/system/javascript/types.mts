@@ -217,3 +217,104 @@ sandbox.finish(pay, await sandbox.attempt(pay));
 sandbox.outside(FakeBank, { moved: 1 }).moved.toFixed();
 // @ts-expect-error: The field is unknown.
 sandbox.outside(FakeBank, { move: 1 });
+
+interface Message {
+  author: string;
+  note?: string;
+  sent: Date;
+  replies: Message[];
+  readers: Map<string, Set<number>>;
+}
+declare const cents: ovid.StandardSchema<number, string>;
+const draft = ovid.object({ author: ovid.string, note: ovid.optional(ovid.string) });
+
+class Room extends ovid.Entity {
+  static api = {
+    post: ovid.public(["draft", draft], ["at", ovid.optional(ovid.date)]),
+    pay: ovid.public(["amount", cents], ["tip", ovid.optional(cents)]),
+    tags: ovid.query().returns(ovid.map(ovid.string, ovid.set(ovid.integer))),
+    latest: ovid.query(["before", ovid.nullable(ovid.integer)]),
+  };
+  messages = new ovid.Table<number, Message>();
+  ranking = new ovid.Table<[number, string], null>();
+  topic?: string;
+  last: Message | null = null;
+  extra: ovid.Json = {};
+  anything: any;
+  pair: [string, Date?] = [""];
+
+  post(message: ovid.Infer<typeof draft>, at?: Date) {
+    this.after(at ?? -1, this.post, { author: message.author });
+    this.send(Room, "b").post({ author: "ann" });
+    this.send(Room, "b").pay("1.50");
+    // @ts-expect-error: A caller passes what the schema takes, and not what it makes of that.
+    this.send(Room, "b").pay(150);
+    // @ts-expect-error: The key has another type.
+    this.messages.get("1");
+    // @ts-expect-error: Numbers have no prefix.
+    this.messages.keys({ prefix: 1 });
+    // @ts-expect-error: The bound has another type.
+    this.ranking.count({ before: ["ann"] });
+  }
+  pay(amount: number, tip?: number) {
+    this.ranking.set([-amount, "ann"], null).count({ before: [tip ?? 0], prefix: [1] });
+  }
+  tags() {
+    return new Map([["a", new Set([1])]]);
+  }
+  latest(before: number | null) {
+    return this.messages.values({ before, reverse: true, limit: 50 });
+  }
+  _sorted(order: (a: Message, b: Message) => number) {
+    return this.messages.values().sort(order);
+  }
+}
+ovid.serve(import.meta.url, { entities: { Room } });
+const room = new ovid.Sandbox(Room, "a", { ranking: [[[1, "ann"], null]], topic: "tea" });
+room.call.pay("1.50");
+room.state.messages.get(1)?.sent.getTime();
+
+class Money {
+  cents = 0;
+  add() {}
+}
+class WithInstance extends ovid.Entity {
+  lines: { price?: Money }[] = [];
+}
+class WithBigint extends ovid.Entity {
+  totals = new Map<string, bigint>();
+}
+class WithArgument extends ovid.Entity {
+  run_(done: () => void) {}
+}
+class WithResult extends ovid.Entity {
+  static api = { read: ovid.query() };
+  read() {
+    return { pattern: /a/ };
+  }
+}
+class WithEntry extends ovid.Entity {
+  files = new ovid.Table<string, Uint8Array>();
+}
+class WithInnerTable extends ovid.Entity {
+  inner = { table: new ovid.Table<string, number>() };
+}
+// @ts-expect-error: An instance would lose its methods.
+ovid.serve(import.meta.url, { entities: { WithInstance } });
+// @ts-expect-error: A bigint cannot be stored.
+ovid.serve(import.meta.url, { entities: { WithBigint } });
+// @ts-expect-error: The argument cannot be stored.
+ovid.serve(import.meta.url, { entities: { WithArgument } });
+// @ts-expect-error: The result cannot be stored.
+ovid.serve(import.meta.url, { entities: { WithResult } });
+// @ts-expect-error: The values of the table cannot be stored.
+ovid.serve(import.meta.url, { entities: { WithEntry } });
+// @ts-expect-error: A table is only a field.
+ovid.serve(import.meta.url, { entities: { WithInnerTable } });
+// @ts-expect-error: The key is no string, number or tuple.
+new ovid.Table<boolean, number>();
+// @ts-expect-error: The argument of the task cannot be stored.
+ovid.task({ run: (_, price: Money) => price.cents, timeout: 1 });
+// @ts-expect-error: The result of the task cannot be stored.
+ovid.task({ run: async () => new Money(), timeout: 1 });
+ovid.task({ run: async (_, at?: Date) => new Set([at]), timeout: 1 });

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 
-/** Starts a program for the rest of the test `t`, and greets it. */
+/** Starts a program for the rest of the test `t`, and greets it. Set `answer` for its reads. */
 export async function start(t, role, program, features = undefined) {
   const child = spawn(process.execPath, [program], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
   t.after(() => child.kill());
@@ -14,7 +14,9 @@ export async function start(t, role, program, features = undefined) {
   const waiting = [];
   createInterface({ input: worker.socket }).on("line", (line) => {
     const reply = JSON.parse(line);
-    waiting[reply.id](reply);
+    if (!reply.table_read) return waiting[reply.id](reply);
+    const answer = { type: "entries", id: reply.id, ...worker.answer(reply.table_read) };
+    worker.socket.write(`${JSON.stringify(answer)}\n`);
   });
   worker.ask = (request) =>
     new Promise((resolve) => {

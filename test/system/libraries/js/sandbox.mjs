@@ -4,16 +4,19 @@ import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
-import { FakeLedger, Subject, tasks } from "./subject.mjs";
+import { FakeLedger, Shelf, Subject, tasks } from "./subject.mjs";
 
-let sandbox;
+let sandbox, shelf;
 
 const commands = {
-  new({ notes }) {
+  new({ notes, words = {} }) {
+    shelf = new ovid.Sandbox(Shelf, "k", { words });
     sandbox = new ovid.Sandbox(Subject, "k", notes.length > 0 ? { notes } : undefined);
   },
   call: ({ script }) => sandbox.call.act(script),
   query: ({ script }) => sandbox.call.peek(script),
+  shelf_call: ({ script }) => shelf.call.act(script),
+  shelf_query: ({ script }) => shelf.call.peek(script),
   advance: ({ seconds }) => sandbox.advance(seconds),
   finish: ({ task, text, index }) => sandbox.finish(tasks[task], text, index),
   refuse: ({ task, text, index }) => sandbox.finish(tasks[task], new ovid.Refused(text), index),
@@ -44,6 +47,7 @@ for await (const line of createInterface({ input: socket })) {
     notes: sandbox.state.notes,
     log: sandbox.log,
     entries: sandbox.outside(FakeLedger).entries,
+    words: Array.from(shelf.state.words, ([key, value]) => `${key}=${value[0]}`),
     exists: sandbox.exists,
     delays: sandbox.timers.map(([, delay]) => delay),
     sends: sandbox.sends.map(([, key, , label]) => [key, label]),

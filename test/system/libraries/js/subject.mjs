@@ -64,7 +64,7 @@ const produce = ovid.task({
     let value = { number: ["nan", "inf"].includes(kind) ? number(kind) : 1.5 };
     if (kind === "cycle") value.next = value;
     for (let depth = 0; kind === "deep" && depth < 100_000; depth++) value = { next: value };
-    return kind === "foreign" ? { next: new Set() } : value;
+    return kind === "foreign" ? { next: new WeakSet() } : value;
   },
   timeout: 600,
 });
@@ -120,6 +120,72 @@ const argument = (task, word) =>
 
 const script = ["script", ovid.array(ovid.array(ovid.string))];
 
+let kept; // This is an entity or a table that has outlived its handler.
+
+function tableKey(table, word) {
+  if (table !== "pairs") return table === "numbers" ? Number(word) : text(word);
+  const [first, ...rest] = word.split(",");
+  return [Number(first), ...rest];
+}
+
+function selection(table, words) {
+  const option = ([name, value]) => [
+    name,
+    name === "reverse" || (name === "limit" ? Number(value) : tableKey(table, value)),
+  ];
+  return Object.fromEntries(words.map((word) => option(word.split("="))));
+}
+
+export class Shelf extends ovid.Entity {
+  static api = {
+    act: ovid.public(script).returns(ovid.array(ovid.string)),
+    peek: ovid.query(script).returns(ovid.array(ovid.string)),
+  };
+
+  static upgradeState(state) {
+    delete state.dropped;
+    const { former, ...rest } = state;
+    return former ? { ...rest, words: former } : rest;
+  }
+  static upgradeEntry(table, key, value, version) {
+    return [`${value[0]}/${table}/${key}/${version}`];
+  }
+
+  words = new ovid.Table();
+  numbers = new ovid.Table(ovid.integer);
+  pairs = new ovid.Table();
+
+  act(script) {
+    return script.flatMap((action) => this._perform(action) ?? []);
+  }
+  peek(script) {
+    return this.act(script);
+  }
+
+  _perform(action) {
+    const [verb, name, ...words] = action;
+    const table = this[name];
+    const key = () => tableKey(name, words[0]);
+    if (verb === "put") table.set(key(), [text(words[1])]);
+    else if (verb === "edit") table.get(key())[0] = words[1];
+    else if (verb === "remove") table.delete(key());
+    else if (verb === "clear") table.clear();
+    else if (verb === "get") return table.get(key())?.[0] ?? "-";
+    else if (verb === "list") {
+      const entries = table.entries(selection(name, words));
+      return entries.map(([key, value]) => `${key}=${value[0]}`).join(" ");
+    } else if (verb === "count") return String(table.count(selection(name, words)));
+    else if (verb === "edit_all") this.words.forEach((value) => (value[0] = name));
+    else if (verb === "fill") for (let at = 0; at < name; at++) this.numbers.set(at, ["x"]);
+    else if (verb === "keep") kept = this.words;
+    else if (verb === "use_kept") kept.set("late", ["x"]);
+    else if (verb === "try") assert.throws(() => this._perform(action.slice(1)));
+    else if (verb === "delete") this.delete();
+    else common(action);
+    return undefined;
+  }
+}
+
 export class Subject extends ovid.Entity {
   static api = {
     act: ovid.public(script).returns(ovid.string),
@@ -129,6 +195,10 @@ export class Subject extends ovid.Entity {
 
   notes = [];
   reactions = {};
+  due;
+  first;
+  second;
+  counts = new Map();
 
   act(script) {
     return this._perform(script);
@@ -175,9 +245,26 @@ export class Subject extends ovid.Entity {
       else if (verb === "run") {
         this._continue(this.run(tasks[first], argument(first, second)), action.slice(3));
       } else if (verb === "delete") this.delete();
-      else result = common(action);
+      else result = this._useValue(action) ?? result;
     }
     return result;
+  }
+
+  _useValue(action) {
+    const [verb, first, second, third] = action;
+    if (verb === "at") {
+      this.after(new Date((this.unixTime + Number(first)) * 1000), this[second], text(third));
+    } else if (verb === "due") this.due = new Date(`${first}Z`);
+    else if (verb === "when") return this.due.toISOString().replace("T", " ").slice(0, -1);
+    else if (verb === "share") this.first = this.second = { points: 1 };
+    else if (verb === "twins") [this.first, this.second] = [{ points: 1 }, { points: 1 }];
+    else if (verb === "keep") kept = this;
+    else if (verb === "late") kept.send(Subject, first).ring(second);
+    else if (verb === "count") {
+      return String(this.counts.set(first, (this.counts.get(first) ?? 0) + 1).get(first));
+    } else if (verb === "uncount") this.counts.delete(first);
+    else return common(action);
+    return undefined;
   }
 
   _continue(started, [way, label, ...rest]) {
@@ -189,4 +276,8 @@ export class Subject extends ovid.Entity {
   }
 }
 
-ovid.serve(import.meta.url, { entities: { Subject }, tasks: { perform, produce, ...tasks } });
+ovid.serve(import.meta.url, {
+  entities: { Subject, ...limits({ Shelf }) },
+  tasks: { perform, produce, ...tasks },
+  codeVersion: process.env.VARIANT === "later" ? 2 : 1,
+});
