@@ -1,13 +1,16 @@
 #include "entities/trace.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "core/base/counted.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/requests.hpp"
+#include "entities/table_messages.hpp"
 #include "entities/transaction.hpp"
 
 namespace ovid::entities {
@@ -15,6 +18,8 @@ namespace {
 
 using observe::AgentEvent;
 using Traced = AgentEvent::Kind;
+
+constexpr std::size_t kTracedTableChangesMax = 5;
 
 std::string reply_text(const Reply& reply) {
   return reply.status == Status::Ok ? reply.text : text_of(reply);
@@ -24,7 +29,8 @@ std::string reply_text(const Reply& reply) {
 void add_changed_fields(std::vector<AgentEvent>& events, const std::string& lifeline,
                         std::string_view before, std::string_view state) {
   const auto add = [&](std::string_view field, std::string_view value) {
-    events.push_back({Traced::Change, lifeline, std::string(field), std::string(value)});
+    if (value != kTableMarker)
+      events.push_back({Traced::Change, lifeline, std::string(field), std::string(value)});
   };
   if (!state.starts_with('{')) {
     if (state != before) add("state", state);
@@ -64,6 +70,16 @@ class HandlerTrace {
   void add_changes(std::string_view before) {
     if (handled_.outcome.deletes) return add(Traced::Note, "deletes", "itself");
     add_changed_fields(events, name(entity_), before, handled_.outcome.state);
+    const std::span changes(handled_.outcome.table_changes);
+    const std::size_t shown = std::min(changes.size(), kTracedTableChangesMax);
+    for (const auto& [table, key, value] : changes.first(shown))
+      if (key.empty())
+        add(Traced::Note, "clears", table);
+      else
+        add(Traced::Change, entry_text(table, key), value.value_or("(removed)"));
+    if (shown < changes.size())
+      add(Traced::Note, "makes",
+          base::counted(changes.size() - shown, "more change") + " to its tables");
   }
 
   void add_effects() {

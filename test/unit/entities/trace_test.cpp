@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "entities/table_messages.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -18,6 +20,26 @@ TEST(TraceOfFakes, EachCallShowsOnlyTheFieldsThatItHasChanged) {
   EXPECT_EQ(text,
             "Customer/a -> Bank move(2)\nmoved = 2\nBank -> Customer/a true\n"
             "Customer/a -> Bank balance()\nBank -> Customer/a 2\n");
+}
+
+/// Returns the lines of a send's step that follow its cause.
+std::string traced_effects(const Outcome& outcome, std::string_view before) {
+  const Observation handled{.message = {{Event::Cause::Send, {"Box", "a"}, "take", "[]"}},
+                            .outcome = outcome};
+  auto events = trace_handler({}, handled, before, "");
+  events.erase(events.begin());
+  std::string text;
+  for (const observe::AgentEvent& each : events) text += each.peer + ": " + each.text + "\n";
+  return text;
+}
+
+TEST(TraceOfTables, AStepShowsItsFirstChangesAndNoMarker) {
+  Outcome outcome{.state = R"({"count":1,"t":"<table>"})",
+                  .table_changes = {{"t"}, {"t", stored_key("a")}}};
+  for (int key = 0; key < 5; ++key) outcome.table_changes.push_back({"t", stored_key(key), "7"});
+  EXPECT_EQ(traced_effects(outcome, ""),
+            "count: 1\nclears: t\nt[\"a\"]: (removed)\nt[0]: 7\nt[1]: 7\nt[2]: 7\n"
+            "makes: 2 more changes to its tables\n");
 }
 
 }  // namespace

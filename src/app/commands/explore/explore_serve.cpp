@@ -20,6 +20,7 @@
 #include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "entities/table_messages.hpp"
 #include "entities/trace.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
@@ -180,6 +181,26 @@ class ServedModel final : public stepper::Model {
     return choice;
   }
 
+  /// A table is shown by its size and its first entries.
+  static void add_fields(const entities::ApplicationState::Item& state,
+                         agent::Describing::Fields& fields) {
+    constexpr std::size_t kShownEntriesMax = 20;
+    for (const entities::JsonPart& field : entities::fields_in(state.json)) {
+      if (field.value != entities::kTableMarker) {
+        fields.emplace_back(field.name, field.value);
+        continue;
+      }
+      const auto all = entities::range_of({field.decoded_name()});
+      const std::size_t count = state.tables.count(all);
+      fields.emplace_back(field.name, fmt::format("{} entr{}", count, count == 1 ? "y" : "ies"));
+      std::size_t left = kShownEntriesMax;
+      state.tables.visit(all, false, [&](const entities::Tables::Entry& each) {
+        fields.emplace_back(entities::entry_text(each.table, each.key), each.value.json);
+        return --left > 0;
+      });
+    }
+  }
+
   /// Adds each entity that has a state or a choice, and the messages that wait behind others.
   void add_entities(const explore::Execution& execution, stepper::Position& position) const {
     using Kind = entities::ApplicationState::Kind;
@@ -190,10 +211,9 @@ class ServedModel final : public stepper::Model {
       const entities::ApplicationState& state = execution.process(i).application()->state();
       for (const Kind kind : {Kind::Entity, Kind::Fake})
         for (const auto& each : state.items(kind))
-          for (auto& fields = shown[kind == Kind::Fake ? each->entity.type
-                                                       : handlers->entity_text(each->entity)];
-               const auto& [name, value] : entities::fields_in(each->json))
-            fields.emplace_back(name, value);
+          add_fields(
+              *each,
+              shown[kind == Kind::Fake ? each->entity.type : handlers->entity_text(each->entity)]);
       const auto messages = state.items(Kind::Message);
       for (std::size_t at = 1; at < messages.size() && !position.choices.empty(); ++at)
         if (const auto& each = *messages[at]; share_queue(*messages[at - 1], each))
