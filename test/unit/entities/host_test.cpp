@@ -36,7 +36,7 @@ TEST(EntityHost, ACallThatFailsOrExceedsALimitChangesNothing) {
       [&](Outcome& outcome) { outcome.sends[0].arguments = "[" + large + "]"; },
       [](Outcome& outcome) { outcome.sends[0].to.key = ""; },
       [](Outcome& outcome) { outcome.sends[0].to.type = "Other"; },
-      [](Outcome& outcome) { outcome.timers[0].delay = -1s; },
+      [](Outcome& outcome) { outcome.timers[0].delay = kDelayMax + 1s; },
       [](Outcome& outcome) { outcome.end = Outcome::End::NotYet; }};
   for (const auto& fault : faults) {
     TestShard shard;
@@ -48,6 +48,24 @@ TEST(EntityHost, ACallThatFailsOrExceedsALimitChangesNothing) {
     EXPECT_TRUE(shard.request("Box/a/act").starts_with("failed "));
     EXPECT_EQ(shard.stored.bytes(), 0U);
   }
+}
+
+TEST(EntityHost, ATimerWithANegativeDelayIsDueAtOnce) {
+  TestShard shard;
+  set_timer(shard, "[]", -1h);
+  shard.advance(10ms);
+  EXPECT_EQ(shard.state("a"), "act;ring[];");
+}
+
+TEST(EntityHost, AWorkflowsCallGetsOneReplyHoweverOftenItsOutcomeIsChecked) {
+  const ScriptedApplication code;
+  for (const char* method : {"act", "state"})
+    for (const Outcome::End end : {Outcome::End::Returned, Outcome::End::Refused}) {
+      const Event call = Send{{"Box", "a"}, method, "[]", "[7]"}.event({"Box", "b"});
+      const Outcome once = checked_outcome({end, "1"}, call, code.schema());
+      EXPECT_EQ(once.sends.size(), 1U);
+      EXPECT_EQ(checked_outcome(once, call, code.schema()), once);
+    }
 }
 
 TEST(EntityHost, ACallThatExpectsAQueryChangesNothing) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cluster/layout/layout.hpp"
+#include "core/agent/callers.hpp"
 #include "entities/host.hpp"
 #include "entities/requests.hpp"
 #include "ovid/agent/effect.hpp"
@@ -27,6 +28,7 @@ class ScriptedApplication final : public Application {
 
   const Schema& schema() const override { return schema_; }
   Outcome handle(const Event& event, const StoredState* state, Environment& environment) override {
+    last_tables = state ? state->tables : Tables();
     Outcome outcome{.text = "null", .state = state ? state->json : ""};
     if (event.cause == Event::Cause::Query) return {.text = outcome.state};
     outcome.state += event.method + (event.arguments == "{}" ? "" : event.arguments) + ";";
@@ -34,7 +36,9 @@ class ScriptedApplication final : public Application {
       found->second(event, environment, outcome);
     return outcome;
   }
-  std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
+  std::string decoding_error(const EntityId&, const StoredState& state) override {
+    return check_state ? check_state(state) : "";
+  }
   std::string arguments_error(const StoredArguments& arguments) override {
     return check_arguments ? check_arguments(arguments) : "";
   }
@@ -54,6 +58,8 @@ class ScriptedApplication final : public Application {
 
   std::map<std::string, Behavior> behaviors;
   std::function<std::string(const StoredArguments&)> check_arguments;
+  std::function<std::string(const StoredState&)> check_state;
+  Tables last_tables;  ///< those that the latest handler was shown
 
  private:
   Schema schema_{{{"Box",
@@ -147,6 +153,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   std::optional<base::Duration> wakes_at;
   std::size_t written_bytes = 0;
   std::span<const std::string_view> upcoming;
+  std::vector<std::string> notices;
   int time_requests = 0;
   bool hears_of_backlog = false;
   agent::Level log_level = cluster::kLevels.max;
@@ -159,6 +166,9 @@ class TestShard final : public agent::AsValues, public table::Access {
   }
   void done(agent::Effect effect) override {
     if (const auto* send = std::get_if<agent::Send>(&effect)) reply_ = send->contents;
+    if (const auto* notice = std::get_if<agent::Reply>(&effect);
+        notice && notice->client == agent::kListeners)
+      notices.push_back(notice->text);
     if (const auto* timer = std::get_if<agent::SetTimer>(&effect)) wakes_at = elapsed + timer->min;
   }
 
