@@ -40,6 +40,7 @@ class RunTwice final : public entities::Decorator {
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
+    run_.find<EntityChecker>()->note_input(event, state);
     entities::RecordingEnvironment recording(environment);
     entities::Outcome first = run_handler(decorated(), event, state, recording);
     recording.rewind();
@@ -107,6 +108,24 @@ void count_task_states(ServiceRun& run, const EntityModel::Step& step) {
                               : "task used up its attempts"];
 }
 
+/// Counts what a step does to tables. The model must not have followed it yet.
+void count_table_states(ServiceRun& run, const EntityModel& model, const EntityModel::Step& step) {
+  for (const entities::Observation& seen : step.observations) {
+    for (const entities::TableChange& change : seen.outcome.table_changes)
+      ++run.coverage.states[change.value         ? "table entry written"
+                            : change.key.empty() ? "table cleared"
+                                                 : "table entry removed"];
+    const entities::EntityId& entity = seen.message.event.entity;
+    const auto partition = model.partitions().find(entities::partition_of(entity.key));
+    if (partition == model.partitions().end() || !partition->second.entries.has_entries(entity))
+      continue;
+    if (seen.outcome.deletes) ++run.coverage.states["entity deleted with its tables"];
+    if (!seen.outcome.table_changes.empty() &&
+        seen.outcome.state == partition->second.states.at(entity).json)
+      ++run.coverage.states["table changed without the plain state"];
+  }
+}
+
 /// Warns of each method with a timer that outlasts the run, because its handler goes untested.
 void note_long_timers(ServiceRun& run, const entities::Schema& schema,
                       const entities::Observation& seen) {
@@ -168,6 +187,10 @@ void EntityChecker::guard(const std::string& agent, const Check& check) try {
   run_.fail(agent + ": " + violation.what());
 }
 
+void EntityChecker::note_input(const entities::Event& event, const entities::StoredState* state) {
+  inputs_.insert(digest_of_input(event, state, state ? sample_of(state->tables) : 0));
+}
+
 void EntityChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machine,
                             const cluster::Input& input, const cluster::Step& step, bool is_read) {
   const cluster::Wiring& wiring = machine.wiring();
@@ -196,7 +219,9 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   done.is_paused = application.is_paused || wiring.plan.restored;
   const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input));
   if (call) done.request = served_request(call->contents, step);
+  done.inputs = &inputs_;
   count_task_states(run_, done);
+  count_table_states(run_, application.model, done);
   for (const entities::Observation& seen : done.observations)
     if (seen.kind == entities::Observation::Kind::Dropped ||
         seen.kind == entities::Observation::Kind::Refused)
@@ -297,13 +322,18 @@ void EntityChecker::applied(const cluster::Machine& machine) {
       wiring.plan.restored)
     return;
   guard(wiring.plan.agent, [&](Checked& application) {
-    application.model.check_table(machine.table(), wiring.served_slots);
+    if (application.model.check_table(machine.table(), wiring.served_slots))
+      ++run_.coverage.states["tables compared after a change of the layout"];
   });
 }
 
 void EntityChecker::backed_up(const std::string& agent, const EntityModel::Images& images,
                               base::Time began) {
-  guard(agent, [&](const Checked& application) { application.model.check_backup(images, began); });
+  guard(agent, [&](const Checked& application) {
+    application.model.check_backup(images, began);
+    if (check_salvage_of_tables(images, run_.seed + inputs_.size()))
+      ++run_.coverage.states["tables backed up and salvaged"];
+  });
 }
 
 /// A wrong clock may make the time late, and so does a box of an earlier release.
@@ -321,6 +351,9 @@ void EntityChecker::restored(const std::string& agent, std::uint64_t token,
         images, run_.world().now(),
         exact == exact_restores_.end() ? std::nullopt : std::optional(exact->second));
     application.explorer.restore(application.model);
+    if (std::ranges::any_of(application.model.partitions(),
+                            [](const auto& each) { return !each.second.entries.empty(); }))
+      ++run_.coverage.states["tables restored"];
     if (run_.world().traces_agents()) {
       observe::AgentEvent event{.kind = observe::AgentEvent::Kind::Fault,
                                 .text = agent + " is restored from a backup"};

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -40,6 +41,8 @@ class EntityChecker final : public Plugin {
     return applications_.at(agent).model;
   }
   void backed_up(const std::string& agent, const EntityModel::Images& images, base::Time began);
+  /// A handler runs with this input. Only its outcome may commit for that state and those tables.
+  void note_input(const entities::Event& event, const entities::StoredState* state);
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
   /// Drops the final checks of each application that still has work which the run should wait for.
@@ -94,6 +97,7 @@ class EntityChecker final : public Plugin {
   std::map<cluster::GroupId, Frontier> groups_;
   /// This has the moment of each restore that must count the whole age of its images, by token.
   std::map<std::uint64_t, base::Time> exact_restores_;
+  std::set<std::uint64_t> inputs_;  // see EntityModel::Step
   bool has_refused_ = false;
   bool has_returned_ = false;
 };

@@ -43,8 +43,8 @@ bool has_partition(const cluster::SlotSet& slots, Partition partition) {
   return cluster::covers(slots, {slot, static_cast<std::uint16_t>(slot + 1)});
 }
 
-std::uint64_t digest_of(const std::set<std::string>& facts) {
-  std::uint64_t digest = 0;
+std::uint64_t digest_of(const std::set<std::string>& facts, const TableModel& entries) {
+  std::uint64_t digest = entries.digest();
   for (const std::string& fact : facts) digest = base::text_hash(fact, digest);
   return digest;
 }
@@ -101,6 +101,12 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
 
 }  // namespace
 
+std::uint64_t digest_of_input(const entities::Event& event, const entities::StoredState* state,
+                              std::uint64_t sample) {
+  return base::text_hash(cluster::encode(event),
+                         state ? base::text_hash(state->json, sample + state->version) : 0);
+}
+
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
@@ -129,6 +135,7 @@ void EntityModel::follow(const Step& step) {
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
     Work cause = take_cause(seen, step);
+    if (seen.outcome.is_answer()) check_input(event, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
     if (cause.is_awaited) progressed_ = step.now;
     if (event.cause != Cause::Send)
@@ -152,8 +159,20 @@ void EntityModel::follow(const Step& step) {
   for (const std::string_view key : step.erased) forget_reply(key, step);
   for (const auto* keys : {&step.written, &step.erased})
     for (const std::string_view key : *keys) touched.insert(entities::partition_in(key));
+  for (const std::string_view key : step.written)
+    if (static_cast<Space>(table::space_of(key)) == Space::Entry)
+      partitions_[entities::partition_in(key)].entries.note_written(key);
   for (const Partition partition : touched)
     history_[partition].emplace_back(step.now, compare(step.table, partition));
+}
+
+void EntityModel::check_input(const entities::Event& event, const Step& step) {
+  if (!step.inputs) return;
+  const EntityPartition& partition = partition_of(event.entity);
+  const auto found = partition.states.find(event.entity);
+  const auto* const state = found == partition.states.end() ? nullptr : &found->second;
+  if (!step.inputs->contains(digest_of_input(event, state, partition.entries.sample(event.entity))))
+    violate("{} was shown a stale or wrong state or table", event_text(event));
 }
 
 EntityModel::Work EntityModel::take_cause(const Observation& seen, const Step& step) {
@@ -380,6 +399,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
   EntityPartition& partition = partition_of(entity);
   if (seen.outcome.deletes) {
     partition.states.erase(entity);
+    partition.entries.remove(entity);
     std::erase_if(partition.timers, [&](const auto& each) { return each.first.entity == entity; });
     std::erase_if(partition.results,
                   [&](const auto& each) { return each.second.message.event.entity == entity; });
@@ -387,7 +407,10 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
       task.progress.is_orphan |= task.open.entity == entity;
     return;
   }
-  partition.states[entity] = {step.version, seen.outcome.state};
+  entities::StoredState& state = partition.states[entity];
+  state = state_after(std::move(state), seen.outcome, step.version);
+  for (const entities::TableChange& change : seen.outcome.table_changes)
+    partition.entries.apply(entity, change, step.version);
   for (const entities::TimerChange& timer : seen.outcome.timers) {
     const entities::Event event{Cause::Timer, entity, timer.method, timer.arguments};
     partition.timers.erase(event);
@@ -400,19 +423,29 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
 
 std::uint64_t EntityModel::compare(const table::Table& table, Partition partition) {
   const std::set<std::string> expected = partitions_[partition].facts();
-  const std::set<std::string> stored = read_partition(table, partition).facts();
+  const EntityPartition hosted = read_partition(table, partition);
+  const std::set<std::string> stored = hosted.facts();
   for (const std::string& fact : expected)
     if (!stored.contains(fact))
       violate("the table does not show that {}", base::truncated(fact, 300));
   for (const std::string& fact : stored)
     if (!expected.contains(fact))
       violate("the table shows wrongly that {}", base::truncated(fact, 300));
-  return digest_of(stored);
+  TableModel& entries = partitions_[partition].entries;
+  entries.check_changes(table, partition);
+  for (const auto& [entity, state] : hosted.states) entries.check_revision(entity, state.revision);
+  return digest_of(stored, entries);
 }
 
-void EntityModel::check_table(const table::Table& table, const cluster::SlotSet& slots) {
-  for (const auto& [partition, contents] : partitions_)
-    if (has_partition(slots, partition)) compare(table, partition);
+bool EntityModel::check_table(const table::Table& table, const cluster::SlotSet& slots) {
+  bool has_entries = false;
+  for (auto& [partition, contents] : partitions_) {
+    if (!has_partition(slots, partition)) continue;
+    compare(table, partition);
+    contents.entries.check_all(table, partition);
+    has_entries |= !contents.entries.empty();
+  }
+  return has_entries;
 }
 
 void EntityModel::check_reply(const Step& step, const entities::Event& call, const std::string& key,
@@ -474,7 +507,8 @@ bool EntityModel::has_parked_tasks() const {
 void EntityModel::check_backup(const Images& images, base::Time began) const {
   sends_in(images);
   for_each_partition(images, [&](Partition partition, const table::Table& table, agent::StepTime) {
-    const std::uint64_t digest = digest_of(read_partition(table, partition).facts());
+    const std::uint64_t digest =
+        digest_of(read_partition(table, partition).facts(), TableModel(table, partition));
     bool was_empty = true;  // at some moment since the backup began
     if (const auto history = history_.find(partition); history != history_.end())
       for (auto each = history->second.rbegin(); each != history->second.rend(); ++each) {
@@ -483,7 +517,7 @@ void EntityModel::check_backup(const Images& images, base::Time began) const {
         was_empty = since >= began;
         if (!was_empty) break;
       }
-    if (!was_empty || digest != digest_of({}))
+    if (!was_empty || digest != digest_of({}, {}))
       violate("a backup has a state of partition {} that did not exist while it ran", partition);
   });
 }
@@ -498,6 +532,8 @@ void EntityModel::restore(const Images& images, base::Time now,
   for_each_partition(images, [&](Partition at, const table::Table& table, agent::StepTime time) {
     EntityPartition partition = read_partition(table, at);
     read_replies(table, at, partition);
+    partition.entries = TableModel(table, at);
+    for (auto& [entity, state] : partition.states) state.revision = state.tables.digest({});
     const base::Time taken(time.unix_time - kSimulatedEpoch);
     const base::Duration reached = time_of(table, at, time.elapsed);
     for (auto& [event, timer] : partition.timers) {
@@ -509,7 +545,7 @@ void EntityModel::restore(const Images& images, base::Time now,
     if (table.find(prefix_of(Space::Header, at)))
       partition.time = reached + (aged_until.value_or(taken) - taken);
     if (!history_.contains(at)) return;  // No handler has run in it, so no backup has anything.
-    history_[at].emplace_back(now, digest_of(partition.facts()));
+    history_[at].emplace_back(now, digest_of(partition.facts(), partition.entries));
     partitions_[at] = std::move(partition);
   });
 }

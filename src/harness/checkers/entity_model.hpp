@@ -1,14 +1,15 @@
 #pragma once
 
-// An application as its guarantees describe it: one place with all entities, their timers and
-// tasks, and a queue for each pair of them. It follows the handlers that have committed, and knows
-// nothing of shards, lanes or relays except how to read their records.
+// An application as its guarantees describe it: one place with all entities, their tables,
+// timers and tasks, and a queue for each pair of them. It follows the handlers that have committed,
+// and knows nothing of shards, lanes or relays except how to read their records.
 
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,10 @@
 #include "harness/checkers/entity_partition.hpp"
 
 namespace ovid::harness {
+
+/// Returns a hash of what a handler is shown. `sample` is sample_of() the state's tables.
+std::uint64_t digest_of_input(const entities::Event& event, const entities::StoredState* state,
+                              std::uint64_t sample);
 
 /// Each function throws a Violation if a guarantee is broken.
 class EntityModel {
@@ -41,6 +46,8 @@ class EntityModel {
     bool is_paused = false;      ///< No relay has run since the last restore.
     /// The request of a relay or an operator that it has served.
     std::optional<entities::Request> request{};
+    /// Unless this is null, it has digest_of_input() for every run of a handler so far.
+    const std::set<std::uint64_t>* inputs = nullptr;
   };
   /// Returns what has really become of the task with this id, or null.
   using FindTask = std::function<const FakedTask*(const std::string& id)>;
@@ -54,8 +61,9 @@ class EntityModel {
   /// Checks the reply of a step that follow() has seen, to a call of a public method.
   void check_reply(const Step& step, const entities::Event& call, const std::string& key,
                    const entities::Reply& reply, base::Duration lifetime);
-  /// Checks that the table has what the model has in these slots.
-  void check_table(const table::Table& table, const cluster::SlotSet& slots);
+  /// Checks that the table has what the model has in these slots. Returns whether that includes
+  /// entries of tables.
+  bool check_table(const table::Table& table, const cluster::SlotSet& slots);
   void check_backup(const Images& images, base::Time began) const;
   /// No timer of the images may fire before its date. Their time must not go backwards, and must
   /// have advanced to the true time `aged_until`, if there is one.
@@ -92,6 +100,8 @@ class EntityModel {
     std::optional<base::Time> ended{};
   };
 
+  /// Checks that the handler has run on the current state and tables.
+  void check_input(const entities::Event& event, const Step& step);
   /// These take what has caused a handler, and return it.
   Work take_cause(const entities::Observation& seen, const Step& step);
   Work take_send(const entities::Observation& seen, const Step& step);
@@ -111,7 +121,7 @@ class EntityModel {
   void forget_reply(std::string_view key, const Step& step);
   void apply(const entities::Observation& seen, const Step& step, const Work& cause);
   void add_outgoing(const entities::Observation& seen, const Step& step, const Work& cause);
-  /// Returns the digest of the partition.
+  /// Returns the digest of the partition. Of its entries, it compares only the changed ones.
   std::uint64_t compare(const table::Table& table, entities::Partition partition);
   EntityPartition& partition_of(const entities::EntityId& entity) {
     return partitions_[entities::partition_of(entity.key)];

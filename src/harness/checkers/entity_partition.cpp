@@ -51,7 +51,9 @@ std::set<std::string> EntityPartition::facts() const {
 EntityPartition read_partition(const table::Table& table, entities::Partition partition) {
   EntityPartition read;
   scan_records<entities::StoredState>(table, partition, Space::Entity, [&](auto key, auto state) {
-    read.states[entities::entity_in(key)] = std::move(state);
+    entities::EntityId entity = entities::entity_in(key);
+    state.tables = tables_of(table, entity);
+    read.states[std::move(entity)] = std::move(state);
   });
   scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
     read.timers[entities::timer_in(key)].deadline = timer.deadline;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "entities/records.hpp"
+#include "harness/checkers/table_model.hpp"
 #include "harness/checkers/task_model.hpp"
 
 namespace ovid::harness {
@@ -44,7 +45,10 @@ struct EntityPartition {
   /// Returns one sentence for each state, timer, task and result.
   std::set<std::string> facts() const;
 
+  /// In the model, these have the revisions and the tables of entities::state_after(), for the
+  /// handlers of forecasts. The host's entries are compared only with `entries`.
   std::map<entities::EntityId, entities::StoredState> states{};
+  TableModel entries{};
   std::map<entities::Event, Timer> timers{};
   std::map<std::uint64_t, Task> tasks{};        ///< by sequence
   std::map<std::uint64_t, Message> results{};   ///< by the sequence of their task
@@ -52,7 +56,7 @@ struct EntityPartition {
   base::Duration time = base::Duration::min();  ///< the latest that a handler has seen
 };
 
-/// Leaves out the replies, which are many.
+/// Leaves out `entries` and the replies, which are many. Each state has its tables.
 EntityPartition read_partition(const table::Table& table, entities::Partition partition);
 void read_replies(const table::Table& table, entities::Partition partition, EntityPartition& into);
 /// Returns the sends in a partition's outbox, or else those that are parked in it. Those of each

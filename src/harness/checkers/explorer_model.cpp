@@ -21,7 +21,7 @@ using PartitionSet = std::bitset<entities::kPartitions>;
 /// A parked result has no item, because the explorer ends a task and runs its handler in one step.
 void add_items(const EntityPartition& partition, std::vector<StateItem>& items) {
   for (const auto& [entity, state] : partition.states)
-    items.push_back({.entity = entity, .json = state.json, .version = state.version});
+    items.push_back(StateItem::of(entity, state));
   for (const auto& [sequence, task] : partition.tasks) {
     const entities::Task& started = task.open.task;
     items.push_back({.kind = ItemKind::Task,
@@ -70,8 +70,20 @@ std::string item_text(const StateItem* item) {
                      item->then || item->otherwise ? ", with a continuation" : "");
 }
 
+bool is_equal_but_for_tables(const StateItem& explored, const StateItem& hosted) {
+  if (explored.revision == hosted.revision)
+    return StateItem::fields(explored) == StateItem::fields(hosted);
+  StateItem aligned = hosted;
+  aligned.revision = explored.revision;
+  return is_equal_but_for_tables(explored, aligned);
+}
+
 void require_equal(const StateItem* explored, const StateItem* hosted) {
-  if (explored && hosted && StateItem::fields(*explored) == StateItem::fields(*hosted)) return;
+  if (explored && hosted && is_equal_but_for_tables(*explored, *hosted)) {
+    if (sample_of(explored->tables) == sample_of(hosted->tables)) return;
+    throw EntityModel::Violation("the explorer disagrees with the host about the tables of " +
+                                 text_of(hosted->entity));
+  }
   throw EntityModel::Violation(
       fmt::format("the explorer disagrees with the host: it has {}, where the host has {}",
                   item_text(explored), item_text(hosted)));

@@ -8,9 +8,10 @@
 
 namespace ovid::harness {
 
-/// States, timers and tasks are compared with the host's table. No single table shows whether a
-/// send has taken effect, so sends are compared with the EntityModel, which has checked each
-/// against the host. The deadlines of timers are not compared, because a host may move them.
+/// States, samples of their tables, timers and tasks are compared with the host's table. No single
+/// table shows whether a send has taken effect, so sends are compared with the EntityModel, which
+/// has checked each against the host. The deadlines of timers are not compared, because a host may
+/// move them. Nor are revisions, which a host counts and the explorer hashes.
 class ExplorerModel {
  public:
   /// Throws EntityModel::Violation if the two disagree about a partition in which the step has run

@@ -18,5 +18,6 @@ harness_checkers_files = files(
   'redis_model.cpp',
   'salvage_checker.cpp',
   'store_copy.cpp',
+  'table_model.cpp',
   'task_model.cpp',
 )

@@ -123,8 +123,8 @@ class Forecaster final : private entities::Environment {
     const auto found = states_.find(event.entity);
     const entities::StoredState* const state = found == states_.end() ? nullptr : &found->second;
     if (const auto known = idle_steps_.find(event);
-        state && known != idle_steps_.end() && known->second.state == state->json)
-      return known->second;
+        state && known != idle_steps_.end() && known->second.first == *state)
+      return known->second.second;
     const auto partition = model_.partitions().find(entities::partition_of(event.entity.key));
     entity_time_ = partition == model_.partitions().end()
                        ? base::Duration()
@@ -133,7 +133,7 @@ class Forecaster final : private entities::Environment {
     entities::RecordingEnvironment recording(*this);
     entities::Outcome outcome = run_handler(application_, event, state, recording);
     if (state && outcome.state == state->json && !recording.was_asked())
-      idle_steps_[event] = outcome;
+      idle_steps_[event] = {*state, outcome};
     return outcome;
   }
 
@@ -148,7 +148,8 @@ class Forecaster final : private entities::Environment {
       std::erase_if(timers_, [&](const auto& each) { return each.first.entity == event.entity; });
       return;
     }
-    states_[event.entity] = {model_.version(), outcome.state};
+    entities::StoredState& state = states_[event.entity];
+    state = state_after(std::move(state), outcome, model_.version());
     for (const entities::TimerChange& each : outcome.timers) {
       const Event timer{Event::Cause::Timer, event.entity, each.method, each.arguments};
       timers_.erase(timer);
@@ -169,7 +170,7 @@ class Forecaster final : private entities::Environment {
   std::deque<Event> followed_;
   std::multimap<base::Duration, Event> others_;  // by when they are due
   std::map<Event, base::Duration> timers_;       // Any other timer in `others_` is cancelled.
-  std::map<Event, entities::Outcome> idle_steps_;
+  std::map<Event, std::pair<entities::StoredState, entities::Outcome>> idle_steps_;
   MessageForecast forecast_;
 };
 

@@ -20,11 +20,11 @@
 namespace ovid::harness {
 namespace {
 
-/// Gives a handler what a request to a worker would: the time, but no access to the step.
+/// Gives a handler what a request to a worker would: the time and the level, but not the step.
 class DetachedEnvironment final : public entities::Environment {
  public:
-  DetachedEnvironment(agent::StepTime time, const app::RandomBelow& random)
-      : time_(time), random_(random) {}
+  DetachedEnvironment(agent::StepTime time, agent::Level level, const app::RandomBelow& random)
+      : time_(time), level_(level), random_(random) {}
 
   base::Duration now() override { return use_time().elapsed; }
   base::Duration unix_time() override { return use_time().unix_time; }
@@ -32,6 +32,7 @@ class DetachedEnvironment final : public entities::Environment {
     return static_cast<std::uint32_t>(random_(count));
   }
   agent::StepTime peek_time() override { return time_; }
+  agent::Level level() override { return level_; }
 
   bool used_time = false;
 
@@ -42,6 +43,7 @@ class DetachedEnvironment final : public entities::Environment {
   }
 
   const agent::StepTime time_;
+  const agent::Level level_;
   const app::RandomBelow& random_;
 };
 
@@ -150,7 +152,7 @@ class SimulatedProcess final : public workers::Process {
 
   Fate run_first() {
     const auto& [event, stored, time, level] = requests_.front().first;
-    DetachedEnvironment environment(time, faults_.random);
+    DetachedEnvironment environment(time, level, faults_.random);
     Fate fate{Fate::Kind::Succeeds, faults_.now()};
     fate.finished.outcome =
         run_handler(*program_.code, event, stored ? &*stored : nullptr, environment);

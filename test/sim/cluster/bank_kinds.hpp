@@ -4,6 +4,7 @@
 // task. No money is made or lost, so all balances add up to 0. Version 1 fails at some amounts,
 // which parks the event until version 2 runs it; only version 2 knows the method `refund`.
 // Accounts also start and cancel audits, which are tasks with a long timeout and both limits.
+// From level 5 on, each account has a ledger: a table of what it has paid, whose sum it also keeps.
 
 #include <array>
 #include <charconv>
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -21,6 +23,7 @@
 #include "entities/kind.hpp"
 #include "entities/limits.hpp"
 #include "entities/observation.hpp"
+#include "entities/table_messages.hpp"
 #include "harness/checkers/group_checker.hpp"
 #include "ovid/agent/liveness.hpp"
 
@@ -47,9 +50,65 @@ struct Holdings {
     const Numbers numbers = numbers_in(state->json);
     cents = numbers.at(0);
     clearing = numbers.at(1);
+    paid = numbers.at(2);
   }
   std::int64_t cents = 0;
   std::int64_t clearing = 0;  ///< of an escrow, with its tasks
+  std::int64_t paid = 0;      ///< the sum of an account's ledger
+};
+
+/// Returns why the ledger does not fit the plain state; empty if it does.
+inline std::string ledger_objection(const entities::StoredState& state) {
+  std::int64_t sum = 0;
+  state.tables.visit({}, false, [&sum](const entities::Tables::Entry& each) {
+    sum += std::stoll(each.value.json);
+    return true;
+  });
+  if (sum == Holdings(&state).paid) return {};
+  return fmt::format("the ledger adds up to {} in the state {}", sum, state.json);
+}
+
+/// One handler's view of a ledger, which has cents by account.
+class Ledger {
+ public:
+  Ledger(const entities::StoredState* state, Outcome& outcome)
+      : tables_(state ? state->tables : entities::Tables()), outcome_(outcome) {}
+
+  void add(std::int64_t account, std::int64_t cents) {
+    entities::TableChange entry{kName, entities::stored_key(account)};
+    tables_.visit(range_of(entry), false, [&cents](const entities::Tables::Entry& each) {
+      cents += std::stoll(each.value.json);
+      return true;
+    });
+    entry.value = std::to_string(cents);
+    change(entry);
+  }
+  /// Removes the last entry below this account, and returns its cents.
+  std::int64_t take_below(std::int64_t account) {
+    std::optional<entities::TableChange> removal;
+    std::int64_t cents = 0;
+    tables_.visit({.before = entities::entry_name(kName, entities::stored_key(account))}, true,
+                  [&](const entities::Tables::Entry& each) {
+                    removal = {kName, std::string(each.key)};
+                    cents = std::stoll(each.value.json);
+                    return false;
+                  });
+    if (removal) change(*removal);
+    return cents;
+  }
+  void clear() { change({kName}); }
+  std::size_t size() const { return tables_.count({}); }
+
+ private:
+  static constexpr const char* kName = "ledger";
+
+  void change(const entities::TableChange& made) {
+    tables_.apply(made, 0);
+    outcome_.table_changes.push_back(made);
+  }
+
+  entities::Tables tables_;
+  Outcome& outcome_;
 };
 
 class Bank final : public entities::Application {
@@ -60,13 +119,19 @@ class Bank final : public entities::Application {
 
   Outcome handle(const Event& event, const entities::StoredState* state,
                  entities::Environment& environment) override {
+    if (const std::string why = state ? ledger_objection(*state) : ""; !why.empty())
+      throw std::runtime_error(why);
     Holdings own(state);
     Outcome outcome{.text = "null"};
     if (event.entity.type == "Account")
       handle_account(event, own, environment, outcome);
     else
       handle_escrow(event, own, environment, outcome);
-    outcome.state = fmt::format(R"({{"cents":{},"clearing":{}}})", own.cents, own.clearing);
+    const bool has_ledger =
+        event.entity.type == "Account" && environment.level() >= entities::kTablesLevel;
+    if (has_ledger) keep_ledger(event, own, Ledger(state, outcome));
+    outcome.state = fmt::format(R"({{"cents":{},"clearing":{},"paid":{}{}}})", own.cents,
+                                own.clearing, own.paid, has_ledger ? R"(,"ledger":"<table>")" : "");
     return outcome;
   }
 
@@ -107,6 +172,20 @@ class Bank final : public entities::Application {
     const entities::Continuation audited{"audited", "[1]"};
     if (change <= 1) outcome.tasks = {{"audit", which, audited, audited}};
     if (change == 1 || change == 2) outcome.cancellations = {{"audit", which}};
+  }
+
+  /// `advise` and `remind` change the ledger, but not the plain state.
+  static void keep_ledger(const Event& event, Holdings& own, Ledger ledger) {
+    const Numbers arguments = numbers_in(event.arguments);
+    if (event.method == "transfer" || event.method == "deposit") {
+      ledger.add(arguments.at(0), arguments.at(1));
+      own.paid += arguments.at(1);
+    } else if (event.method == "advise") {
+      ledger.add(arguments.at(0) / 10, ledger.take_below(arguments.at(0) % 10));
+    } else if (event.method == "remind" && ledger.size() > 2) {
+      ledger.clear();
+      ledger.add(-1, own.paid);
+    }
   }
 
   void handle_account(const Event& event, Holdings& own, entities::Environment& environment,
@@ -198,10 +277,12 @@ class Conservation final : public agent::Promises,
     if (seen.kind != entities::Observation::Kind::Handled || event.cause == Event::Cause::Query ||
         seen.outcome.end != Outcome::End::Returned)
       return;
-    if (seen.outcome.deletes)
-      states_.erase(event.entity);
-    else
-      states_[event.entity] = {version, seen.outcome.state};
+    if (seen.outcome.deletes) return void(states_.erase(event.entity));
+    entities::StoredState& state = states_[event.entity];
+    check_ledger(state = state_after(state, seen.outcome, version));
+  }
+  void check_ledger(const entities::StoredState& state) {
+    if (const std::string why = ledger_objection(state); !why.empty()) broken(why);
   }
   /// None moves money, but the sends share their lanes with those that do.
   std::vector<std::string> droppable_methods() const override {
@@ -209,6 +290,7 @@ class Conservation final : public agent::Promises,
   }
   void restored(const std::map<entities::EntityId, entities::StoredState>& states) override {
     states_ = states;
+    for (const auto& [entity, state] : states_) check_ledger(state);
   }
 
   std::string liveness_names() const override { return "the money is conserved"; }

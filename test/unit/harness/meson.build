@@ -5,4 +5,5 @@ unit_app += files(
   'redis_history_test.cpp',
   'scripted_test.cpp',
   'service_run_test.cpp',
+  'table_model_test.cpp',
 )
