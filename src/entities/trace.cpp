@@ -68,6 +68,7 @@ class HandlerTrace {
   }
 
   void add_changes(std::string_view before) {
+    if (handled_.outcome.keeps_state) return;
     if (handled_.outcome.deletes) return add(Traced::Note, "deletes", "itself");
     add_changed_fields(events, name(entity_), before, handled_.outcome.state);
     const std::span changes(handled_.outcome.table_changes);
@@ -204,7 +205,7 @@ std::vector<AgentEvent> trace_step(const Schema& schema, const cluster::KeyedSte
                           .json;
     for (AgentEvent& each : trace_handler(schema, *seen, state->second, step.caller))
       events.emplace_back(std::move(each)).step = id;
-    if (seen->outcome.end == Outcome::End::Returned)
+    if (seen->outcome.end == Outcome::End::Returned && !seen->outcome.keeps_state)
       state->second = seen->outcome.deletes ? "" : seen->outcome.state;
   }
   return events;

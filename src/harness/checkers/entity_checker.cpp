@@ -131,7 +131,9 @@ void note_long_timers(ServiceRun& run, const entities::Schema& schema,
                       const entities::Observation& seen) {
   const entities::EntityId& entity = seen.message.event.entity;
   for (const entities::TimerChange& timer : seen.outcome.timers) {
-    if (!timer.delay || *timer.delay <= run.scenario.length) continue;
+    if (!timer.delay || *timer.delay <= run.scenario.length ||
+        timer.method == entities::kForgetMethod)
+      continue;
     const std::string text =
         fmt::format("a timer of {}.{} is too long to fire in a run; `ovid explore` fires it",
                     schema.shown(entity).type, schema.shown_method(entity.type, timer.method));

@@ -316,15 +316,16 @@ void EntityModel::end_task(const Observation& ended, const Step& step) {
   const EntityPartition::Task task = remove_task(entity, ended.message.sequence, step);
   const entities::Task& started = task.open.task;
   const bool is_reported = ended.kind == Observation::Kind::Ended;
-  const entities::TaskResult result = is_reported
-                                          ? std::get<entities::Finish>(step.request.value()).result
-                                          : entities::TaskResult{End::Refused, ended.outcome.text};
+  const entities::TaskResult result =
+      is_reported ? std::get<entities::Finish>(step.request.value()).result
+                  : entities::TaskResult{.end = End::Refused,
+                                         .text = ended.outcome.text,
+                                         .has_given_up = ended.kind == Observation::Kind::GaveUp};
   if (task.progress.is_orphan || !result.ends_task()) return;
   if (result.end == End::Refused && started.then && !started.otherwise)
-    violate(
-        "{} {}", task.text(),
-        entities::unhandled_refusal_text(is_reported ? find_task_(task.open.id)->gives_up
-                                                     : ended.kind == Observation::Kind::GaveUp));
+    violate("{} {}", task.text(),
+            entities::unhandled_refusal_text(is_reported ? find_task_(task.open.id)->gives_up
+                                                         : result.has_given_up));
   if (const auto event = event_after(entity, started, result))
     partition_of(entity).results[ended.message.sequence] = {
         {task.not_before, task.is_awaited, task.overtime},
@@ -376,8 +377,7 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, const 
                                                                  : missing;
   };
   for (const entities::Send& each : seen.outcome.sends) {
-    const entities::Message send{
-        {Cause::Send, each.to, each.method, each.arguments}, entity, sequence, 0, step.version};
+    const entities::Message send{each.event(entity), entity, sequence, 0, step.version};
     if (stored(entities::Message()).event != send.event)
       violate("{} has not committed with its step", send_text(send));
     queues_[{entity, each.to}].push_back({work, send});
@@ -397,6 +397,7 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, const 
 void EntityModel::apply(const Observation& seen, const Step& step, const Work& cause) {
   const entities::EntityId& entity = seen.message.event.entity;
   EntityPartition& partition = partition_of(entity);
+  if (seen.outcome.keeps_state) return;
   if (seen.outcome.deletes) {
     partition.states.erase(entity);
     partition.entries.remove(entity);
@@ -418,6 +419,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     const base::Duration delay = *timer.delay;
     partition.timers[event] = {delayed_work(cause, step, delay),
                                seen.now.value_or(base::Duration()) + delay};
+    partition.timers[event].is_awaited &= timer.method != entities::kForgetMethod;
   }
 }
 
@@ -537,7 +539,8 @@ void EntityModel::restore(const Images& images, base::Time now,
     const base::Time taken(time.unix_time - kSimulatedEpoch);
     const base::Duration reached = time_of(table, at, time.elapsed);
     for (auto& [event, timer] : partition.timers) {
-      timer.is_awaited = timer.deadline <= reached + kAwaitedDelayMax;
+      timer.is_awaited =
+          timer.deadline <= reached + kAwaitedDelayMax && event.method != entities::kForgetMethod;
       if (!timer.is_parked) timer.not_before = taken + (timer.deadline - reached);
     }
     for (const auto& [sequence, task] : partition.tasks) started_.at(task.open.id).ended.reset();

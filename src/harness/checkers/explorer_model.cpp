@@ -33,11 +33,17 @@ void add_items(const EntityPartition& partition, std::vector<StateItem>& items) 
                      .sequence = sequence});
   }
   for (const auto& [event, timer] : partition.timers)
-    items.push_back({ItemKind::Timer, event.entity, event.method, event.arguments});
+    if (event.method != entities::kForgetMethod)
+      items.push_back({ItemKind::Timer, event.entity, event.method, event.arguments});
 }
 
 bool is_in(const PartitionSet& partitions, const entities::EntityId& entity) {
   return partitions[entities::partition_of(entity.key)];
+}
+
+std::optional<entities::Continuation> continuation_of(const entities::Event& send) {
+  if (!send.reply_to) return std::nullopt;
+  return entities::Continuation{entities::kReplyMethod, send.reply_to->context};
 }
 
 /// Adds the sends from and to these partitions.
@@ -51,6 +57,7 @@ void add_sends(const EntityModel& model, const PartitionSet& partitions,
                        .name = each.message.event.method,
                        .json = each.message.event.arguments,
                        .sender = pair.first,
+                       .then = continuation_of(each.message.event),
                        .sequence = each.message.sequence});
   }
 }

@@ -76,6 +76,7 @@ class Forecaster final : private entities::Environment {
   }
 
   void add_timer(const Event& event, base::Duration delay) {
+    if (event.method == entities::kForgetMethod) return;
     others_.emplace(timers_[event] = passed_ + delay, event);
   }
 
@@ -142,7 +143,8 @@ class Forecaster final : private entities::Environment {
     const entities::Outcome outcome = outcome_of(event);
     if (outcome.end != entities::Outcome::End::Returned) return;
     for (const entities::Send& each : outcome.sends)
-      add_send({Event::Cause::Send, each.to, each.method, each.arguments}, is_followed);
+      add_send(each.event(event.entity), is_followed);
+    if (outcome.keeps_state) return;
     if (outcome.deletes) {
       states_.erase(event.entity);
       std::erase_if(timers_, [&](const auto& each) { return each.first.entity == event.entity; });

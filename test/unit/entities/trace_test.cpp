@@ -42,5 +42,9 @@ TEST(TraceOfTables, AStepShowsItsFirstChangesAndNoMarker) {
             "makes: 2 more changes to its tables\n");
 }
 
+TEST(TraceOfWorkflows, AStepThatKeepsItsStateChangesNoField) {
+  EXPECT_EQ(traced_effects({.keeps_state = true}, R"({"count":1})"), "");
+}
+
 }  // namespace
 }  // namespace ovid::entities

@@ -257,6 +257,36 @@ TEST_F(ApplicationRunTest, ALoopThatATimerEndsIsNoViolation) {
   EXPECT_EQ(violation(1), "");
 }
 
+TEST_F(ApplicationRunTest, ARefusedCallOfAWorkflowCreatesNoEntityAndItsRetentionIsNotAwaited) {
+  call_once();
+  code_->handler = [](const Event& event, int& count, Outcome& outcome) {
+    if (event.method == "start") outcome.sends = {{{"Counter", "b"}, "next", "[]", "[7]"}};
+    if (event.method == "next") outcome = {Outcome::End::Refused, "no"};
+    if (event.method != entities::kReplyMethod) return;
+    count += event.arguments == R"([{"refusal":"no"},7])" ? 1 : 100;
+    outcome.timers = {{entities::kForgetMethod, "[]", std::chrono::hours(24)}};
+  };
+  at_end_ = [](const CountersView& seen) { return seen.sum == 1; };
+  const sim::Verdict verdict = run(2);
+  EXPECT_EQ(verdict.violation, std::nullopt);
+  EXPECT_TRUE(verdict.coverage.warnings.empty());
+}
+
+TEST_F(ApplicationRunTest, AWorkflowLearnsThatItsTaskHasGivenUp) {
+  call_once();
+  code_->described.tasks.front().attempts = 1;
+  code_->body = [](const Attempt&, const std::string&) {
+    return entities::AttemptRun{{entities::TaskResult::End::Failed, "down"}};
+  };
+  code_->handler = [](const Event& event, int& count, Outcome& outcome) {
+    const entities::Continuation reply{entities::kReplyMethod, "[]"};
+    if (event.method == "start") outcome.tasks = {{"work", "[]", reply, reply}};
+    count += event.arguments.starts_with(R"([{"gave_up":)") ? 1 : 0;
+  };
+  at_end_ = [](const CountersView& seen) { return seen.sum == 1; };
+  EXPECT_EQ(violation(2), "");
+}
+
 TEST_F(ApplicationRunTest, TheDefaultWorkloadSometimesEndsBeforeItRepairsAFailure) {
   code_->handler = [](const Event&, int& count, Outcome&) { ++count; };
   at_end_ = [](const CountersView& seen) { return seen.calls > 2; };
