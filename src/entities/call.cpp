@@ -40,7 +40,7 @@ std::string percent_encoded(std::string_view text, std::string_view also = {}) {
   return encoded;
 }
 
-/// Writes each value as the parser reports it. A tree would round integers beyond 64 bits.
+/// Writes each value as the parser reports it. A tree would round numbers.
 class ArgumentWriter {
  public:
   using Json = nlohmann::json;
@@ -49,8 +49,9 @@ class ArgumentWriter {
   bool boolean(bool value) { return add(value ? "true" : "false"); }
   bool number_integer(std::int64_t value) { return add(std::to_string(value)); }
   bool number_unsigned(std::uint64_t value) { return add(std::to_string(value)); }
-  bool number_float(double value, const std::string& source) {
-    return add(source.find_first_of(".eE") == std::string::npos ? source : Json(value).dump());
+  bool number_float(double /*value*/, std::string source) {
+    std::ranges::replace(source, ',', '.');  // The parser has put in the locale's decimal point.
+    return add(source);
   }
   bool string(const std::string& value) { return add(Json(value).dump()); }
   bool binary(const Json::binary_t& /*value*/) { return fail("are not JSON"); }

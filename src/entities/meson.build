@@ -13,6 +13,7 @@ entities_files = files(
   'images.cpp',
   'inspection.cpp',
   'json_errors.cpp',
+  'json_numbers.cpp',
   'json_parts.cpp',
   'kind.cpp',
   'lanes.cpp',

@@ -9,6 +9,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
+#include "entities/json_numbers.hpp"
 #include "entities/shard_step.hpp"
 
 namespace ovid::entities {
@@ -135,7 +136,10 @@ KeyedCall::KeyedCall(ShardStep& step, const Event& event, std::string_view idemp
   if (idempotency_key.empty()) return;
   key_ = prefix_of(Space::Reply, event.entity).append(idempotency_key);
   compact_key_ = compact_reply_key(key_);
-  request_ = base::text_hash(event.arguments, base::text_hash(event.method));
+  const std::uint64_t method = base::text_hash(event.method);
+  request_ = base::text_hash(event.arguments, method);
+  const std::string canonical = with_canonical_numbers(event.arguments);
+  canonical_request_ = canonical == event.arguments ? request_ : base::text_hash(canonical, method);
 }
 
 std::optional<RecordedReply> KeyedCall::find() const {
@@ -150,7 +154,8 @@ std::optional<Reply> KeyedCall::earlier_reply() const {
   auto recorded = find();
   if (!recorded) return std::nullopt;
   step_.effects.count_state("recorded reply repeated");
-  if (recorded->request == request_) return Reply{recorded->status, std::move(recorded->text)};
+  if (recorded->request == request_ || recorded->request == canonical_request_)
+    return Reply{recorded->status, std::move(recorded->text)};
   return Reply{Status::Conflict, "the idempotency key was used with another method or arguments"};
 }
 
@@ -160,7 +165,8 @@ bool KeyedCall::has_room() const {
 
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
-  RecordedReply recorded{request_, reply.status, reply.text};
+  const bool is_canonical = step_.access.level() >= kExactNumbersLevel;
+  RecordedReply recorded{is_canonical ? canonical_request_ : request_, reply.status, reply.text};
   if (step_.access.level() < kCompactReplyLevel) return record_indexed(recorded);
   step_.records.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
 }

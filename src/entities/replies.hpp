@@ -43,6 +43,7 @@ class KeyedCall {
   std::string key_;          // in Space::Reply
   std::string compact_key_;  // in Space::CompactReply
   std::uint64_t request_ = 0;
+  std::uint64_t canonical_request_ = 0;  // the same, after with_canonical_numbers()
 };
 
 /// Does a bounded part of the expiry that is due, at most once in a step of the host's timer.

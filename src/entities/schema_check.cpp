@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <compare>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
+#include "entities/json_numbers.hpp"
 #include "entities/json_parts.hpp"
 
 namespace ovid::entities {
@@ -71,9 +73,10 @@ class SchemaCheck {
     if (type == "array") return array_mismatch(json_parts(value));
     if (type == "object") return object_mismatch(json_parts(value));
     if (type != "integer" && type != "number") return {};
-    if (const Json& least = keyword("minimum"); least.is_number() && number(value) < number(least))
+    if (const Json& least = keyword("minimum");
+        least.is_number() && std::is_lt(order(value, least)))
       return fmt::format("expected at least {}, not {}", least.dump(), base::shown(value));
-    if (const Json& most = keyword("maximum"); most.is_number() && number(value) > number(most))
+    if (const Json& most = keyword("maximum"); most.is_number() && std::is_gt(order(value, most)))
       return fmt::format("expected at most {}, not {}", most.dump(), base::shown(value));
     return {};
   }
@@ -85,8 +88,11 @@ class SchemaCheck {
     return found == object.end() ? kAbsent : *found;
   }
   const Json& keyword(std::string_view name) const { return member(schema_, name); }
-  static long double number(std::string_view value) { return number(Json::parse(value)); }
-  static long double number(const Json& value) { return value.get<long double>(); }
+  /// Any number of the schema but an integer has been rounded, so the value is rounded for it too.
+  static std::partial_ordering order(std::string_view value, const Json& number) {
+    if (number.is_number_integer()) return compare_numbers(value, number.dump());
+    return Json::parse(value).get<double>() <=> number.get<double>();
+  }
 
   bool has_type_of(std::string_view value) const {
     const Json& allowed = keyword("type");
@@ -100,7 +106,11 @@ class SchemaCheck {
 
   bool is_listed(std::string_view value) const {
     const Json& all = keyword("enum");
-    return !all.is_array() || std::count(all.begin(), all.end(), Json::parse(value)) > 0;
+    if (!all.is_array()) return true;
+    const Json parsed = Json::parse(value);
+    return std::any_of(all.begin(), all.end(), [&](const Json& each) {
+      return each == parsed && (!each.is_number() || std::is_eq(order(value, each)));
+    });
   }
 
   std::string described(const std::string& type) const {

@@ -8,6 +8,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "entities/json_errors.hpp"
+#include "entities/json_numbers.hpp"
 #include "gateways/http/query_string.hpp"
 #include "gateways/protocol/stream_session.hpp"
 #include "ovid/agent/effects.hpp"
@@ -159,7 +160,8 @@ std::optional<Response> rejection_unless_read(const Request& request) {
   return wrong_method("GET, HEAD", "this path only reads; use GET");
 }
 
-std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code) {
+std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code,
+                                                 agent::Level level) {
   const entities::Schema& schema = *code.schema;
   const std::string_view path = Target(request).path;
   if (!is_call_path(path))
@@ -193,6 +195,8 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   if (!call.arguments.starts_with('{'))
     return response_for(kBadRequest,
                         "the body is an array; expected a JSON object, with the arguments by name");
+  if (!call.idempotency_key.empty() && level < entities::kExactNumbersLevel)
+    call.arguments = entities::with_canonical_numbers(call.arguments);
   // The leader may run other code than this box, in which the method changes the entity.
   call.is_query = invocation.is_query;
   invocation.text = text_of(call);

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/agent/level.hpp"
 #include "gateways/http/parser.hpp"
 
 namespace ovid::gateways::http {
@@ -60,6 +61,7 @@ struct Invocation {
   std::string advice{};  ///< continues the application's reason, if that rejects the arguments
 };
 /// Returns the call that a complete request stands for, or the response that rejects it.
-std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code);
+std::variant<Invocation, Response> invocation_of(const Request& request, const Code& code,
+                                                 agent::Level level);
 
 }  // namespace ovid::gateways::http

@@ -68,7 +68,7 @@ std::variant<Invocation, Response> Server::route(const Request& request) const {
     return Response{.body = openapi_document(*code.schema, settings_.agent, code.version,
                                              !settings_.access.tokens.empty(),
                                              settings_.not_yet_status())};
-  return invocation_of(request, code);
+  return invocation_of(request, code, calls_.level());
 }
 
 entities::MeteredCall Server::begin_call(std::string_view text) const {

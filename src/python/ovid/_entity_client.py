@@ -2,7 +2,9 @@
 import dataclasses
 import json
 import time
+import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from decimal import Decimal
 from typing import Any, Concatenate, ParamSpec, TypeVar
 from urllib.parse import quote
 
@@ -12,7 +14,7 @@ from ._codec import Payload
 from ._entity import E, NotYet
 from ._entity_step import check_key, handler_of
 from ._native import Access
-from ._json_form import MISMATCHES, from_json
+from ._json_form import MISMATCHES
 from ._signature import InvalidCall, MissingArgument
 from ._task import Refused
 
@@ -21,6 +23,7 @@ R = TypeVar("R")
 _IDEMPOTENCY_KEY_BYTES_MAX = 255
 _POLL_SECONDS_MIN, _POLL_SECONDS_MAX = 0.005, 0.2
 _OPTIONS = frozenset({"idempotency_key", "wait", "timeout"})
+_NUMBER_MARK = uuid.uuid4().hex  # No string of a caller has it.
 
 
 class HandlerFailed(CallError):
@@ -32,14 +35,32 @@ _ERRORS: dict[str, type[Exception]] = {
     "conflict": InvalidCall, "unavailable": NotExecuted, "failed": HandlerFailed}
 
 
+def _exact_json(arguments: Mapping[str, Any]) -> str:
+    """A Decimal becomes a number with its digits, which `json` can write only as a string."""
+    def marked(value: object) -> str:
+        if not isinstance(value, Decimal):
+            raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+        if not value.is_finite():
+            raise ValueError(f"{value} is not a finite number, which JSON requires")
+        return f"{_NUMBER_MARK}{value}{_NUMBER_MARK}"
+
+    # A retry must repeat the bytes, whichever client sends it.
+    text = json.dumps(arguments, separators=(",", ":"), sort_keys=True, ensure_ascii=False,
+                      allow_nan=False, default=marked)
+    return text.replace(f'"{_NUMBER_MARK}', "").replace(f'{_NUMBER_MARK}"', "")
+
+
+def _unrounded(number: str) -> float | Decimal:
+    rounded, exact = float(number), Decimal(number)
+    return rounded if Decimal(repr(rounded)) == exact else exact
+
+
 def request_by_name(type_name: str, key: str, method: str, arguments: Mapping[str, Any],
                     idempotency_key: str | None = None) -> str:
     """Returns the text of a call. `arguments` is parsed JSON. Raises InvalidCall."""
     try:
         target = "/".join(quote(each, safe="") for each in (type_name, check_key(key), method))
-        # A retry must repeat the bytes, whichever client sends it.
-        text = json.dumps(arguments, separators=(",", ":"), sort_keys=True, ensure_ascii=False,
-                          allow_nan=False)
+        text = _exact_json(arguments)
         text.encode()
     except MISMATCHES as error:
         raise InvalidCall(f"cannot call {type_name}.{method}: {error}") from None
@@ -138,10 +159,11 @@ class ApplicationClient:
     def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:
         """Like `call`, without the application's code: the arguments and result are parsed JSON.
 
-        For example: ``shop.call_by_name("Stock", "tea", "add", count=5)``.
+        For example: ``shop.call_by_name("Stock", "tea", "add", count=5)``. A `Decimal` is sent as
+        a number with its digits, and a number of the result that a float would round is one too.
         """
-        return from_json(self._execute(
-            request_by_name(entity_type, key, method, arguments, self._idempotency_key)))
+        request = request_by_name(entity_type, key, method, arguments, self._idempotency_key)
+        return json.loads(self._execute(request), parse_float=_unrounded)
 
     def _execute(self, request: str) -> str:
         deadline, pause = time.monotonic() + self._wait, _POLL_SECONDS_MIN

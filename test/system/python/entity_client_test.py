@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import time
+from decimal import Decimal
 
 import ovid
 import pytest
@@ -88,6 +89,21 @@ def test_a_client_calls_public_methods(service, tally):
             it.call(Tally.sleep, "b", 2.5)
     wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
     service.await_log("count * count // count", box="tally1")  # the traceback
+
+
+def test_numbers_keep_their_digits_in_a_call_by_name():
+    requests = []
+
+    def call(request, timeout):
+        requests.append(request)
+        return ovid.Payload(b"ok [1234.000000000000000001,0.10,1e-999]")
+
+    client = ovid.ApplicationClient(call)
+    result = client.call_by_name("T", "k", "m", b=[Decimal("1.50"), 0.1], a=Decimal("-1E+30"))
+    assert requests == ['T/k/m {"a":-1E+30,"b":[1.50,0.1]}']
+    assert result == [Decimal("1234.000000000000000001"), 0.1, Decimal("1e-999")]
+    with pytest.raises(ovid.InvalidCall, match="NaN is not a finite number"):
+        client.call_by_name("T", "k", "m", a=Decimal("NaN"))
 
 
 def test_a_wait_ends_with_a_read_that_begins_when_its_time_is_up():

@@ -288,5 +288,27 @@ TEST(EntityReplies, ARestoreKeepsTheRemainingLifetimeOfAKeyAtEveryLevel) {
   }
 }
 
+TEST(EntityReplyNumbers, ARetryMaySpellItsNumbersDifferentlyButNotChangeThem) {
+  for (const agent::Level level : {agent::Level{4}, agent::Level{5}}) {
+    TestShard shard;
+    shard.log_level = level;
+    const auto call = [&](const std::string& key, const std::string& arguments) {
+      return shard.request("Box/a/act?idempotency_key=" + key + " " + arguments).substr(0, 2);
+    };
+    // A gateway of 0.5.0 has sent these arguments for those of the retry.
+    EXPECT_EQ(call("old", R"([1.5,100.0,-0.001,"\"1.50"])"), "ok");
+    shard.log_level = 5;
+    EXPECT_EQ(call("old", R"([1.50,1e2,-1E-3,"\"1.50"])"), "ok");
+    EXPECT_EQ(call("old", R"([1.5,100.0,-0.001,"\"1.5"])"), "co");
+    EXPECT_EQ(call("old", R"([1.500000000000000000001,100.0,-0.001,"\"1.50"])"), "co");
+    shard.log_level = level;
+    EXPECT_EQ(call("new", "[2.50]"), "ok");
+    shard.log_level = 5;
+    EXPECT_EQ(call("new", "[2.50]"), "ok");
+    EXPECT_EQ(call("new", "[2.5]"), level == 5 ? "ok" : "co");
+    EXPECT_EQ(shard.state("a"), R"(act[1.5,100.0,-0.001,"\"1.50"];act[2.50];)");
+  }
+}
+
 }  // namespace
 }  // namespace ovid::entities

@@ -22,6 +22,8 @@ TEST(EntitySignature, ArgumentsBecomeAnArrayInTheOrderOfTheParameters) {
   EXPECT_EQ(bound_to(both, R"({"a": "\",]", "z": 123456789012345678901234567890})"),
             R"([123456789012345678901234567890,"\",]"])");
   EXPECT_EQ(bound_to(both, "[0.5]"), R"([0.5,{"k":["},:"]}])");
+  EXPECT_EQ(bound_to(both, "[1234.000000000000000001, {\"k\": [1.50, 1E+2]}]"),
+            R"([1234.000000000000000001,{"k":[1.50,1E+2]}])");
   EXPECT_EQ(bound_to("", "{}"), "[]");
   EXPECT_EQ(bound_to("", "[]"), "[]");
   EXPECT_EQ(bound_to(both, "[1,2,3]"), "T.m(z, a): too many arguments (3)");
@@ -41,6 +43,17 @@ TEST(EntitySignature, AMismatchIsNamedWithItsPlace) {
       {R"({"type":"integer"})", "-1", "1.0", "expected integer, not 1.0"},
       {R"({"type":["boolean","null"]})", "null", "0", "expected boolean or null, not 0"},
       {R"({"enum":["a",1]})", "1", R"("b")", R"(expected "a" or 1, not "b")"},
+      {R"({"type":"integer"})", "1", "1.00000000000000000001",
+       "expected integer, not 1.00000000000000000001"},
+      {R"({"enum":[1]})", "10e-1", "1.00000000000000000001",
+       "expected 1, not 1.00000000000000000001"},
+      {R"({"enum":[0.1]})", "0.10000000000000001", "0.2", "expected 0.1, not 0.2"},
+      {R"({"minimum":0})", "-0.0", "-1e-999", "expected at least 0, not -1e-999"},
+      {R"({"minimum":-9223372036854775808})", "-9223372036854775808", "-9223372036854775809",
+       "expected at least -9223372036854775808, not -9223372036854775809"},
+      {R"({"maximum":255})", "0.02550E+4", "255.00000000000000001",
+       "expected at most 255, not 255.00000000000000001"},
+      {R"({"maximum":0.3})", "0.30", "0.31", "expected at most 0.3, not 0.31"},
       {R"({"minimum":0})", "0", "-1", "expected at least 0, not -1"},
       {R"({"maximum":255})", "255", "256", "expected at most 255, not 256"},
       {R"({"items":{"type":"null"}})", "[]", "[null,1]", "item 1: expected null, not 1"},

@@ -26,6 +26,7 @@ class HeldCalls final : public cluster::Calls {
     return {++last_};
   }
   void disconnect(base::ClientId client) override { clients_.erase(client); }
+  agent::Level level() const override { return reached; }
 
   /// Of the oldest open call.
   void complete(cluster::Result result) {
@@ -34,6 +35,7 @@ class HeldCalls final : public cluster::Calls {
     if (client != clients_.end()) client->second(std::move(result));
   }
 
+  agent::Level reached = agent::kFirstLevel;
   OnNotice notify;
   std::deque<std::pair<base::ClientId, std::string>> open;
 

@@ -95,6 +95,24 @@ class HttpSession : public testing::Test, public HttpClient {
   }
 };
 
+TEST_F(HttpSession, NumbersKeepTheirDigitsUnlessAnOldLeaderMayCompareARetry) {
+  const std::string body = R"({"a":[1.50,1e2,1234.000000000000000001]})";
+  const auto call_for = [this](const std::string& request) {
+    send(request);
+    const std::string text = called();
+    reply("ok 1");
+    return text.substr(text.find(' ') + 1);
+  };
+  calls.reached = 4;
+  EXPECT_EQ(call_for(http_post(body)), body);
+  EXPECT_EQ(call_for(http_get("/Order/17/result?n=1.00000000000000000010")),
+            R"({"n":1.00000000000000000010})");
+  EXPECT_EQ(call_for(http_post(body, "Idempotency-Key: k\r\n")),
+            R"({"a":[1.5,100.0,1234.000000000000000001]})");
+  calls.reached = 5;
+  EXPECT_EQ(call_for(http_post(body, "Idempotency-Key: k\r\n")), body);
+}
+
 TEST_F(HttpSession, APostBecomesACallWithNormalizedArguments) {
   send(http_post(R"({ "b": [1.50, "\u00e9"], "a": 123456789012345678901234567890 })",
                  "Idempotency-Key: \"k 1\"\r\nContent-Type: Application/JSON; charset=utf-8\r\n"));

@@ -1,0 +1,25 @@
+#pragma once
+
+// Compares the numbers of JSON by their digits, because a double would round them.
+
+#include <compare>
+#include <string>
+#include <string_view>
+
+#include "core/agent/level.hpp"
+
+namespace ovid::entities {
+
+/// Below this level, a shard's leader may be of 0.5.0, and compare a retry with its idempotency key
+/// byte by byte. So shards record the arguments of such calls as they are, and gateways send them
+/// with canonical numbers.
+inline constexpr agent::Level kExactNumbersLevel = 5;
+
+/// Both texts must be numbers of JSON.
+std::strong_ordering compare_numbers(std::string_view left, std::string_view right);
+
+/// Rewrites each number with a fraction or an exponent as a gateway of 0.5.0 did, unless that would
+/// change its value: 1.50 becomes 1.5, and 1e2 becomes 100.0. It accepts any bytes.
+std::string with_canonical_numbers(std::string_view json);
+
+}  // namespace ovid::entities
