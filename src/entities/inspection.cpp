@@ -114,6 +114,23 @@ bool has_records_of(const table::Table& table, const std::string& type) {
   return false;
 }
 
+EntryPage entries_of(const Tables& tables, const EntrySelection& selection) {
+  Tables::Range range = Tables::Range::of_prefix(entry_name(selection.table, {}));
+  EntryPage page{.count = tables.count(range)};
+  range.from = entry_name(selection.table, selection.from);
+  if (!selection.before.empty()) range.before = entry_name(selection.table, selection.before);
+  std::size_t bytes = 0;
+  tables.visit(range, selection.reverse, [&](const Tables::Entry& each) {
+    if (page.entries.size() == selection.limit) return false;
+    bytes += each.key.size() + each.value.json.size();
+    page.is_cut = !page.entries.empty() &&
+                  (bytes > kPageBytes || std::ssize(page.entries) == kRecordsPerPage);
+    if (!page.is_cut) page.entries.emplace_back(each.key, each.value);
+    return !page.is_cut;
+  });
+  return page;
+}
+
 class Visitor {
  public:
   Visitor(ShardStep& step, const Visit& visit)
@@ -126,10 +143,13 @@ class Visitor {
     const std::size_t end = has_one_partition ? visit_.partition + std::size_t{1} : kPartitions;
     for (std::size_t at = visit_.partition; at < end && !page_.partition; ++at) {
       const auto partition = static_cast<Partition>(at);
-      if (step_.serves(partition))
-        scan(partition, at == visit_.partition ? visit_.from : std::string());
-      else
+      if (!step_.serves(partition))
         page_.partition = partition;
+      else if (visit_.entries && !visit_.key.empty())
+        page_.table =
+            entries_of(tables_of(step_.records.table(), {type_, visit_.key}), *visit_.entries);
+      else
+        scan(partition, at == visit_.partition ? visit_.from : std::string());
     }
     if (visit_.subject == Subject::Parked && visit_.action != Action::List && !page_.items.empty())
       step_.review_parked();

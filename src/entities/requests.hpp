@@ -8,11 +8,13 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "cluster/layout/codec.hpp"
 #include "entities/records.hpp"
+#include "entities/tables.hpp"
 
 namespace ovid::entities {
 
@@ -60,6 +62,19 @@ struct Freeze {
   static auto fields(auto& self) { return std::tie(self.partition, self.duration); }
 };
 
+/// Selects entries of one table. Its keys are stored ones (tables.hpp).
+struct EntrySelection {
+  std::string table{};
+  std::string from{};
+  std::string before{};  ///< empty: up to the end
+  bool reverse = false;
+  std::uint64_t limit = 0;
+
+  static auto fields(auto& self) {
+    return std::tie(self.table, self.from, self.before, self.reverse, self.limit);
+  }
+};
+
 /// Visits records from a cursor on, as far as one shard and one step reach. The reply is a Page.
 struct Visit {
   static constexpr std::string_view kName = "visit";
@@ -79,12 +94,16 @@ struct Visit {
   std::string method{};
   bool only_parked = false;  ///< Selects tasks. A box of 0.5.0 ignores it, and has no parked ones.
   std::string reason{};      ///< of a refusal
+  /// Asks for entries of the entity instead of items. A box of 0.5.0 ignores it, and has no tables.
+  std::optional<EntrySelection> entries{};
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
                     self.sequence);
   }
-  static auto added(auto& self) { return std::tie(self.method, self.only_parked, self.reason); }
+  static auto added(auto& self) {
+    return std::tie(self.method, self.only_parked, self.reason, self.entries);
+  }
 };
 
 /// A record as operators see it, with the current names of types, methods and tasks.
@@ -122,12 +141,23 @@ inline bool has_method(const Item& item, std::string_view method) {
   return method.empty() || method == item.method || method == type + '.' + item.method;
 }
 
+/// The first entries of a selection, as many as one step and one reply allow.
+struct EntryPage {
+  std::uint64_t count = 0;                                     ///< of the whole table
+  std::vector<std::pair<std::string, StoredEntry>> entries{};  ///< by their stored keys
+  bool is_cut = false;  ///< The selection has more of them, within its limit.
+
+  static auto fields(auto& self) { return std::tie(self.count, self.entries, self.is_cut); }
+};
+
 struct Page {
   std::vector<Item> items{};
   std::optional<Partition> partition{};  ///< with `from`, the next cursor; nullopt at the end
   std::string from{};
+  std::optional<EntryPage> table{};  ///< answers Visit::entries
 
   static auto fields(auto& self) { return std::tie(self.items, self.partition, self.from); }
+  static auto added(auto& self) { return std::tie(self.table); }
 };
 
 using Request = std::variant<Deliver, Acknowledge, Finish, Freeze, Visit>;

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "entities/images.hpp"
+#include "entities/table_messages.hpp"
 #include "entities/tombstones.hpp"
 
 namespace ovid::entities {
@@ -120,6 +121,32 @@ TEST_F(EntityDrops, LoseNoSendOfABackupAndAreRenumberedByASalvage) {
   shard.stored = table::Table(images[0].values);
   for (const std::uint64_t sequence : {1U, 3U, 4U}) EXPECT_EQ(offer(record(sequence)), "ok 1");
   EXPECT_EQ(shard.state("b"), "take[1];give[2];");
+}
+
+TEST(EntityEntries, AreReadInPagesOfBoundedSize) {
+  TestShard shard;
+  shard.application->on_act([](Outcome& outcome) {
+    for (int key = 0; key < 5000; ++key)
+      outcome.table_changes.push_back({"small", stored_key(key), "1"});
+    for (int key = 0; key < 2; ++key)
+      outcome.table_changes.push_back({"large", stored_key(key), std::string(300'000, '1')});
+  });
+  ASSERT_EQ(shard.request("Box/a/act"), "ok null");
+  const auto read = [&](const EntrySelection& selection) {
+    const Visit visit{
+        .partition = partition_of("a"), .type = "Box", .key = "a", .entries = selection};
+    return cluster::decode_stored<Page>(shard.request(visit).substr(3)).table.value();
+  };
+  const EntryPage many = read({.table = "small", .limit = 5000});
+  EXPECT_EQ(std::tuple(many.count, many.entries.size(), many.is_cut),
+            std::tuple(5000U, 4096U, true));
+  const EntryPage large = read({.table = "large", .limit = 2});
+  EXPECT_EQ(std::tuple(large.count, large.entries.size(), large.is_cut), std::tuple(2U, 1U, true));
+  const EntryPage last = read({"small", stored_key(7), stored_key(9), true, 10});
+  ASSERT_EQ(last.entries.size(), 2U);
+  EXPECT_EQ(key_in(last.entries.front().first), 8);
+  EXPECT_FALSE(last.is_cut);
+  EXPECT_EQ(read({.table = "smal", .limit = 1}).count, 0U);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "app/commands/operate/delivery_pause.hpp"
 #include "app/commands/operate/entity_items.hpp"
 #include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/operate/entity_tables.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
@@ -163,7 +164,9 @@ class EntitiesCommand {
     // The state stays a string, because parsing it would round large integers.
     if (shows_entity)
       for (const Item& stored : items(Visit::Subject::Entities))
-        json.update({{"state", stored.json}, {"version", stored.version}});
+        json.update({{"state", stored.json},
+                     {"version", stored.version},
+                     {"tables", tables_in(stored.json).lines}});
     for (const ItemList& list : kItemLists)
       if (shows_entity || list.subject == listed)
         for (const Item& item : items(list.subject))
@@ -293,12 +296,37 @@ class EntitiesCommand {
     return end_items();
   }
 
+  ShownTables tables_in(const std::string& state) {
+    return show_tables(options_, state, [this](const entities::EntrySelection& selection) {
+      Visit request = filter_;
+      request.entries = selection;
+      std::optional<entities::EntryPage> found;
+      const auto error = walk(request, [&found](entities::Page& page) {
+        found = std::move(page.table);
+        return true;
+      });
+      if (error) throw base::CannotStart(error->text);
+      return found;
+    });
+  }
+
   int show() {
     const std::vector<Item> stored = items(Visit::Subject::Entities);
     const std::string state = stored.empty() ? "null" : stored[0].json;
+    const std::string absence = base::shown(options_.subject) + " does not exist";
+    const bool shows_all = options_.table.empty();
+    if (stored.empty() && !shows_all) throw base::CannotStart(absence);
+    const ShownTables tables = tables_in(state);
     ItemJson json = entity_json({filter_.type, filter_.key});
+    // The state and the entries are not parsed, which would round their numbers.
+    const std::string entries = "\"tables\":" + tables.json + ",";
+    if (!shows_all) {
+      print_result(options_.json ? dumped_items(json).insert(1, entries) + "\n" : tables.lines);
+      return 0;
+    }
     json["version"] = stored.empty() ? ItemJson() : ItemJson(stored[0].version);
     std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
+    text += tables.lines;
     for (const auto& [subject, list, label] : kItemLists) {
       json[list] = ItemJson::array();
       for (const Item& item : items(subject)) {
@@ -307,10 +335,13 @@ class EntitiesCommand {
           text += fmt::format("{}: {}\n", label, item_line(subject, item));
       }
     }
-    if (text.empty()) throw base::CannotStart(base::shown(options_.subject) + " does not exist");
-    // The state is not parsed, which would round large integers.
-    if (options_.json) text = dumped_items(json).insert(1, "\"state\":" + state + ",") + "\n";
+    if (text.empty()) throw base::CannotStart(absence);
+    if (options_.json)
+      text = dumped_items(json).insert(1, "\"state\":" + state + "," + entries) + "\n";
     print_result(text);
+    if (state.size() > entities::kLargeStateBytes)
+      print_error(fmt::format("warning: {} {}\n", base::shown(options_.subject),
+                              entities::large_state_warning(state.size())));
     return 0;
   }
 
@@ -524,6 +555,10 @@ std::string entities_usage_error(const OperatorOptions& options) {
     return "name an id, TYPE/KEY or TYPE, or else pass --all";
   if (!changes && options.all) return "--all applies only to retry, refuse and drop";
   if (options.action == EntitiesAction::Show && filter.key.empty()) return "show needs TYPE/KEY";
+  if (options.action != EntitiesAction::Show &&
+      (!options.table.empty() || !options.start.empty() || options.limit || options.reverse))
+    return "--table, --start, --limit and --reverse apply only to show";
+  if (!options.start.empty() && options.table.empty()) return "--start needs --table";
   if (options.action == EntitiesAction::Keys && filter.sequence != 0) return "keys takes a TYPE";
   return {};
 }

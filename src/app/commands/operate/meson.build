@@ -9,6 +9,7 @@ app_commands_operate_files = files(
   'entity_items.cpp',
   'entity_list.cpp',
   'entity_pages.cpp',
+  'entity_tables.cpp',
   'file_differences.cpp',
   'fatal_call.cpp',
   'method_report.cpp',

@@ -10,6 +10,7 @@
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
 #include "app/commands/operate/entities_command.hpp"
+#include "app/commands/operate/entity_tables.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/resume_command.hpp"
 #include "app/commands/operate/rollout_status.hpp"
@@ -97,6 +98,17 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
   add_text(command, "--method", "NAME", options.method,
            "only the sends or timers of this METHOD or TYPE.METHOD");
+  add_text(command, "--table", "NAME", options.table, "show only this table of the entity");
+  add_text(command, "--start", "KEY", options.start,
+           "with --table: begin at this key, which is JSON or plain text");
+  add(
+      command, "--limit", fmt::format("0..{}", kShownEntriesMax),
+      [&options](const std::string& called, const std::vector<std::string>& texts) {
+        take_integer(options.limit.emplace(), 0, kShownEntriesMax)(called, texts);
+      },
+      "the most entries to show of a table")
+      .shown_default(fmt::format("{}; with --table, {}", kFirstEntries, kEntriesPerPage));
+  add_flag(command, "--reverse", options.reverse, "show tables in descending order");
   add_flag(command, "--json", options.json, "print JSON");
   add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
 }

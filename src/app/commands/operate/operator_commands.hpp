@@ -3,6 +3,7 @@
 // The command lines of the commands that operate a running service.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <variant>
@@ -54,6 +55,10 @@ struct OperatorOptions {
   bool all = false;
   bool sends = false;
   bool timers = false;
+  std::string table{};
+  std::string start{};
+  std::optional<int> limit{};
+  bool reverse = false;
   // status
   bool json = false;
   double wait_seconds = 0;

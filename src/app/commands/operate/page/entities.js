@@ -98,7 +98,8 @@ async function lookUp(action, subject = "") {
     const lists = Object.keys(ITEM_LISTS).map((name) => itemList(name, reply)).filter(Boolean);
     const nothing = {show: `${subject} does not exist.`, parked: "Nothing is parked.", tasks: "No task is open."};
     present(html("p", {class: "muted"}, `Read from ${agent} at ${new Date().toLocaleTimeString()}`),
-      "state" in reply ? [html("h3", {}, `${subject}, written by v${reply.version}`), html("pre", {}, indented(reply.state))]
+      "state" in reply ? [html("h3", {}, `${subject}, written by v${reply.version}`), html("pre", {}, indented(reply.state)),
+        reply.tables !== "" && html("pre", {}, reply.tables)]
         : lists.length === 0 && html("p", {}, nothing[action]),
       lists);
     // The list of entities may have pushed the result out of the window.
