@@ -9,8 +9,8 @@ if python_package.length() > 0
       'entity_api', 'entity_client', 'entity_sim', 'environment', 'failing_methods',
       'examples', 'go', 'handover', 'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
-      'outside', 'pydantic', 'status_page', 'values',
-      'stepper', 'tables', 'task_worker', 'time', 'trace', 'tutorial',
+      'outside', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables', 'task_worker',
+      'time', 'trace', 'tutorial', 'values',
       'transfers', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     suite = 'system'
