@@ -46,6 +46,29 @@ class Counter(ovid.Entity):
         return self.count
 )py";
 
+/// This follows kPythonCounter only in `tables`, because `http` may run a build without tables.
+constexpr std::string_view kPythonBoard = R"py(
+
+class Board(ovid.Entity):
+    scores: ovid.Table[int, int]
+
+    @ovid.public
+    def fill(self, start: int, count: int) -> int:
+        for player in range(start, start + count):
+            self.scores[player] = 0
+        return len(self.scores)
+
+    @ovid.public
+    def put(self, player: int, score: int) -> int:
+        self.scores[player] = score
+        return score
+
+    @ovid.public
+    def add(self, player: int, score: int) -> int:
+        self.scores[player] += score
+        return self.scores[player]
+)py";
+
 /// Numbers the jobs of several runs consecutively, from 0.
 class HttpLoad {
  public:
@@ -69,10 +92,10 @@ class HttpLoad {
     return times.summary();
   }
 
-  void run_until_job(std::int64_t end) {
+  void run_until_job(std::int64_t end, int clients = kHttpClients) {
     const HttpJobs next = [&] { return jobs_ < end ? job_(jobs_++) : std::vector<HttpCall>(); };
     CommitTimes ignored(Clock::now());
-    run_http_jobs(ports_, kHttpClients, next, ignored);
+    run_http_jobs(ports_, clients, next, ignored);
   }
 
  private:
@@ -257,11 +280,101 @@ Row better_restate_row(const Row& one, const Row& other) {
   return better;
 }
 
+/// If the program cannot run Python behind HTTP, it skips the figure and returns false.
+bool serves_python(const Choice& choice, const char* figure, Table& table) {
+  if (has_feature(choice, "http") && has_feature(choice, "python")) return true;
+  table.skip(figure, "it needs the features http and python; see `ovid features`");
+  return false;
+}
+
+/// One kind of write, which a single client repeats.
+struct RepeatedWrite {
+  RepeatedWrite(const ServiceGrid& grid, const std::string& of, HttpLoad::Job job)
+      : load(grid.ports(), std::move(job)),
+        latency{"write, 1 conn., median", of, 3, 0, "ms", {}},
+        bytes{"write, log", of, 3, 0, "bytes/call", {}} {}
+
+  void run_round(const Choice& choice, const ServiceGrid& grid) {
+    constexpr int kBatches = 9;
+    constexpr int kCallsPerBatch = 20;
+    // The median leaves out a batch during which the box has replaced its log with a snapshot.
+    std::vector<double> growth;
+    for (int batch = 0; batch < kBatches; ++batch) {
+      const auto before = static_cast<double>(grid.stored_bytes(0));
+      load.run_until_job(load.jobs() + kCallsPerBatch, 1);
+      growth.push_back((static_cast<double>(grid.stored_bytes(0)) - before) / kCallsPerBatch);
+    }
+    bytes.samples.push_back(median(growth));
+    latency.samples.push_back(load.run_one_client(choice.seconds).median_us / 1e3);
+  }
+
+  HttpLoad load;
+  Row latency;
+  Row bytes;
+};
+
+/// Fills a new board, and adds the two kinds of write to it. Each reply must have the right score.
+void add_board(const ServiceGrid& grid, const std::string& name, std::int64_t entries,
+               std::vector<RepeatedWrite>& writes) {
+  constexpr std::int64_t kEntriesPerFill = 5000;
+  const std::string board = fmt::format("/Board/{}/", writes.size());
+  HttpLoad(grid.ports(), [&](std::int64_t call) {
+    const std::int64_t start = call * kEntriesPerFill;
+    const std::int64_t count = std::min(kEntriesPerFill, entries - start);
+    return std::vector<HttpCall>{{board + "fill",
+                                  fmt::format(R"({{"start":{},"count":{}}})", start, count),
+                                  std::to_string(start + count)}};
+  }).run_until_job((entries - 1) / kEntriesPerFill + 1, 1);
+  for (const bool adds : {false, true}) {
+    const std::string method = adds ? "add" : "put";
+    const auto job = [=](std::int64_t call) {
+      // `put` has the even players, and `add` the odd ones. A prime stride visits each in turn.
+      constexpr std::int64_t kStride = 1'000'003;
+      const std::int64_t players = entries / 2;
+      const std::int64_t score = call / players + 1;
+      return std::vector<HttpCall>{
+          {board + method,
+           fmt::format(R"({{"player":{},"score":{}}})",
+                       call * kStride % players * 2 + (adds ? 1 : 0), adds ? 1 : score),
+           std::to_string(score)}};
+    };
+    writes.emplace_back(grid, fmt::format("{}, {} of {}", name, method, entries), job);
+  }
+}
+
+void measure_writes(const Choice& choice, const std::string& name, const StoreShape& shape,
+                    Table& table) {
+  constexpr std::int64_t kSmallTable = 1000;
+  const ServiceGrid grid(choice, shape);
+  std::vector<RepeatedWrite> writes;
+  writes.emplace_back(grid, name + ", counter", [](std::int64_t call) {
+    return std::vector<HttpCall>{{"/Counter/0/add", kAddOne, std::to_string(call + 1)}};
+  });
+  add_board(grid, name, kSmallTable, writes);
+  if (choice.keys != kSmallTable) add_board(grid, name, choice.keys, writes);
+  for (int round = 0; round < choice.rounds; ++round)
+    for (RepeatedWrite& each : writes) each.run_round(choice, grid);
+  for (const auto row : {&RepeatedWrite::latency, &RepeatedWrite::bytes})
+    for (const RepeatedWrite& each : writes) {
+      table.add(each.*row);
+      if (&each != writes.data()) table.add_ratio(each.*row, writes.front().*row);
+    }
+}
+
 }  // namespace
 
+void measure_tables(const Choice& choice, Table& table) {
+  if (!serves_python(choice, "tables", table)) return;
+  const Folder code(choice.folder);
+  const std::string directory = code.make("counter");
+  app::write_file(directory + "/counter.py", fmt::format("{}{}", kPythonCounter, kPythonBoard));
+  measure_writes(choice, "ovid", {.application = "python:counter", .code = directory}, table);
+  for (const std::string& type : choice.counters)
+    measure_writes(choice, type, {.application = type, .code = choice.counter_directory}, table);
+}
+
 void measure_http(const Choice& choice, Table& table) {
-  if (!has_feature(choice, "http") || !has_feature(choice, "python"))
-    return table.skip("http", "it needs the features http and python; see `ovid features`");
+  if (!serves_python(choice, "http", table)) return;
   const Folder code(choice.folder);
   app::write_file(code.make("counter") + "/counter.py", kPythonCounter);
   output_of({choice.program, "examples", code.path() + "/examples"});

@@ -37,7 +37,8 @@ enum class Figure : std::uint8_t {
   Slow,
   Repair,
   Restart,
-  Http
+  Http,
+  Tables
 };
 
 struct Choice {

@@ -27,7 +27,7 @@ const std::map<std::string, Figure> kFigures{
     {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
     {"changes", Figure::Changes},   {"shards", Figure::Shards},   {"slow", Figure::Slow},
     {"repair", Figure::Repair},     {"restart", Figure::Restart}, {"redis", Figure::Redis},
-    {"http", Figure::Http}};
+    {"http", Figure::Http},         {"tables", Figure::Tables}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -87,7 +87,8 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default("10");
   app::add(command, "--keys", fmt::format("{}..{}", kKeysMin, kKeysMax),
            app::take_integer(choice.keys, kKeysMin, kKeysMax),
-           "keys in `changes`, `shards` and `repair`; `size`, `absent` and `restart` scale with it")
+           "keys in `changes`, `shards`, `repair` and `tables`; `size`, `absent` and `restart` "
+           "scale with it")
       .shown_default(fmt::format("{}", choice.keys));
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
@@ -112,7 +113,7 @@ void declare(CLI::App& command, Choice& choice) {
           if (text.empty()) app::refuse(called, text, "is not an application type");
         choice.counters = texts;
       },
-      "another application for `http` to compare with its Python counter; may be repeated");
+      "another application for `http` and `tables` to measure beside Python's; may be repeated");
   app::add(command, "--counter-dir", "DIR",
            take_path(choice.counter_directory, std::filesystem::is_directory, "is not a directory"),
            "directory with the code of each --counter")
@@ -132,9 +133,8 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
-      "repair, restart: the store of a service file; http: applications over HTTP; also latency, "
-      "start, crash, stop, idle, get, "
-      "store");
+      "repair, restart: the store of a service file; http: applications over HTTP; tables: writes "
+      "to their tables; also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");

@@ -1,6 +1,8 @@
 #include "bench/service_grid.hpp"
 
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 
 #include <fmt/format.h>
@@ -127,6 +129,23 @@ std::uint64_t ServiceGrid::disk_bytes(int box) const {
     std::error_code removed;
     const auto size = entry.file_size(removed);
     if (!removed) total += size;
+  }
+  return total;
+}
+
+std::uint64_t ServiceGrid::stored_bytes(int box) const {
+  std::uint64_t total = 0;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory(box))) {
+    if (!entry.is_regular_file()) continue;
+    std::ifstream file(entry.path(), std::ios::binary | std::ios::ate);
+    std::streamoff end = file.tellg();  // negative if the box has removed the file
+    for (std::size_t used = 0; end > 0 && used == 0;) {
+      std::string block(static_cast<std::size_t>(std::min<std::streamoff>(end, 1 << 16)), '\0');
+      end -= std::ssize(block);
+      file.seekg(end).read(block.data(), std::ssize(block));
+      used = block.find_last_not_of('\0') + 1;
+      if (used > 0) total += static_cast<std::uint64_t>(end) + used;
+    }
   }
   return total;
 }

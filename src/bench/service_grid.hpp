@@ -56,6 +56,8 @@ class ServiceGrid {
   /// Of all boxes and their workers.
   Usage usage() const;
   std::uint64_t disk_bytes(int box) const;
+  /// Leaves out the zeros that a log writes ahead of its end.
+  std::uint64_t stored_bytes(int box) const;
 
  private:
   static constexpr int kShapeBoxesMax = 5;

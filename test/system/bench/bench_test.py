@@ -12,7 +12,7 @@ import time
 import unittest
 from unittest import mock
 
-from support import LONG, OVID
+from support import LONG, OVID, has_feature
 
 OVID_BENCH = os.path.abspath(os.environ.get("OVID_BENCH", "build/ovid-bench"))
 SMALL = ("--deliveries", "3000", "--rounds", "2", "--trials", "2", "--pairs", "2", "--bytes", "40")
@@ -112,6 +112,16 @@ class BenchTest(unittest.TestCase):
                               "--data", folder)
             self.assertEqual(os.listdir(folder), [])
         return {(row["figure"], row["of"]): row["median"] for row in json.loads(done.stdout)}
+
+    @unittest.skipUnless(LONG, "the benchmark of tables is tested in suite long")
+    def test_a_write_to_a_table_logs_about_as_much_as_one_to_a_counter(self) -> None:
+        if not all(map(has_feature, ("http", "python"))):
+            self.skipTest("it needs the features http and python")
+        of = self.store_samples("tables")
+        self.assertGreater(of["write, 1 conn., median", "ovid, add of 2000"], 0)
+        for write in ("put of 1000", "add of 2000"):
+            self.assertTrue(0 < of["write, log", "ovid, " + write]
+                            < 3 * of["write, log", "ovid, counter"], of)
 
     def test_a_slow_disk_is_compared_with_a_healthy_one(self) -> None:
         of = self.store_samples("slow")
