@@ -1,4 +1,4 @@
-// The application of `ovid-bench http`, in JavaScript.
+// The application of `ovid-bench http` and `tables`, in JavaScript.
 import * as ovid from "./ovid.mjs";
 
 class Counter extends ovid.Entity {
@@ -20,4 +20,41 @@ class Counter extends ovid.Entity {
   }
 }
 
-ovid.serve(import.meta.url, { entities: { Counter } });
+class Board extends ovid.Entity {
+  static api = {
+    fill: ovid.public(["start", ovid.integer], ["count", ovid.integer]).returns(ovid.integer),
+    put: ovid.public(["player", ovid.integer], ["score", ovid.integer]).returns(ovid.integer),
+    add: ovid.public(["player", ovid.integer], ["score", ovid.integer]).returns(ovid.integer),
+  };
+
+  /** @type {ovid.Table<number, number>} */
+  scores = new ovid.Table();
+
+  /**
+   * @param {number} start
+   * @param {number} count
+   */
+  fill(start, count) {
+    for (let player = start; player < start + count; player++) this.scores.set(player, 0);
+    return this.scores.size;
+  }
+
+  /**
+   * @param {number} player
+   * @param {number} score
+   */
+  put(player, score) {
+    this.scores.set(player, score);
+    return score;
+  }
+
+  /**
+   * @param {number} player
+   * @param {number} score
+   */
+  add(player, score) {
+    return this.put(player, (this.scores.get(player) ?? 0) + score);
+  }
+}
+
+ovid.serve(import.meta.url, { entities: { Counter, Board } });

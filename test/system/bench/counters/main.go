@@ -1,4 +1,4 @@
-// Counter is the application of `ovid-bench http`, in Go.
+// Counter is the application of `ovid-bench http` and `tables`, in Go.
 package main
 
 import "example.com/counter/ovid"
@@ -24,8 +24,46 @@ func (c *Counter) Value(*ovid.Context, ovid.None) (int, error) {
 	return c.Count, nil
 }
 
+// A Board holds a score for each player.
+type Board struct {
+	Scores ovid.Table[int, int] `json:"scores"`
+}
+
+// FillArgs are the arguments of Fill.
+type FillArgs struct {
+	Start int `json:"start"`
+	Count int `json:"count"`
+}
+
+// ScoreArgs are the arguments of Put and Add.
+type ScoreArgs struct {
+	Player int `json:"player"`
+	Score  int `json:"score"`
+}
+
+// Fill returns the number of players.
+func (b *Board) Fill(_ *ovid.Context, args FillArgs) (int, error) {
+	for player := args.Start; player < args.Start+args.Count; player++ {
+		b.Scores.Put(player, 0)
+	}
+	return b.Scores.Len(), nil
+}
+
+// Put returns the new score.
+func (b *Board) Put(_ *ovid.Context, args ScoreArgs) (int, error) {
+	b.Scores.Put(args.Player, args.Score)
+	return args.Score, nil
+}
+
+// Add returns the new score.
+func (b *Board) Add(ctx *ovid.Context, args ScoreArgs) (int, error) {
+	former, _ := b.Scores.Get(args.Player)
+	return b.Put(ctx, ScoreArgs{args.Player, former + args.Score})
+}
+
 var app = &ovid.App{Entities: []ovid.Entity{
 	{Type: Counter{}, Public: []any{(*Counter).Add}, Queries: []any{(*Counter).Value}},
+	{Type: Board{}, Public: []any{(*Board).Fill, (*Board).Put, (*Board).Add}},
 }}
 
 func main() { app.Main() }
