@@ -190,7 +190,7 @@ class Record:
                               + self._remedy_for_name)
         return entity
 
-    def encode(self, entity: object) -> str:
+    def encode(self, entity: object, tables: OpenTables | None = None) -> str:
         """Returns the state as JSON. Raises TypeError if the attributes do not fit the fields."""
         values = vars(entity)
         if values.keys() != self.names:
@@ -204,8 +204,8 @@ class Record:
                 stored[stored_name] = form.write(values[name])
             except MISMATCHES as error:
                 raise TypeError(f"cannot store {self.name}.{name}: {error}") from None
-        if self._has_objects:
-            warn_of_sharing(values, f"{self.name}.")
+        if self._has_objects or tables:
+            warn_of_sharing(values | tables.used_values() if tables else values, f"{self.name}.")
         return to_json(stored | self._markers if self._markers else stored)
 
 
@@ -273,7 +273,7 @@ class EntityType(Record):
                 raise tables.failure
         if sys.getrefcount(entity) > references:  # A thread or a callback may still have it.
             freeze(entity, "code that outlives its handler", "use a task or a timer")
-        after, changes = self.encode(entity), ""
+        after, changes = self.encode(entity, tables), ""
         if tables:
             for name, table in tables.tables.items():
                 if vars(entity)[name] is not table:

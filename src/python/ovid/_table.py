@@ -151,6 +151,12 @@ class OpenTables:
             table._load(stored)
         return table
 
+    def used_values(self) -> dict[str, list[Any]]:
+        """Returns the values that the step has decoded or assigned, by the name of the field."""
+        return {name: [each.value for each in table._entries.values()
+                       if each and each.value is not _UNDECODED]
+                for name, table in self.tables.items()}
+
     def changes(self) -> str:
         """Returns JSON, or nothing. Raises TypeError for a value that does not fit."""
         found = [] if self.step.read_only else [[name] for name in self.dropped]

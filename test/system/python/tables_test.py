@@ -258,6 +258,13 @@ def test_a_thread_that_outlives_its_handler_raises_and_is_logged(effect, capfd):
     assert error in capfd.readouterr().err
 
 
+def test_entries_that_would_come_back_changed_are_warned_of(book):
+    with pytest.warns(RuntimeWarning, match=r"Book.words\[\*\] and Book.numbers\[\*\] are one"):
+        run(book, lambda self: self.numbers.update({1: self.words["a"]}))
+    with pytest.warns(RuntimeWarning, match=r"Book.words\[\*\].lines\[\*\] has the type Size"):
+        run(book, lambda self: self.words["a"].lines.append(enum.IntEnum("Size", "S").S))
+
+
 def test_a_sandbox_checks_its_first_entries():
     for entries, error in (([], "starts from a dict"), ({1: Note([])}, "invalid key"),
                            ({"a": 1}, "cannot store")):
