@@ -403,6 +403,26 @@ def test_a_shared_object_gets_one_warning_with_both_paths():
     assert diary.log == []
 
 
+class League(ovid.Entity):
+    points: ovid.Table[str, Point]
+    dates: ovid.Table[str, datetime]
+    best: Point | None = None
+
+    def fill(self) -> None:
+        self.best = self.points["a"] = Point(1)
+        self.dates["a"] = REPEATED
+
+
+def test_the_entries_of_tables_keep_zones_and_get_warnings():
+    league = ovid.Sandbox(League, "k")
+    with pytest.warns(RuntimeWarning) as warned:
+        league.call(League.fill)
+    assert exactly(league.state.dates["a"]) == exactly(REPEATED)
+    assert {str(each.message).partition(", and")[0] for each in warned} == {
+        "League.best.x has the type int", "League.points[*].x has the type int",
+        "League.best and League.points[*] are one Point"}
+
+
 def test_immutable_objects_may_be_shared():
     with warnings.catch_warnings(action="error"):
         diary = run(ovid.Sandbox(Diary, "k"), lambda self: self.spans.extend([(1, 2)] * 2))
@@ -424,7 +444,7 @@ def test_a_timer_refuses_other_dates(when, error):
         run(ovid.Sandbox(Diary, "k"), lambda self: self.after(when, self.act))
 
 
-@pytest.mark.parametrize("command", [["explore"], ["sim", "--seeds", "1"]])
+@pytest.mark.parametrize("command", [["explore", "--exhaustive"], ["sim", "--seeds", "1"]])
 def test_searches_show_a_warning_once(tmp_path, command):
     (tmp_path / "app.py").write_text(textwrap.dedent("""
         import ovid
