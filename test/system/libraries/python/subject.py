@@ -180,7 +180,7 @@ def selection(table: str, words: list[str]) -> dict[str, Any]:
             for name, _, value in (word.partition("=") for word in words)}
 
 
-kept: list[ovid.Table[str, list[str]]] = []
+kept_tables: list[ovid.Table[str, list[str]]] = []
 
 
 class Shelf(ovid.Entity):
@@ -233,9 +233,9 @@ class Shelf(ovid.Entity):
                 for number in range(int(count)):
                     self.numbers[number] = ["x"]
             case ["keep"]:
-                kept[:] = [self.words]
+                kept_tables[:] = [self.words]
             case ["use_kept"]:
-                kept[0]["late"] = ["x"]
+                kept_tables[0]["late"] = ["x"]
             case ["try", *attempted]:
                 with contextlib.suppress(Exception):
                     self._perform(attempted)
