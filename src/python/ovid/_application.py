@@ -182,7 +182,9 @@ class Application:
             end, text = self._failure(error, step, has_begun=values is not None)
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step))
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
-            return Outcome(End.RETURNED, text, after, step.deletes, (), (), (), (), (), changes)
+            # The constructor of a named tuple takes twice as long.
+            return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
+                                           (), changes))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded)

@@ -280,7 +280,7 @@ class EntityType(Record):
                     raise TypeError(f"the table {self.name}.{name} cannot be replaced; change it "
                                     "with clear() and update()")
             changes = "" if step.deletes else tables.changes()
-        if handler.access == Access.QUERY and after != state:
+        if step.read_only and after != state:
             old = from_json(self.encode(self.view(step.key, state, old_version, read, version)))
             new = from_json(after)
             for name, stored_name, _, _ in self.fields.values():
