@@ -32,5 +32,6 @@ entities_files = files(
   'tombstones.cpp',
   'trace.cpp',
   'transaction.cpp',
+  'workflow_text.cpp',
   'workload.cpp',
 )

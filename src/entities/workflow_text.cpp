@@ -1,0 +1,61 @@
+#include "entities/workflow_text.hpp"
+
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "entities/json_parts.hpp"
+
+namespace ovid::entities {
+namespace {
+
+/// Returns an empty text if the object has no such member.
+std::string_view member_text(std::string_view object, std::string_view name) {
+  for (const JsonPart& each : json_parts(object))
+    if (each.name == name) return each.value;
+  return {};
+}
+
+/// Returns the contents of a JSON string, or an empty text for any other value.
+std::string string_contents(std::string_view value) {
+  if (value.size() < 2 || !value.starts_with('"')) return {};
+  return JsonPart{value.substr(1, value.size() - 2), {}}.decoded_name();
+}
+
+std::string reply_words(std::string_view outcome, const std::string& label) {
+  if (const std::string_view result = member_text(outcome, "result"); !result.empty())
+    return fmt::format("the result of {}: {}", label, result);
+  if (const std::string_view reason = member_text(outcome, "gave_up"); !reason.empty())
+    return fmt::format("no result of {}: {}", label, reason);
+  return fmt::format("the refusal of {}: {}", label, member_text(outcome, "refusal"));
+}
+
+}  // namespace
+
+std::string hidden_invocation_text(std::string_view method, std::string_view arguments) {
+  const std::vector<JsonPart> parts = json_parts(arguments);
+  const auto text_at = [&](std::size_t index) { return string_contents(parts[index].value); };
+  if (method == kReplyMethod)
+    return parts.size() < 3 ? "the outcome of a task or a call"
+                            : reply_words(parts[0].value, text_at(2));
+  if (method == kTimeoutMethod)
+    return parts.size() < 2 ? "a wait times out" : "the wait for " + text_at(1) + " times out";
+  if (method == kCancelMethod)
+    return parts.size() < 2 ? "a cancellation by the parent"
+                            : "a cancellation by " + text_of(EntityId{text_at(0), text_at(1)});
+  return method == kForgetMethod ? "the end of the retention" : std::string(method);
+}
+
+std::string workflow_end_text(std::string_view state) {
+  const std::string_view end = member_text(member_text(state, kWorkflowField), "end");
+  if (end.empty()) return {};
+  if (const std::string_view result = member_text(end, "result"); !result.empty())
+    return fmt::format("the result {}", result);
+  return fmt::format("the refusal {}", member_text(end, "refusal"));
+}
+
+bool is_open_workflow(std::string_view state) {
+  return !member_text(member_text(state, kWorkflowField), "arguments").empty();
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,34 @@
+#pragma once
+
+// Words the hidden handlers and the record of a workflow (docs/internals/workflows.md) for people.
+// Each function accepts any bytes.
+
+#include <string>
+#include <string_view>
+
+#include "entities/application.hpp"
+
+namespace ovid::entities {
+
+inline constexpr const char* kTimeoutMethod = "#timeout";
+inline constexpr const char* kCancelMethod = "#cancel";
+/// The state of a workflow has its record in this member.
+inline constexpr std::string_view kWorkflowField = "#workflow";
+
+inline bool is_hidden(std::string_view method) {
+  return method.starts_with(kHiddenMark);
+}
+
+/// Words an invocation of a hidden handler, as in `the result of Seats/LH1/reserve: null`,
+/// `the wait for approve times out` or `a cancellation by Trip/a`. Without the arguments, it names
+/// only the kind of event.
+std::string hidden_invocation_text(std::string_view method, std::string_view arguments = {});
+
+/// Returns how the workflow with this state has ended, as in `the result "r-1"` or
+/// `the refusal "sold out"`; empty if it has not.
+std::string workflow_end_text(std::string_view state);
+
+/// Returns whether this is the state of a workflow that has started and not ended.
+bool is_open_workflow(std::string_view state);
+
+}  // namespace ovid::entities
