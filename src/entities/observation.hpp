@@ -50,6 +50,11 @@ class Observer {
   virtual bool checks_short_runs() const { return false; }
   /// A fault that never heals has left work pending. Returns the names of the dropped checks.
   virtual std::vector<std::string> drop_final_checks() { return {}; }
+  /// Returns whether the timers that outlast a run should fire in a model before the final checks.
+  /// The observer then also sees those steps, which no box has made.
+  virtual bool wants_remaining_timers() const { return false; }
+  /// Returns whether the final checks would pass now, without recording a violation.
+  virtual bool passes_final_checks() { return true; }
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
   /// Returns the methods and tasks whose pending work a simulated operator may drop or refuse.

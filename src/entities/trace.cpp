@@ -8,10 +8,12 @@
 #include <fmt/format.h>
 
 #include "core/base/counted.hpp"
+#include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/requests.hpp"
 #include "entities/table_messages.hpp"
 #include "entities/transaction.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -20,6 +22,7 @@ using observe::AgentEvent;
 using Traced = AgentEvent::Kind;
 
 constexpr std::size_t kTracedTableChangesMax = 5;
+constexpr std::size_t kStepTextBytesMax = 200;
 
 std::string reply_text(const Reply& reply) {
   return reply.status == Status::Ok ? reply.text : text_of(reply);
@@ -29,7 +32,7 @@ std::string reply_text(const Reply& reply) {
 void add_changed_fields(std::vector<AgentEvent>& events, const std::string& lifeline,
                         std::string_view before, std::string_view state) {
   const auto add = [&](std::string_view field, std::string_view value) {
-    if (value != kTableMarker)
+    if (value != kTableMarker && field != kWorkflowField)
       events.push_back({Traced::Change, lifeline, std::string(field), std::string(value)});
   };
   if (!state.starts_with('{')) {
@@ -53,22 +56,28 @@ class HandlerTrace {
   void add_cause(const std::string& caller) {
     const Message& message = handled_.message;
     const std::string text = handler(entity_, message.event.method, message.event.arguments);
+    const auto begun_with = [&](const char* hidden, const char* plain) {
+      return (is_hidden(message.event.method) ? hidden : plain) + text;
+    };
     switch (message.event.cause) {
       case Event::Cause::Call:
       case Event::Cause::Query:
         return add(Traced::Call, caller, text);
       case Event::Cause::Send:
-        return add(Traced::Deliver, name(message.from), text,
+        return add(Traced::Deliver, name(message.from), begun_with("gets ", ""),
                    id_of(message.from, message.sequence));
       case Event::Cause::Timer:
-        return add(Traced::Timer, {}, text);
+        return add(Traced::Timer, {}, begun_with("fires: ", ""));
       case Event::Cause::Result:
-        return add(Traced::Input, {}, "gets the end of a task: " + text);
+        return add(Traced::Input, {}, begun_with("gets ", "gets the end of a task: "));
     }
   }
 
   void add_changes(std::string_view before) {
-    if (handled_.outcome.keeps_state) return;
+    if (handled_.outcome.keeps_state) {
+      if (!handled_.outcome.text.empty()) add(Traced::Note, "refuses:", handled_.outcome.text);
+      return;
+    }
     if (handled_.outcome.deletes) return add(Traced::Note, "deletes", "itself");
     add_changed_fields(events, name(entity_), before, handled_.outcome.state);
     const std::span changes(handled_.outcome.table_changes);
@@ -89,6 +98,7 @@ class HandlerTrace {
       add(Traced::Send, name(send.to), handler(send.to, send.method, send.arguments),
           id_of(entity_, sequence++));
     for (const TimerChange& timer : handled_.outcome.timers) {
+      if (is_hidden(timer.method)) continue;
       std::string text = handler(entity_, timer.method, timer.arguments);
       if (timer.delay)
         text += fmt::format(" in {:.10g} s", std::chrono::duration<double>(*timer.delay).count());
@@ -98,6 +108,15 @@ class HandlerTrace {
       add(Traced::Note, "cancels", "task " + invocation_text(schema_.shown_task(task), arguments));
     for (const Task& task : handled_.outcome.tasks)
       add(Traced::Note, "runs", invocation_text(schema_.shown_task(task.name), task.arguments));
+  }
+
+  void add_wait() {
+    const std::optional<std::string>& awaited = handled_.outcome.awaited;
+    if (!awaited) return;
+    if (awaited->empty())
+      add(Traced::Note, "ends with", workflow_end_text(handled_.outcome.state));
+    else
+      add(Traced::Note, "waits for", *awaited);
   }
 
   void add(Traced kind, std::string peer, std::string text, std::uint64_t id = 0) {
@@ -141,11 +160,22 @@ std::vector<JsonPart> fields_in(std::string_view state) {
 }
 
 std::string invocation_text(std::string_view name, std::string_view arguments) {
+  if (is_hidden(name)) return hidden_invocation_text(name, arguments);
   std::string text = std::string(name) + "(";
   for (const auto& [parameter, value] : json_parts(arguments))
     text += fmt::format("{}{}{}{}", text.size() > name.size() + 1 ? ", " : "", parameter,
                         parameter.empty() ? "" : "=", value);
   return text + ")";
+}
+
+std::string step_text(const Schema& schema, const Event& event) {
+  const std::string entity = text_of(schema.shown(event.entity));
+  const std::string invocation = base::truncated(
+      invocation_text(schema.shown_method(event.entity.type, event.method), event.arguments),
+      kStepTextBytesMax);
+  if (!is_hidden(event.method)) return entity + " " + invocation;
+  return fmt::format("{}, when {}{},", entity, event.method == kTimeoutMethod ? "" : "it gets ",
+                     invocation);
 }
 
 std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& handled,
@@ -160,6 +190,7 @@ std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& h
   if (outcome.end == Outcome::End::Returned && event.cause != Event::Cause::Query) {
     trace.add_changes(before);
     trace.add_effects();
+    trace.add_wait();
   }
   if (event.has_caller())
     trace.add(Traced::Reply, caller, reply_text(reply_after(outcome)));
@@ -178,6 +209,16 @@ std::vector<AgentEvent> trace_outside_calls(const std::string& entity,
     add_changed_fields(events, call.fake, std::exchange(fakes[call.fake], call.state), call.state);
     events.push_back({Traced::Deliver, entity, call.fake, call.reply, id});
   }
+  return events;
+}
+
+std::vector<AgentEvent> trace_attempt(const Schema& schema, const TaskAttempt& attempt,
+                                      std::span<const OutsideCall> calls, const FakeStates& fakes) {
+  const std::string entity = text_of(schema.shown(attempt.entity));
+  std::vector<AgentEvent> events = trace_outside_calls(entity, calls, fakes);
+  const std::string task = invocation_text(schema.shown_task(attempt.name), attempt.arguments);
+  events.insert(events.begin(), {Traced::Input, entity, "",
+                                 fmt::format("attempt {} of task {}", attempt.number, task)});
   return events;
 }
 

@@ -28,10 +28,20 @@ std::vector<observe::AgentEvent> trace_outside_calls(const std::string& entity,
                                                      std::span<const OutsideCall> calls,
                                                      FakeStates fakes);
 
+/// Returns the step in which a simulation begins an attempt, followed by those of its calls.
+std::vector<observe::AgentEvent> trace_attempt(const Schema& schema, const TaskAttempt& attempt,
+                                               std::span<const OutsideCall> calls,
+                                               const FakeStates& fakes);
+
 /// Returns the names and values of an entity's fields. Both borrow from the state.
 std::vector<JsonPart> fields_in(std::string_view state);
 
-/// Returns "place(item="tea", cents=450)" for a name and its arguments as JSON.
+/// Returns "place(item="tea", cents=450)" for a name and its arguments as JSON. A hidden handler of
+/// a workflow is worded by hidden_invocation_text().
 std::string invocation_text(std::string_view name, std::string_view arguments);
+
+/// Returns the subject of a sentence about the step of this event: `Order/17 place("tea")`, or
+/// `Trip/a, when the wait for approve times out,`. Long arguments are cut.
+std::string step_text(const Schema& schema, const Event& event);
 
 }  // namespace ovid::entities

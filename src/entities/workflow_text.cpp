@@ -54,6 +54,15 @@ std::string workflow_end_text(std::string_view state) {
   return fmt::format("the refusal {}", member_text(end, "refusal"));
 }
 
+std::string without_record(std::string_view state) {
+  if (member_text(state, kWorkflowField).empty()) return std::string(state);
+  std::string fields;
+  for (const auto& [name, value] : json_parts(state))
+    if (name != kWorkflowField)
+      fields += fmt::format(R"({}"{}":{})", fields.empty() ? "" : ",", name, value);
+  return "{" + fields + "}";
+}
+
 bool is_open_workflow(std::string_view state) {
   return !member_text(member_text(state, kWorkflowField), "arguments").empty();
 }

@@ -28,6 +28,9 @@ std::string hidden_invocation_text(std::string_view method, std::string_view arg
 /// `the refusal "sold out"`; empty if it has not.
 std::string workflow_end_text(std::string_view state);
 
+/// Returns a state without the record of a workflow, which leaves the author's fields.
+std::string without_record(std::string_view state);
+
 /// Returns whether this is the state of a workflow that has started and not ended.
 bool is_open_workflow(std::string_view state);
 

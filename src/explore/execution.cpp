@@ -78,10 +78,15 @@ std::optional<Move> Execution::find_move(const Step& step) const {
     auto found = std::ranges::find_if(all, [&](const Timer& each) {
       return each.action == step.action && each.name == step.text;
     });
-    if (found == all.end() && step.action != Action::Timer)  // Other arguments may stand in.
+    // Other arguments may stand in, and so may another value in the reply to a workflow.
+    const std::size_t reply_end = step.text.find(": ");
+    const std::size_t name_end = step.text.find('(');
+    if (found == all.end() && step.action != Action::Timer)
       found = std::ranges::find_if(all, [&](const Timer& each) {
         return each.action == step.action &&
-               each.name.starts_with(step.text.substr(0, step.text.find('(')) + '(');
+               each.name.starts_with(reply_end < name_end && step.action == Action::Receive
+                                         ? step.text.substr(0, reply_end) + ": "
+                                         : step.text.substr(0, name_end) + '(');
       });
     move.timer = static_cast<std::uint32_t>(found - all.begin());
   } else if (step.action == Action::Wait) {
@@ -392,6 +397,19 @@ void Execution::trace_effects(const Performed& performed, const Input& input,
       (events_.size() > before || !output_.sends.empty()))
     events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(before),
                    {Event::Kind::Input, name, {}, describe(performed.agent, input)});
+}
+
+std::optional<Move> Execution::next_timer(Index only) const {
+  std::optional<Move> next;
+  base::Duration due = base::Duration::max();
+  for (Index agent = 0; agent < processes_.size(); ++agent) {
+    if (only != kNone && agent != only) continue;
+    const std::vector<Timer>& timers = processes_[agent].timers();
+    for (std::uint32_t i = 0; i < timers.size(); ++i)
+      if (timers[i].action == Action::Timer && timers[i].may_fire && timers[i].due < due)
+        std::tie(next, due) = std::pair(Move{Action::Timer, agent, i}, timers[i].due);
+  }
+  return next;
 }
 
 void Execution::trace_timer(const Move& move) {

@@ -68,6 +68,8 @@ class Execution final : public Rules {
   /// The state lists only the messages that have been neither delivered nor lost.
   const State& state() const { return state_; }
   const Process& process(Index agent) const { return processes_[agent]; }
+  /// Returns the move of the timer that is due first, among those of all agents or of only one.
+  std::optional<Move> next_timer(Index only = kNone) const;
   /// Returns a hash of all steps and their effects, which is equal for equal schedules.
   std::uint64_t digest() const { return digest_; }
 

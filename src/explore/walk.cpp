@@ -34,19 +34,6 @@ static_assert(kStages[kStagesBeforeCalls - 1].calls == 0 && kStages[kStagesBefor
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
 
-/// Returns the move of the timer that is due first.
-std::optional<Move> next_timer(const Execution& execution) {
-  std::optional<Move> next;
-  base::Duration due = base::Duration::max();
-  for (Index agent = 0; agent < execution.model().agents.size(); ++agent) {
-    const std::vector<Timer>& timers = execution.process(agent).timers();
-    for (std::uint32_t i = 0; i < timers.size(); ++i)
-      if (timers[i].action == Action::Timer && timers[i].may_fire && timers[i].due < due)
-        std::tie(next, due) = std::pair(Move{Action::Timer, agent, i}, timers[i].due);
-  }
-  return next;
-}
-
 /// Repairs one link, or delivers the oldest message and all work of each application. Returns false
 /// if none of that is possible.
 bool make_progress(Execution& execution) {
@@ -176,7 +163,7 @@ class Walker : Random {
                              wait_,
                              execution_.state().is_old ? upgrade_ : 0};
     const std::size_t kind = weighted(weights);
-    if (kind == 0) execution_.make(timers_in_order_ ? *next_timer(execution_) : any(timers_));
+    if (kind == 0) execution_.make(timers_in_order_ ? *execution_.next_timer() : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
     if (kind == 2) change_isolation();
     if (kind == 3) execution_.make({Action::Restart, restart_victim()});
@@ -293,7 +280,7 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
     const base::Duration until = execution.state().now + stage.time;
     for (int i = 0; i < stage.timers || execution.state().now < until; ++i) {
       if (execution.schedule().steps.size() >= end || execution.is_abandoned()) break;
-      const auto timer = next_timer(execution);
+      const auto timer = execution.next_timer();
       const bool fired = timer && execution.make(*timer);
       if (!drain() && !fired) break;
     }

@@ -153,17 +153,21 @@ std::optional<std::string> Run::unmet_liveness() {
   for (const auto& [type, invariants] : invariants_) {
     auto* liveness = dynamic_cast<agent::Liveness*>(invariants.get());
     if (!liveness || live_.contains(type)) continue;
-    if (auto what = liveness->eventually()) return what;
-    live_.insert(type);
+    auto what = liveness->eventually();
+    if (what && !defers_liveness(type)) return what;
+    (what ? deferred_ : live_).insert(type);
   }
   return std::nullopt;
 }
 
 std::optional<std::string> Run::finish() {
   for (const auto& [type, invariants] : invariants_) {
+    if (deferred_.contains(type) && live_.insert(type).second)
+      if (auto what = dynamic_cast<agent::Liveness&>(*invariants).eventually())
+        return *what + ", long after the faults had stopped";
     if (const std::string names = liveness_names(*invariants);
         !names.empty() && !live_.contains(type))
-      coverage.skipped[names] = 1;
+      coverage.skipped[kUnhealedFault + names] = 1;
     invariants->finish();
     if (const auto* caveats = dynamic_cast<const agent::Caveats*>(invariants.get()))
       for (const base::Finding& each : caveats->warnings) coverage.warnings[each] = 1;

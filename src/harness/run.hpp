@@ -20,6 +20,9 @@ namespace ovid::harness {
 
 inline constexpr base::Duration kThinkTimeMax = std::chrono::milliseconds(300);
 
+/// This begins the key of such checks in sim::Coverage::skipped.
+inline constexpr const char* kUnhealedFault = "where a fault never healed: ";
+
 app::RandomBelow generator_of(std::uint64_t seed);
 
 /// Owned by its cast, which outlives the agents that it makes. Used by one thread.
@@ -51,6 +54,8 @@ class Run {
   virtual bool restless() const;
   /// What the run still waits for once the faults have stopped.
   virtual std::optional<std::string> pending() const;
+  /// Whether finish() takes further steps of this type, and so must decide its liveness.
+  virtual bool defers_liveness(const std::string& /*type*/) const { return false; }
   /// Runs the final checks, and returns the first violation.
   virtual std::optional<std::string> finish();
   /// What the harness itself checks of this agent; may be empty.
@@ -76,6 +81,7 @@ class Run {
 
   std::map<config::PhysicalId, box::Scripted::Progress> terminal_clients_;  // the latest of each
   std::set<std::string> live_;  // the types whose liveness properties have held
+  std::set<std::string> deferred_;  // those of which finish() decides that
 };
 
 }  // namespace ovid::harness

@@ -191,9 +191,19 @@ std::optional<std::string> ServiceRun::pending() const {
   return std::nullopt;
 }
 
+bool ServiceRun::defers_liveness(const std::string& type) const {
+  // Other agents do not run in the model, and may need the time that the run would give them.
+  const auto is_application = [&](const auto& each) {
+    return kind_of(each.first).application != nullptr;
+  };
+  return std::ranges::all_of(grid.agents, is_application) &&
+         find<EntityChecker>()->has_remaining_timers(type);
+}
+
 std::optional<std::string> ServiceRun::finish() {
   if (groups.violation()) return groups.violation();
-  find<EntityChecker>()->drop_premature_checks();
+  find<EntityChecker>()->prepare_final_checks();
+  if (groups.violation()) return groups.violation();
   if (auto what = Run::finish()) return what;
   for (const auto& plugin : plugins_) plugin->finish();
   return groups.violation();

@@ -73,6 +73,7 @@ class ServiceRun final : public Run {
   bool permit_wipe(base::NodeId box) override;
   bool restless() const override { return true; }
   std::optional<std::string> pending() const override;
+  bool defers_liveness(const std::string& type) const override;
   std::optional<std::string> finish() override;
   std::string builtin_check(config::PhysicalId agent) const override;
   bool is_deployed(config::PhysicalId agent) const override;

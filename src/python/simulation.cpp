@@ -97,6 +97,12 @@ class PythonInvariants final : public agent::Promises,
     return names;
   }
 
+  bool wants_remaining_timers() const override { return true; }
+  bool passes_final_checks() override {
+    const Gil gil;
+    return run_->attr("passes_final_checks")().cast<bool>();
+  }
+
   bool tolerates_restores() const override { return !has_checks_; }
 
   void restored(const std::map<entities::EntityId, entities::StoredState>& /*states*/) override {

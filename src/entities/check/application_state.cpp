@@ -6,6 +6,7 @@
 
 #include "entities/call.hpp"
 #include "entities/json_parts.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -24,7 +25,7 @@ bool precedes(const ApplicationState::Item& one, const ApplicationState::Item& o
 }  // namespace
 
 bool Reading::covers(const ApplicationState::Item& item) const {
-  return item.kind == kind && (type.empty() || item.entity.type == type) &&
+  return item.kind == kind && !is_hidden(item.name) && (type.empty() || item.entity.type == type) &&
          (method.empty() || item.name == method) &&
          (!is_refused || *is_refused == (parse_reply(item.reply).value().status != Status::Ok));
 }

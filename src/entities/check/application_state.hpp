@@ -108,7 +108,8 @@ class ApplicationState {
   std::vector<std::shared_ptr<const Item>> items_;
 };
 
-/// A part of a state that a check has read. An empty `type` or `method` stands for all.
+/// A part of a state that a check has read. An empty `type` or `method` stands for all. No
+/// check sees the messages and timers of a workflow's hidden handlers.
 struct Reading {
   ApplicationState::Kind kind = ApplicationState::Kind::Entity;
   std::string type{};

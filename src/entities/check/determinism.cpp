@@ -1,5 +1,6 @@
 #include "entities/check/determinism.hpp"
 
+#include <algorithm>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -7,6 +8,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/call.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 
@@ -47,13 +49,40 @@ std::string difference_of(const Outcome& first, const Outcome& second) {
   if (first.end != second.end || (first.is_answer() && first.text != second.text))
     return both("the reply", text_of(reply_after(first)), text_of(reply_after(second)));
   if (first.end != Outcome::End::Returned) return {};
-  if (first.deletes != second.deletes || first.state != second.state)
-    return both("the state", first.state, second.state);
+  if (first.deletes != second.deletes ||
+      (first.state != second.state && without_record(first.state) != without_record(second.state)))
+    return both("the state", without_record(first.state), without_record(second.state));
   if (first.table_changes != second.table_changes) return "different changes to tables";
   if (first.sends != second.sends) return "different sends";
   if (first.timers != second.timers) return "different timers";
   if (first.cancellations != second.cancellations) return "different cancellations of tasks";
-  return first.tasks != second.tasks ? "different tasks" : "";
+  if (first.tasks != second.tasks) return "different tasks";
+  return first.state != second.state ? "different journals, signals or results" : "";
+}
+
+std::string difference_of(const AttemptRun& first, const AttemptRun& second,
+                          RequestTexts requests) {
+  if (first.mistake.empty() != second.mistake.empty())
+    return "only one run has failed: " + first.mistake + second.mistake;
+  for (std::size_t i = 0; i < std::min(first.calls.size(), second.calls.size()); ++i) {
+    const OutsideCall& one = first.calls[i];
+    const OutsideCall& other = second.calls[i];
+    if (one.fake != other.fake ||
+        (requests == RequestTexts::Compared && one.request != other.request))
+      return fmt::format("one run has called {}.{}, and another {}.{}", one.fake, one.request,
+                         other.fake, other.request);
+    if (one.state != other.state)
+      return fmt::format("{}.{} has left {} in one run, and {} in another", one.fake, one.request,
+                         one.state, other.state);
+  }
+  if (first.calls.size() != second.calls.size())
+    return fmt::format("two runs have made {} and {} calls", first.calls.size(),
+                       second.calls.size());
+  if (first.result.end == second.result.end &&
+      (!first.result.ends_task() || first.result.text == second.result.text))
+    return {};
+  return fmt::format("one run has ended with {}, and another with {}", first.result.text,
+                     second.result.text);
 }
 
 }  // namespace ovid::entities

@@ -48,4 +48,10 @@ class RecordingEnvironment final : public Environment {
 /// do the texts of errors, which may contain addresses.
 std::string difference_of(const Outcome& first, const Outcome& second);
 
+/// In some languages, the text of a call to a fake may contain an address.
+enum class RequestTexts : std::uint8_t { Ignored, Compared };
+/// The same for two runs of one attempt of a task.
+std::string difference_of(const AttemptRun& first, const AttemptRun& second,
+                          RequestTexts requests = RequestTexts::Ignored);
+
 }  // namespace ovid::entities

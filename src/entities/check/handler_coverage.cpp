@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/shown.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -18,6 +19,12 @@ void note_end(Ends& ends, bool has_succeeded, const std::string& objection) {
   ends.has_succeeded |= has_succeeded;
   if (!ends.has_succeeded && ends.objection.empty())
     ends.objection = base::truncated(objection, kObjectionBytesMax);
+}
+
+/// The library, and not the author, has written these methods of a workflow.
+bool is_built_in(const Schema::Type& type, const Schema::Method& method) {
+  return type.is_workflow && (is_hidden(method.stored_name) || method.stored_name == "cancel" ||
+                              method.stored_name == "result");
 }
 
 }  // namespace
@@ -54,8 +61,9 @@ std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
   };
   for (const Schema::Type& type : schema.types)
     for (const Schema::Method& method : type.methods)
-      classify(handlers, type.stored_name + "." + method.stored_name, type.name + "." + method.name,
-               refused);
+      if (!is_built_in(type, method))
+        classify(handlers, type.stored_name + "." + method.stored_name,
+                 type.name + "." + method.name, refused);
   for (const Schema::Task& task : schema.tasks)
     classify(tasks, task.stored_name, "task " + task.name, failed);
   std::vector<std::string> lines;

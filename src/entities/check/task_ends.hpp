@@ -15,6 +15,14 @@ inline TaskResult simulated_giving_up(const Schema::Task& task) {
   return giving_up(task.attempts.value_or(0), task.attempts ? kSimulatedTaskError : "");
 }
 
+/// Returns the words that precede the text of a result in a trace.
+inline const char* verb_of(const TaskResult& result) {
+  if (result.has_given_up) return "gives up:";
+  if (result.end == TaskResult::End::Unstorable) return "returns what cannot be stored:";
+  if (!result.ends_task()) return "fails:";
+  return result.end == TaskResult::End::Returned ? "returns" : "is refused:";
+}
+
 /// Continues a sentence about a task that ends with a refusal, and has only a `then`.
 inline std::string unhandled_refusal_text(bool gives_up) {
   return std::string(gives_up ? "gives up" : "is refused") +

@@ -117,6 +117,13 @@ class ApplicationChecker final : public agent::Promises,
     return check_names(code_, {CheckKind::AtEnd});
   }
 
+  bool wants_remaining_timers() const override { return true; }
+  bool passes_final_checks() override {
+    return !eventually() && std::ranges::all_of(checks_, [&](const AgentCheck& each) {
+      return each.kind != CheckKind::AtEnd || each.evaluate(states_[each.agent]).holds;
+    });
+  }
+
   void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
     if (checks_.empty()) return;
     states_[agent_ = agent] = state;

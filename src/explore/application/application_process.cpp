@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
-#include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/check/task_ends.hpp"
 #include "entities/trace.hpp"
@@ -19,19 +18,10 @@ namespace {
 
 /// The choices of one handler that would exceed this many combinations are sampled.
 constexpr std::uint64_t kHandlerCombinationsMax = 64;
-constexpr std::size_t kFailedHandlerBytesMax = 200;
 /// Without this limit, an entity that runs one task again and again would have no last state.
 constexpr std::ptrdiff_t kEqualLateAttemptsMax = 2;
 
 using ItemKind = entities::ApplicationState::Kind;
-
-const char* verb_for(const entities::TaskResult& result, bool gives_up) {
-  using End = entities::TaskResult::End;
-  if (gives_up) return "gives up:";
-  if (result.end == End::Unstorable) return "returns what cannot be stored:";
-  if (!result.ends_task()) return "fails:";
-  return result.end == End::Returned ? "returns" : "is refused:";
-}
 
 /// Returns what is wrong if the task ends in this way; empty if nothing is.
 std::string objection_to(const entities::TaskResult& result, const ApplicationProcess::Item& task,
@@ -275,7 +265,8 @@ void ApplicationProcess::end_task(Turn& turn, const Item& task, const entities::
   const std::size_t cause = trace ? trace->size() : 0;
   handle(turn, {.message = {*event, task.entity, task.sequence}});
   if (trace)  // The end of the task and its handler are one step.
-    trace->at(cause) = {observe::AgentEvent::Kind::Note, trace->at(cause).agent, "handles",
+    trace->at(cause) = {observe::AgentEvent::Kind::Note, trace->at(cause).agent,
+                        event->method == entities::kReplyMethod ? "gets" : "handles",
                         code().invocation_text(*event)};
 }
 
@@ -286,7 +277,7 @@ void ApplicationProcess::trace_attempt(const Item& task, const AttemptEnd& end,
   const std::string entity = code().entity_text(task.entity);
   const std::string invocation = code().invocation_text(task);
   const bool gives_up = end.kind == AttemptEnd::Kind::GivesUp;
-  std::string verdict = fmt::format("{} {}", verb_for(result, gives_up), result.text);
+  std::string verdict = fmt::format("{} {}", verb_of(result), result.text);
   if (gives_up || !code().uses_fakes(task))
     return trace->push_back(
         {Traced::Input, entity, {}, fmt::format("task {} {}", invocation, verdict)});
@@ -315,8 +306,7 @@ entities::Reply ApplicationProcess::handle(Turn& turn, entities::Observation ste
   const bool is_silent = event.cause == Cause::Query && turn.is_querying && !fails;
   if (trace && !is_silent) trace_handler(step);
   if (fails)
-    turn.fail(fmt::format("{} {} {}: {}{}", code().entity_text(event.entity),
-                          base::truncated(code().invocation_text(event), kFailedHandlerBytesMax),
+    turn.fail(fmt::format("{} {}: {}{}", step_text(code().schema(), event),
                           event.has_caller() ? "fails" : "would be parked",
                           outcome.end == End::Refused ? "refused: " : "", outcome.text));
   next_sequence_ += outcome.sends.size() + outcome.tasks.size() + outcome.timers.size();

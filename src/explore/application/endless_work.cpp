@@ -49,19 +49,14 @@ std::size_t pending_work(const ApplicationProcess& application) {
          application.state().items(Kind::Task).size();
 }
 
-/// Returns the move of the pending work, or else of the timer, that comes first.
-std::optional<Move> first_move(const Process& process, Index agent, bool wants_timer) {
-  std::optional<Move> first;
-  std::int64_t least = 0;
-  for (std::uint32_t i = 0; i < process.timers().size(); ++i) {
-    const Timer& each = process.timers()[i];
-    if (wants_timer ? each.action != Action::Timer || !each.may_fire : !is_work(each.action))
-      continue;
-    const std::int64_t rank = wants_timer ? each.due.count() : each.id.value;
-    if (!first || rank < least)
-      std::tie(first, least) = std::pair(Move{each.action, agent, i}, rank);
-  }
-  return first;
+/// Returns the move of the oldest message or task.
+std::optional<Move> oldest_work(const Process& process, Index agent) {
+  const std::vector<Timer>& all = process.timers();
+  std::optional<Move> oldest;
+  for (std::uint32_t i = 0; i < all.size(); ++i)
+    if (is_work(all[i].action) && (!oldest || all[i].id.value < all[oldest->timer].id.value))
+      oldest = Move{all[i].action, agent, i};
+  return oldest;
 }
 
 /// Returns whether JSON has a number of several digits outside of its strings.
@@ -97,7 +92,7 @@ class WorkFinisher {
 
   bool run() {
     while (!execution_.violation() && !execution_.is_abandoned()) {
-      const std::optional<Move> work = first_move(process_, agent_, false);
+      const std::optional<Move> work = oldest_work(process_, agent_);
       if (!work) break;
       const Timer& next = process_.timers()[work->timer];
       if (is_too_large()) {
@@ -152,7 +147,7 @@ class WorkFinisher {
     seen_.clear();
     rounds_of_grace_ = rounds_ + kRoundsAfterTimer;
     if (pending_ > kLargeWorkItems) return false;
-    if (const auto timer = first_move(process_, agent_, true);
+    if (const auto timer = execution_.next_timer(agent_);
         timer && timers_++ < kTimersAgainstLoop && execution_.make(*timer))
       return true;
     const std::vector<std::uint32_t>& jumps = execution_.model().walked_jumps;
@@ -166,9 +161,12 @@ class WorkFinisher {
   }
 
   static int rounds_max_of(const Handlers& code) {
+    // A workflow's call takes a round there and one back, and a child takes more.
+    const double rounds_per_link =
+        std::ranges::any_of(code.schema().types, &entities::Schema::Type::is_workflow) ? 8 : 2;
     double most = kWorkRoundsMax;
     for (const double constant : code.schema().constants)
-      if (constant <= kChainConstantMax) most = std::max(most, 2 * constant);
+      if (constant <= kChainConstantMax) most = std::max(most, rounds_per_link * constant);
     return static_cast<int>(most);
   }
 

@@ -49,14 +49,8 @@ class FakeEnvironment final : public entities::Environment {
   bool* const has_sampled_;  // If it is null, all options are tried.
 };
 
-/// Texts for people do not count, because they may contain addresses.
 bool have_same_effect(const entities::AttemptRun& one, const entities::AttemptRun& other) {
-  const auto effect_of = [](const entities::OutsideCall& call) {
-    return std::tie(call.fake, call.state);
-  };
-  return one.result.end == other.result.end &&
-         (!one.result.ends_task() || one.result.text == other.result.text) &&
-         std::ranges::equal(one.calls, other.calls, {}, effect_of, effect_of);
+  return difference_of(one, other).empty();
 }
 
 std::string runs_text(const std::vector<entities::AttemptRun>& runs) {
@@ -101,10 +95,8 @@ std::string difference_text(const std::string& subject, const std::string& first
 
 std::string nondeterminism_text(const entities::Schema& schema, const entities::Event& event,
                                 const entities::Outcome& first, const entities::Outcome& second) {
-  const std::string method = schema.shown_method(event.entity.type, event.method);
-  return difference_text(text_of(schema.shown(event.entity)) + " " +
-                             entities::invocation_text(method, event.arguments),
-                         outcome_text(schema, event, first), outcome_text(schema, event, second));
+  return difference_text(step_text(schema, event), outcome_text(schema, event, first),
+                         outcome_text(schema, event, second));
 }
 
 Handlers::Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,

@@ -41,31 +41,6 @@ std::string step_shape(const entities::Event& event, std::string_view state,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }
 
-/// Returns an empty string if the runs agree. The texts of errors may contain addresses.
-std::string difference_of_attempts(const entities::AttemptRun& first,
-                                   const entities::AttemptRun& second) {
-  if (!second.mistake.empty()) return "only one run has failed: " + second.mistake;
-  for (std::size_t i = 0; i < std::min(first.calls.size(), second.calls.size()); ++i) {
-    const entities::OutsideCall& one = first.calls[i];
-    const entities::OutsideCall& other = second.calls[i];
-    if (one.fake != other.fake || one.request != other.request)
-      return fmt::format("one run has called {}.{}, and another {}.{}", one.fake, one.request,
-                         other.fake, other.request);
-    if (one.state != other.state)
-      return fmt::format("{}.{} has left {} in one run, and {} in another", one.fake, one.request,
-                         one.state, other.state);
-  }
-  if (first.calls.size() != second.calls.size())
-    return fmt::format("two runs have made {} and {} calls", first.calls.size(),
-                       second.calls.size());
-  if (first.result.end == second.result.end &&
-      (first.result.end == entities::TaskResult::End::Failed ||
-       first.result.text == second.result.text))
-    return {};
-  return fmt::format("one run has ended with {}, and another with {}", first.result.text,
-                     second.result.text);
-}
-
 }  // namespace
 
 entities::Outcome RepeatedSteps::handle(const entities::Event& event,
@@ -125,9 +100,11 @@ entities::AttemptRun RepeatedSteps::run_with_fakes(const entities::TaskAttempt& 
                           run.calls.size() % kShapeSizes),
               [this, attempt, fakes, answers, run]() mutable {
                 answers.rewind();
-                const std::string difference = difference_of_attempts(
-                    run, code_.attempt_in(workers::WorkerApplication::Child::Second, attempt, fakes,
-                                          answers));
+                const std::string difference =
+                    difference_of(run,
+                                  code_.attempt_in(workers::WorkerApplication::Child::Second,
+                                                   attempt, fakes, answers),
+                                  entities::RequestTexts::Compared);
                 if (!difference.empty())
                   report(fmt::format("the task {} is not deterministic in a test: {}",
                                      code_.schema().shown_task(attempt.name), difference));

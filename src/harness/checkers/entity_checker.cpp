@@ -1,6 +1,7 @@
 #include "harness/checkers/entity_checker.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -15,23 +16,19 @@
 #include "entities/limits.hpp"
 #include "entities/requests.hpp"
 #include "entities/trace.hpp"
+#include "entities/workflow_text.hpp"
 #include "entities/workload.hpp"
 #include "harness/checkers/message_loops.hpp"
 #include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
+#include "ovid/agent/liveness.hpp"
 
 namespace ovid::harness {
 namespace {
 
 /// The first forecast comes after so many steps, which then fill the last events of a report.
 constexpr std::uint64_t kForwardedUnchecked = 32;
-
-std::string handler_text(const entities::Schema& schema, entities::Event event) {
-  event.method = schema.shown_method(event.entity.type, event.method);
-  event.entity = schema.shown(std::move(event.entity));
-  return event_text(event);
-}
 
 class RunTwice final : public entities::Decorator {
  public:
@@ -48,7 +45,7 @@ class RunTwice final : public entities::Decorator {
             difference_of(first, run_handler(decorated(), event, state, recording));
         !how.empty())
       run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
-                            handler_text(schema(), event), how));
+                            step_text(schema(), event), how));
     return first;
   }
 
@@ -126,16 +123,16 @@ void count_table_states(ServiceRun& run, const EntityModel& model, const EntityM
   }
 }
 
-/// Warns of each method with a timer that outlasts the run, because its handler goes untested.
+/// Warns of each method with a timer that outlasts the run, because no call or fault races with it.
+/// That is the normal case for the waits of a workflow.
 void note_long_timers(ServiceRun& run, const entities::Schema& schema,
                       const entities::Observation& seen) {
   const entities::EntityId& entity = seen.message.event.entity;
   for (const entities::TimerChange& timer : seen.outcome.timers) {
-    if (!timer.delay || *timer.delay <= run.scenario.length ||
-        timer.method == entities::kForgetMethod)
+    if (!timer.delay || *timer.delay <= run.scenario.length || entities::is_hidden(timer.method))
       continue;
     const std::string text =
-        fmt::format("a timer of {}.{} is too long to fire in a run; `ovid explore` fires it",
+        fmt::format("a timer of {}.{} is too long to fire during a run; `ovid explore` fires it",
                     schema.shown(entity).type, schema.shown_method(entity.type, timer.method));
     run.coverage.warnings[base::warning("long-timer", text)] = 1;
   }
@@ -212,7 +209,6 @@ void EntityChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machi
 
 void EntityChecker::follow(Checked& application, const cluster::Machine& machine,
                            const cluster::Input& input, const cluster::Step& step) {
-  using entities::Event;
   const cluster::Wiring& wiring = machine.wiring();
   EntityModel::Step done = committed_step(machine, step);
   done.now = run_.world().now();
@@ -234,25 +230,30 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   if (application.model.progressed() == done.now) run_.world().note_progress();
   application.explorer.follow(done, application.model);
   if (call) check_call(application, wiring, call->contents, step, &done);
-  auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
   for (const entities::Observation& seen : done.observations) {
-    const Event& event = seen.message.event;
-    if (seen.outcome.end != entities::Outcome::End::Returned && !event.has_caller()) {
-      if (!seen.outcome.text.ends_with(kExpectedException))
-        throw EntityModel::Violation(fmt::format(
-            "{} would be parked: {}", handler_text(application.schema, event),
-            seen.outcome.end == entities::Outcome::End::Refused ? "refused: " + seen.outcome.text
-                                                                : seen.outcome.text));
-      ++run_.coverage.states["event parked"];
-    }
     note_long_timers(run_, application.schema, seen);
-    if (seen.kind == entities::Observation::Kind::Handled)
-      application.coverage.note(event, seen.outcome);
-    if (!observer || application.invariants->violation()) continue;
-    application.invariants->turn_of(run_.id_of(wiring.plan.agent).value);
-    observer->observed(seen, done.version);
+    show_step(application, wiring.plan.agent, seen, done.version);
   }
   check_loops(application, wiring.plan.agent);
+}
+
+void EntityChecker::show_step(Checked& application, const std::string& agent,
+                              const entities::Observation& seen, std::uint32_t version) {
+  const entities::Event& event = seen.message.event;
+  if (seen.outcome.end != entities::Outcome::End::Returned && !event.has_caller()) {
+    if (!seen.outcome.text.ends_with(kExpectedException))
+      throw EntityModel::Violation(fmt::format(
+          "{} would be parked: {}", step_text(application.schema, event),
+          seen.outcome.end == entities::Outcome::End::Refused ? "refused: " + seen.outcome.text
+                                                              : seen.outcome.text));
+    ++run_.coverage.states["event parked"];
+  }
+  if (seen.kind == entities::Observation::Kind::Handled)
+    application.coverage.note(event, seen.outcome);
+  auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
+  if (!observer || application.invariants->violation()) return;
+  application.invariants->turn_of(run_.id_of(agent).value);
+  observer->observed(seen, version);
 }
 
 void EntityChecker::check_loops(Checked& application, const std::string& agent) {
@@ -264,9 +265,7 @@ void EntityChecker::check_loops(Checked& application, const std::string& agent) 
                           tasks_.fakes_of(agent), run_.world().now());
     run_.coverage.usage.steps += forecast.messages + 4 * forecast.handler_runs;
     if (forecast.is_endless)
-      throw EntityModel::Violation(
-          fmt::format("the messages never end: the send {} keeps causing further ones",
-                      base::truncated(handler_text(application.schema, event), 300)));
+      throw EntityModel::Violation(endless_messages_text(application.schema, event));
     forwarding.forecast_at = 2 * (forwarding.count + forecast.messages);
   }
 }
@@ -380,13 +379,75 @@ std::optional<std::string> EntityChecker::pending() const {
   return std::nullopt;
 }
 
-void EntityChecker::drop_premature_checks() {
+bool EntityChecker::has_remaining_timers(const std::string& type) const {
   for (const auto& [agent, application] : applications_) {
-    auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
-    if (!observer || !pending_in(agent)) continue;
-    if (const auto names = observer->drop_final_checks(); !names.empty())
-      run_.coverage.skipped[fmt::format("{}", fmt::join(names, ", "))] = 1;
+    const auto* observer = dynamic_cast<const entities::Observer*>(application.invariants.get());
+    if (!observer || !observer->wants_remaining_timers() ||
+        run_.grid.agents.at(run_.id_of(agent)).type != type)
+      continue;
+    for (const auto& [number, partition] : application.model.partitions())
+      for (const auto& [event, timer] : partition.timers)
+        if (event.method != entities::kForgetMethod) return true;
   }
+  return false;
+}
+
+void EntityChecker::prepare_final_checks() {
+  for (const auto& each : applications_) {
+    const std::string& agent = each.first;
+    auto* const observer = dynamic_cast<entities::Observer*>(each.second.invariants.get());
+    if (!observer) continue;
+    if (pending_in(agent)) {
+      if (const auto names = observer->drop_final_checks(); !names.empty())
+        run_.coverage.skipped[fmt::format("{}{}", kUnhealedFault, fmt::join(names, ", "))] = 1;
+    } else if (observer->wants_remaining_timers() &&
+               run_.groups.layout().spec.agents.contains(agent)) {
+      guard(agent, [&](Checked& application) { run_aftermath(application, agent); });
+    }
+  }
+}
+
+void EntityChecker::run_aftermath(Checked& application, const std::string& agent) {
+  using Traced = observe::AgentEvent::Kind;
+  const entities::Schema& schema = application.schema;
+  agent::Promises& invariants = *application.invariants;
+  auto& observer = dynamic_cast<entities::Observer&>(invariants);
+  const auto trace = [&](std::vector<observe::AgentEvent> events) {
+    if (run_.world().traces_agents()) run_.world().trace_agents(events);
+  };
+  const auto stop_if_violated = [&] {
+    if (invariants.violation()) throw EntityModel::Violation(*invariants.violation());
+  };
+  AftermathWatcher watcher;
+  watcher.on_timer = [&](base::Duration passed) {
+    // A liveness check counts as met if it holds at any time.
+    if (auto* liveness = dynamic_cast<agent::Liveness*>(&invariants)) liveness->eventually();
+    trace({{Traced::Fault, "", "after the run",
+            fmt::format("{:.3f} s have passed", std::chrono::duration<double>(passed).count())}});
+  };
+  watcher.on_step = [&](const entities::Observation& seen, std::string_view before) {
+    if (seen.kind == entities::Observation::Kind::Handled && run_.world().traces_agents())
+      trace(trace_handler(schema, seen, before, {}));
+    show_step(application, agent, seen, application.model.version());
+    stop_if_violated();
+  };
+  watcher.on_attempt = [&](const entities::TaskAttempt& attempt, const entities::AttemptRun& done,
+                           const entities::FakeStates& before) {
+    if (done.mistake.empty()) application.coverage.note(attempt.name, done.result);
+    if (done.calls.empty()) return;
+    trace(trace_attempt(schema, attempt, done.calls, before));
+    invariants.turn_of(run_.id_of(agent).value);
+    observer.called_fakes(done.calls);
+    stop_if_violated();
+  };
+  watcher.is_content = [&] { return observer.passes_final_checks(); };
+  const Aftermath aftermath =
+      fire_remaining_timers(*run_.kind_of(run_.id_of(agent)).application, application.model,
+                            tasks_.fakes_of(agent), run_.world().now(), run_.seed, watcher);
+  run_.coverage.usage.steps += 4 * aftermath.handler_runs;
+  if (aftermath.recurring)
+    run_.coverage.skipped[fmt::format("where timers kept recurring: the later states of {}",
+                                      schema.shown(aftermath.recurring->entity).type)] = 1;
 }
 
 std::string EntityChecker::describe() const {

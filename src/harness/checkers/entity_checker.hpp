@@ -45,8 +45,11 @@ class EntityChecker final : public Plugin {
   void note_input(const entities::Event& event, const entities::StoredState* state);
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
+  /// Returns whether prepare_final_checks() would fire a timer of an application of this type.
+  bool has_remaining_timers(const std::string& type) const;
   /// Drops the final checks of each application that still has work which the run should wait for.
-  void drop_premature_checks();
+  /// The remaining timers of the others fire in a model.
+  void prepare_final_checks();
 
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
@@ -85,6 +88,10 @@ class EntityChecker final : public Plugin {
   void guard(const std::string& agent, const Check& check);
   void follow(Checked& application, const cluster::Machine& machine, const cluster::Input& input,
               const cluster::Step& step);
+  /// Checks a step, and shows it to the application's invariants.
+  void show_step(Checked& application, const std::string& agent, const entities::Observation& seen,
+                 std::uint32_t version);
+  void run_aftermath(Checked& application, const std::string& agent);
   void check_loops(Checked& application, const std::string& agent);
   void show_calls(const std::string& agent, std::span<const entities::OutsideCall> calls);
   std::optional<std::string> pending_in(const std::string& agent) const;

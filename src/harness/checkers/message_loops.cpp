@@ -8,57 +8,94 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "entities/check/determinism.hpp"
 #include "entities/check/task_ends.hpp"
+#include "entities/trace.hpp"
+#include "entities/workflow_text.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::harness {
 namespace {
 
+/// These limit the timers in a row after a run: at first, and while the final checks fail.
+constexpr std::uint32_t kShortTimerChainMax = 64;
+constexpr std::uint32_t kLongTimerChainMax = 1000;
+/// Timers may also multiply, so only this many fire besides those that the run has left.
+constexpr std::size_t kFurtherTimersMax = 10'000;
+/// A task with limits gives up after so many attempts, and any other counts as endless after more.
+constexpr std::uint32_t kLimitedAttemptsMax = 20;
+constexpr std::uint32_t kForecastAttemptsMax = 100;
+
 class Forecaster final : private entities::Environment {
  public:
-  Forecaster(entities::Application& application, const EntityModel& model, std::uint64_t origin,
-             entities::FakeStates fakes, base::Time start)
+  /// It has a watcher after a run, and follows the messages of `origin` during one.
+  Forecaster(entities::Application& application, const EntityModel& model,
+             entities::FakeStates fakes, base::Time start, std::uint64_t origin,
+             const AftermathWatcher* watcher)
       : application_(application),
         model_(model),
         start_(start),
+        watcher_(watcher),
         random_(origin),
         states_(model.states()),
         fakes_(std::move(fakes)) {
     for (const auto& [pair, queue] : model.queues())
       for (const EntityPartition::Message& each : queue)
-        add_send(each.message.event, each.origin == origin);
+        add_send(each.message, !watcher && each.origin == origin);
     for (const auto& [number, partition] : model.partitions()) {
+      // A loop must get its timer as early as it may. Checks must never see one that is early.
       for (const auto& [event, timer] : partition.timers)
-        add_timer(event, timer.not_before - start);
-      for (const auto& [sequence, result] : partition.results)
-        others_.emplace(passed_, result.message.event);
-      for (const auto& [sequence, task] : partition.tasks)
-        if (!task.progress.is_orphan) add_task(task.open.entity, task.open.task, task.open.id);
+        add_timer(event, watcher ? timer.deadline - time_at_start(event.entity)
+                                 : timer.not_before - start);
+      for (const auto& [sequence, result] : partition.results) add_send(result.message, false);
+      for (const auto& [sequence, task] : partition.tasks) {
+        entities::Task started = task.open.task;
+        if (task.progress.is_orphan) started.then = started.otherwise = std::nullopt;
+        add_task(task.open.entity, std::move(started), sequence, task.open.id);
+      }
     }
   }
 
-  MessageForecast run() {
-    constexpr std::uint64_t kWeightMax = 25;
+  MessageForecast follow_messages() {
     for (std::uint64_t weight = 0; !followed_.empty(); ++forecast_.messages) {
-      const Event event = std::move(followed_.front());
+      const Message message = std::move(followed_.front());
       followed_.pop_front();
-      const auto state = states_.find(event.entity);
-      const std::size_t bytes =
-          event.arguments.size() + (state == states_.end() ? 0 : state->second.json.size());
-      weight += std::min<std::uint64_t>(1 + bytes / 1024, kWeightMax);
+      weight += weight_of(message.event);
       forecast_.is_endless = weight + followed_.size() > kCausedMessagesMax;
       if (forecast_.is_endless) break;
-      handle(event, true);
+      handle(message, true);
       passed_ += std::chrono::milliseconds(1);
-      handle_another();
+      while (!others_.empty() && others_.begin()->first <= passed_)
+        if (take(others_.extract(others_.begin()).mapped())) break;
     }
     return forecast_;
   }
 
+  Aftermath fire_timers() {
+    timers_left_ = timers_.size() + kFurtherTimersMax;
+    take_all(kShortTimerChainMax);
+    if (!timers_.empty() && !watcher_->is_content()) take_all(kLongTimerChainMax);
+    return {timers_.empty() ? std::nullopt : std::optional(timers_.begin()->first),
+            forecast_.handler_runs};
+  }
+
  private:
   using Event = entities::Event;
+  using Message = entities::Message;
+
+  /// A message, a result or a timer; or else the next attempt of the task with this sequence.
+  struct Work {
+    Message message{};
+    std::uint32_t attempt = 0;
+    std::uint32_t timers = 0;  // in its chain of causes, and itself
+  };
+  struct Task {
+    entities::Task started;
+    std::string id;
+  };
 
   base::Duration now() override { return entity_time_ + passed_; }
   base::Duration unix_time() override {
@@ -68,68 +105,131 @@ class Forecaster final : private entities::Environment {
     return static_cast<std::uint32_t>(random_.below(count));
   }
 
-  void add_send(Event event, bool is_followed) {
+  base::Duration time_at_start(const entities::EntityId& entity) const {
+    const auto partition = model_.partitions().find(entities::partition_of(entity.key));
+    return partition == model_.partitions().end()
+               ? base::Duration()
+               : std::max(partition->second.time, base::Duration());
+  }
+
+  std::uint64_t weight_of(const Event& event) const {
+    constexpr std::uint64_t kWeightMax = 25;
+    const auto state = states_.find(event.entity);
+    const std::size_t bytes =
+        event.arguments.size() + (state == states_.end() ? 0 : state->second.json.size());
+    return std::min<std::uint64_t>(1 + bytes / 1024, kWeightMax);
+  }
+
+  void add_send(Message message, bool is_followed) {
     if (is_followed)
-      followed_.push_back(std::move(event));
+      followed_.push_back(std::move(message));
     else
-      others_.emplace(passed_, std::move(event));
+      others_.emplace(passed_, Work{std::move(message), 0, chain_});
   }
 
   void add_timer(const Event& event, base::Duration delay) {
     if (event.method == entities::kForgetMethod) return;
-    others_.emplace(timers_[event] = passed_ + delay, event);
+    others_.emplace(timers_[event] = passed_ + delay, Work{{event, event.entity}, 0, chain_ + 1});
   }
 
-  entities::TaskResult attempt_with(const entities::Schema::Task& declared,
-                                    const entities::TaskAttempt& attempt) try {
+  void add_task(const entities::EntityId& entity, entities::Task task, std::uint64_t sequence,
+                std::string id) {
+    tasks_[entity].emplace(sequence, Task{std::move(task), std::move(id)});
+    others_.emplace(passed_, Work{{{}, entity, sequence}, 1, chain_});
+  }
+
+  /// Takes work until only those timers are left that have a longer chain of timers.
+  void take_all(std::uint32_t chain_max) {
+    std::multimap<base::Duration, Work> postponed;
+    for (std::uint64_t weight = 0; !others_.empty();) {
+      auto next = others_.extract(others_.begin());
+      const Event& event = next.mapped().message.event;
+      if (event.cause == Event::Cause::Timer) {
+        if (!is_set(event, next.key())) continue;
+        if (next.mapped().timers > chain_max || timers_left_ == 0) {
+          postponed.insert(std::move(next));
+          continue;
+        }
+        --timers_left_;
+        weight = 0;
+        watcher_->on_timer(std::max(passed_, next.key()));
+      }
+      if ((weight += weight_of(event)) > kCausedMessagesMax && next.mapped().attempt == 0)
+        throw EntityModel::Violation(endless_messages_text(application_.schema(), event));
+      // A loop of messages may be waiting for a timer, so each step takes some time.
+      passed_ = std::max(passed_, next.key()) + std::chrono::milliseconds(1);
+      take(next.mapped());
+    }
+    others_ = std::move(postponed);
+  }
+
+  bool is_set(const Event& timer, base::Duration due) const {
+    const auto found = timers_.find(timer);
+    return found != timers_.end() && found->second <= due;
+  }
+
+  /// Returns false if the work was cancelled.
+  bool take(const Work& work) {
+    chain_ = work.timers;
+    if (work.attempt > 0) return attempt(work);
+    if (work.message.event.cause == Event::Cause::Timer) {
+      if (!is_set(work.message.event, passed_)) return false;
+      timers_.erase(work.message.event);
+    }
+    handle(work.message, false);
+    return true;
+  }
+
+  entities::AttemptRun run_attempt(const entities::Schema::Task& declared,
+                                   const entities::TaskAttempt& next) try {
     ++forecast_.handler_runs;
     entity_time_ = start_.time_since_epoch();
-    if (!declared.uses_fakes) return application_.fake(attempt, *this);
-    const entities::AttemptRun done = application_.run_with_fakes(attempt, fakes_, *this);
-    for (const entities::OutsideCall& call : done.calls) fakes_[call.fake] = call.state;
-    return done.result;
+    return declared.uses_fakes ? application_.run_with_fakes(next, fakes_, *this)
+                               : entities::AttemptRun{application_.fake(next, *this)};
   } catch (const std::exception& error) {
-    return {entities::TaskResult::End::Failed, error.what()};
+    return {.mistake = error.what()};
   }
 
-  void add_task(const entities::EntityId& entity, const entities::Task& task,
-                const std::string& id) {
-    constexpr std::uint32_t kAttemptsMax = 20;
+  bool attempt(Work work) {
+    const entities::EntityId entity = work.message.from;
+    const auto found = tasks_[entity].find(work.message.sequence);
+    if (found == tasks_[entity].end()) return false;
+    const auto [task, id] = found->second;
     const entities::Schema::Task* const declared = application_.schema().stored_task(task.name);
-    if (!declared) return;
-    entities::TaskResult result{entities::TaskResult::End::Failed};
-    for (std::uint32_t number = 1; number <= kAttemptsMax && !result.is_final(); ++number)
-      result = attempt_with(*declared,
-                            {id, entity, task.name, task.arguments, number, declared->timeout});
-    if (!result.is_final() && declared->may_give_up())
+    if (!declared) return false;
+    const entities::TaskAttempt next{id,           entity,           task.name, task.arguments,
+                                     work.attempt, declared->timeout};
+    const entities::AttemptRun done = run_attempt(*declared, next);
+    if (watcher_) watcher_->on_attempt(next, done, fakes_);
+    for (const entities::OutsideCall& call : done.calls) fakes_[call.fake] = call.state;
+    entities::TaskResult result = done.result;
+    if (!done.mistake.empty()) result = {entities::TaskResult::End::Failed, done.mistake};
+    if (!result.is_final() && declared->may_give_up() && done.mistake.empty() &&
+        work.attempt >=
+            std::min(declared->attempts.value_or(kLimitedAttemptsMax), kLimitedAttemptsMax))
       result = entities::simulated_giving_up(*declared);
-    if (!result.ends_task()) return;
-    if (auto event = event_after(entity, task, result)) others_.emplace(passed_, *std::move(event));
-  }
-
-  void handle_another() {
-    while (!others_.empty() && others_.begin()->first <= passed_) {
-      const auto next = others_.extract(others_.begin());
-      if (next.mapped().cause == Event::Cause::Timer) {
-        const auto timer = timers_.find(next.mapped());
-        if (timer == timers_.end() || timer->second != next.key()) continue;
-        timers_.erase(timer);
-      }
-      return handle(next.mapped(), false);
+    if (!result.is_final()) {
+      if (work.attempt++ < kForecastAttemptsMax)
+        others_.emplace(passed_ + result.retry_after.value_or(base::Duration()), std::move(work));
+      else if (watcher_)
+        throw EntityModel::Violation(fmt::format(
+            "a task never ends: {} of {} has failed {} times in a row: {}",
+            entities::invocation_text(declared->name, task.arguments),
+            text_of(application_.schema().shown(entity)), kForecastAttemptsMax, result.text));
+      return true;
     }
+    tasks_[entity].erase(found);
+    if (watcher_) watcher_->on_step({entities::Observation::Kind::Ended, work.message}, {});
+    if (const auto event = result.ends_task() ? event_after(entity, task, result) : std::nullopt)
+      handle({*event, entity, work.message.sequence}, false);
+    return true;
   }
 
   /// Most loops repeat a few steps that change nothing, so those are remembered.
-  entities::Outcome outcome_of(const Event& event) {
-    const auto found = states_.find(event.entity);
-    const entities::StoredState* const state = found == states_.end() ? nullptr : &found->second;
+  entities::Outcome outcome_of(const Event& event, const entities::StoredState* state) {
     if (const auto known = idle_steps_.find(event);
         state && known != idle_steps_.end() && known->second.first == *state)
       return known->second.second;
-    const auto partition = model_.partitions().find(entities::partition_of(event.entity.key));
-    entity_time_ = partition == model_.partitions().end()
-                       ? base::Duration()
-                       : std::max(partition->second.time, base::Duration());
     ++forecast_.handler_runs;
     entities::RecordingEnvironment recording(*this);
     entities::Outcome outcome = run_handler(application_, event, state, recording);
@@ -138,50 +238,86 @@ class Forecaster final : private entities::Environment {
     return outcome;
   }
 
-  /// A handler that fails has no effects here. The run itself reports it.
-  void handle(const Event& event, bool is_followed) {
-    const entities::Outcome outcome = outcome_of(event);
+  /// A handler that fails has no effects here. The watcher, or else the run itself, reports it.
+  void handle(const Message& message, bool is_followed) {
+    const entities::EntityId& entity = message.event.entity;
+    const auto found = states_.find(entity);
+    const entities::StoredState* const before = found == states_.end() ? nullptr : &found->second;
+    entity_time_ = time_at_start(entity);
+    const entities::Outcome outcome = outcome_of(message.event, before);
+    if (watcher_)
+      watcher_->on_step(
+          {.message = message, .outcome = outcome, .first_sequence = sequence_, .now = now()},
+          before ? std::string_view(before->json) : std::string_view());
     if (outcome.end != entities::Outcome::End::Returned) return;
     for (const entities::Send& each : outcome.sends)
-      add_send(each.event(event.entity), is_followed);
-    if (outcome.keeps_state) return;
-    if (outcome.deletes) {
-      states_.erase(event.entity);
-      std::erase_if(timers_, [&](const auto& each) { return each.first.entity == event.entity; });
-      return;
+      add_send({each.event(entity), entity, sequence_++}, is_followed);
+    for (const entities::TaskCancellation& cancelled : outcome.cancellations)
+      std::erase_if(tasks_[entity], [&](const auto& each) {
+        const entities::Task& task = each.second.started;
+        return task.name == cancelled.name &&
+               entities::sorted_json(task.arguments) == entities::sorted_json(cancelled.arguments);
+      });
+    for (const entities::Task& each : outcome.tasks) {
+      add_task(entity, each, sequence_, fmt::format("{:016x}", sequence_));
+      ++sequence_;
     }
-    entities::StoredState& state = states_[event.entity];
+    if (outcome.keeps_state) return;
+    if (outcome.deletes) return remove(entity);
+    entities::StoredState& state = states_[entity];
     state = state_after(std::move(state), outcome, model_.version());
     for (const entities::TimerChange& each : outcome.timers) {
-      const Event timer{Event::Cause::Timer, event.entity, each.method, each.arguments};
+      const Event timer{Event::Cause::Timer, entity, each.method, each.arguments};
       timers_.erase(timer);
       if (each.delay) add_timer(timer, *each.delay);
     }
-    for (const entities::Task& each : outcome.tasks)
-      add_task(event.entity, each, "forecast-" + std::to_string(forecast_.handler_runs));
+  }
+
+  void remove(const entities::EntityId& entity) {
+    states_.erase(entity);
+    std::erase_if(timers_, [&](const auto& each) { return each.first.entity == entity; });
+    for (auto& [sequence, task] : tasks_[entity])
+      task.started.then = task.started.otherwise = std::nullopt;
   }
 
   entities::Application& application_;
   const EntityModel& model_;
   const base::Time start_;
+  const AftermathWatcher* const watcher_;
   sim::SeededRandom random_;
   std::map<entities::EntityId, entities::StoredState> states_;
   entities::FakeStates fakes_;
   base::Duration passed_{};       // since the start
   base::Duration entity_time_{};  // of the running handler, at the start
-  std::deque<Event> followed_;
-  std::multimap<base::Duration, Event> others_;  // by when they are due
-  std::map<Event, base::Duration> timers_;       // Any other timer in `others_` is cancelled.
+  std::uint32_t chain_ = 0;       // Work::timers of the running step
+  std::size_t timers_left_ = 0;
+  std::uint64_t sequence_ = std::uint64_t{1} << 62;  // No host has come so far.
+  std::deque<Message> followed_;
+  std::multimap<base::Duration, Work> others_;  // by when they are due
+  // Any other timer or task in `others_` is cancelled.
+  std::map<Event, base::Duration> timers_;
+  std::map<entities::EntityId, std::map<std::uint64_t, Task>> tasks_;
   std::map<Event, std::pair<entities::StoredState, entities::Outcome>> idle_steps_;
   MessageForecast forecast_;
 };
 
 }  // namespace
 
+std::string endless_messages_text(const entities::Schema& schema, const entities::Event& send) {
+  return fmt::format("the messages never end: {}{} keeps causing further ones",
+                     entities::is_hidden(send.method) ? "" : "the send ", step_text(schema, send));
+}
+
 MessageForecast forecast_messages(entities::Application& application, const EntityModel& model,
                                   std::uint64_t origin, entities::FakeStates fakes,
                                   base::Time now) {
-  return Forecaster(application, model, origin, std::move(fakes), now).run();
+  return Forecaster(application, model, std::move(fakes), now, origin, nullptr).follow_messages();
+}
+
+Aftermath fire_remaining_timers(entities::Application& application, const EntityModel& model,
+                                entities::FakeStates fakes, base::Time now, std::uint64_t seed,
+                                const AftermathWatcher& watcher) {
+  return Forecaster(application, model, std::move(fakes), now, seed, &watcher).fire_timers();
 }
 
 }  // namespace ovid::harness

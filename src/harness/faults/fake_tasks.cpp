@@ -4,7 +4,6 @@
 #include <array>
 #include <chrono>
 #include <exception>
-#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -72,21 +71,13 @@ entities::AttemptRun run_body_twice(entities::Application& application,
   entities::AttemptRun first = application.run_with_fakes(attempt, fakes, recording);
   if (!first.mistake.empty()) return first;
   recording.rewind();
-  const entities::AttemptRun second = application.run_with_fakes(attempt, fakes, recording);
-  // The texts of errors and calls may contain addresses.
-  const auto state = &entities::OutsideCall::state;
-  if (!std::ranges::equal(first.calls, second.calls, {}, state, state) ||
-      first.result.end != second.result.end ||
-      (first.result.ends_task() && first.result.text != second.result.text))
-    first.mistake = "it is not deterministic: a second run from the same states differed";
+  if (const std::string how =
+          difference_of(first, application.run_with_fakes(attempt, fakes, recording));
+      !how.empty())
+    first.mistake = "it is not deterministic: " + how;
   return first;
 } catch (const std::exception& error) {
   return {.mistake = error.what()};
-}
-
-const char* verb_of(const entities::TaskResult& result) {
-  if (result.end == TaskEnd::Refused) return "refuses:";
-  return result.is_final() ? "returns" : "raises";
 }
 
 /// See agent_releases.hpp for the earlier versions.
@@ -348,15 +339,8 @@ entities::TaskResult FakeTasks::run_body(const std::string& agent,
   if (run_.world().traces_agents() && !run_.groups.violation()) {
     using Traced = observe::AgentEvent::Kind;
     const std::string entity = text_of(schema.shown(attempt.entity));
-    std::vector<observe::AgentEvent> events{
-        {Traced::Input,
-         entity,
-         {},
-         fmt::format("attempt {} of task {}{}", attempt.number,
-                     entities::invocation_text(schema.shown_task(attempt.name), attempt.arguments),
-                     body == Body::Late ? " comes late" : "")}};
-    std::ranges::move(entities::trace_outside_calls(entity, done.calls, fakes),
-                      std::back_inserter(events));
+    std::vector<observe::AgentEvent> events = trace_attempt(schema, attempt, done.calls, fakes);
+    if (body == Body::Late) events.front().text += " comes late";
     if (done.mistake.empty() && body == Body::CutOff)
       events.push_back({Traced::Note, entity, "is cut off", "here"});
     else if (done.mistake.empty())

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "entities/kind.hpp"
+#include "entities/workflow_text.hpp"
 #include "harness/checkers/group_checker.hpp"
 #include "sim/faults/schedule.hpp"
 #include "workers/supervision/handler_worker.hpp"
@@ -160,8 +161,10 @@ class SimulatedProcess final : public workers::Process {
     if (faults_.now() >= faults_.quiet()) return fate;
     const auto report = [this, &event = requests_.front().first.event](const char* fault) {
       const entities::Schema& schema = program_.code->schema();
-      faults_.report(fault, text_of(schema.shown(event.entity)) + "/" +
-                                schema.shown_method(event.entity.type, event.method));
+      faults_.report(fault, text_of(schema.shown(event.entity)) +
+                                (entities::is_hidden(event.method)
+                                     ? ""
+                                     : "/" + schema.shown_method(event.entity.type, event.method)));
     };
     if (faults_.bug != WorkerFaults::Bug::Throws &&
         fate.finished.outcome.text.ends_with(kExpectedException)) {

@@ -100,6 +100,13 @@ class Run:
         dropped, self._at_end = self._at_end, []
         return [each.name for each in dropped]
 
+    def passes_final_checks(self) -> bool:
+        """Runs the final checks, and forgets their failure."""
+        earlier = self._failure, self.traceback
+        failure = self._check(self._at_end + self._unmet)
+        self._failure, self.traceback = earlier
+        return failure is None
+
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []
         return self._check(remaining)

@@ -22,6 +22,7 @@
 #include "core/base/shown.hpp"
 #include "entities/table_messages.hpp"
 #include "entities/trace.hpp"
+#include "entities/workflow_text.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "explore/stepper/server.hpp"
@@ -186,6 +187,13 @@ class ServedModel final : public stepper::Model {
                          agent::Describing::Fields& fields) {
     constexpr std::size_t kShownEntriesMax = 20;
     for (const entities::JsonPart& field : entities::fields_in(state.json)) {
+      if (field.name == entities::kWorkflowField) {
+        const std::string end = entities::workflow_end_text(state.json);
+        const char* const unended =
+            entities::is_open_workflow(state.json) ? "is open" : "has not started";
+        fields.emplace_back("(workflow)", end.empty() ? unended : "has ended with " + end);
+        continue;
+      }
       if (field.value != entities::kTableMarker) {
         fields.emplace_back(field.name, field.value);
         continue;

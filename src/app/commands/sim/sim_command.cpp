@@ -67,9 +67,8 @@ SimRecording recording_of(const SimOptions& options, const sim::CampaignOptions&
 /// Lines for the summary on the checks that these runs had to leave out.
 std::string skipped_in(const sim::Coverage& coverage, std::uint64_t runs) {
   std::string lines;
-  for (const auto& [names, count] : coverage.skipped)
-    lines += fmt::format("not checked in {} of {}, where a fault never healed: {}\n", count,
-                         base::counted(runs, "run"), names);
+  for (const auto& [what, count] : coverage.skipped)
+    lines += fmt::format("not checked in {} of {}, {}\n", count, base::counted(runs, "run"), what);
   return lines;
 }
 
