@@ -186,7 +186,8 @@ Usage Child::usage() const {
   for (std::vector<pid_t> pending{process_.pid()}; !pending.empty();) {
     const pid_t pid = pending.back();
     pending.pop_back();
-    total += {processor_time_of(pid), status_number(pid, "VmRSS:") << 10};
+    total += {processor_time_of(pid), status_number(pid, "VmRSS:") << 10,
+              status_number(pid, "Threads:")};
     for (auto [child, end] = children.equal_range(pid); child != end; ++child)
       pending.push_back(child->second);
   }

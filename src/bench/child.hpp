@@ -58,10 +58,12 @@ enum class Sessions : std::uint8_t {
 struct Usage {
   Seconds processor_time{};
   std::uint64_t resident_bytes = 0;  ///< a shared page counts once for each process
+  std::uint64_t threads = 0;
 
   Usage& operator+=(const Usage& other) {
     processor_time += other.processor_time;
     resident_bytes += other.resident_bytes;
+    threads += other.threads;
     return *this;
   }
 };

@@ -8,6 +8,7 @@
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -67,6 +68,32 @@ class Board(ovid.Entity):
     def add(self, player: int, score: int) -> int:
         self.scores[player] += score
         return self.scores[player]
+)py";
+
+constexpr std::string_view kPythonWorkflows = R"py(import ovid
+
+
+@ovid.task(timeout=10, uses=[])
+async def increment(task: ovid.Task, number: int) -> int:
+    return number + 1
+
+
+class Steps(ovid.Workflow):
+    @ovid.public
+    async def start(self, number: int) -> int:
+        for _ in range(3):
+            number = await self.run(increment, number)
+        return number
+
+
+class Waiter(ovid.Workflow):
+    @ovid.public
+    async def start(self, number: int) -> int:
+        return number + await self.receive(self.wake, timeout=86400)
+
+    @ovid.signal
+    def wake(self, number: int) -> int:
+        return number
 )py";
 
 /// Numbers the jobs of several runs consecutively, from 0.
@@ -134,6 +161,12 @@ HttpSamples measure_many_clients(const Choice& choice, const Servers& servers, H
           http_row(figure + ", client", "us CPU/" + counted, commits.client_us)};
 }
 
+HttpSamples measure_one_client(const Choice& choice, HttpLoad& load, const std::string& name) {
+  const Commits alone = load.run_one_client(choice.seconds);
+  return {http_row(name + ", 1 conn., median", "ms", alone.median_us / 1e3),
+          http_row(name + ", 1 conn., p99", "ms", alone.p99_us / 1e3)};
+}
+
 std::string counter_target(std::int64_t call, const char* method) {
   return fmt::format("/Counter/{}/{}", CommitPlan{.keys = kCounterKeys}.key(call), method);
 }
@@ -182,9 +215,7 @@ HttpSamples measure_without_keys(const Choice& choice, const Servers& servers) {
   HttpLoad load = start_additions(servers.ports(), false);
   HttpSamples samples = measure_many_clients(choice, servers, load, "add", "call");
   if (!choice.rates_only) {
-    const Commits alone = load.run_one_client(choice.seconds);
-    samples.push_back(http_row("add, 1 conn., median", "ms", alone.median_us / 1e3));
-    samples.push_back(http_row("add, 1 conn., p99", "ms", alone.p99_us / 1e3));
+    for (Row& row : measure_one_client(choice, load, "add")) samples.push_back(std::move(row));
     samples.push_back(http_row("add, memory", "MiB", mebibytes(servers.usage().resident_bytes)));
   }
   check_counters(servers.ports(), load.jobs());
@@ -229,6 +260,54 @@ HttpSamples measure_orders(const Choice& choice, const std::string& shop) {
   return measure_many_clients(choice, grid, orders, "shop", "order");
 }
 
+/// Returns the grid of kPythonWorkflows, which it writes to `code`.
+ServiceGrid start_workflow_grid(const Choice& choice, const Folder& code) {
+  app::write_file(code.path() + "/workflows.py", kPythonWorkflows);
+  return ServiceGrid(choice, {.application = "python:workflows", .code = code.path()});
+}
+
+std::string number_argument(std::int64_t number) {
+  return fmt::format(R"({{"number":{}}})", number);
+}
+
+std::vector<HttpCall> ovid_steps(std::int64_t number) {
+  return {{fmt::format("/Steps/{}/start", number), number_argument(number)},
+          {fmt::format("/Steps/{}/result?wait=30", number), "", std::to_string(number + 3)}};
+}
+
+/// Restate needs only one request, which starts the workflow and waits for its result.
+std::vector<HttpCall> restate_steps(std::int64_t number) {
+  return {
+      {fmt::format("/Steps/{}/run", number), number_argument(number), std::to_string(number + 3)}};
+}
+
+template <class Servers>
+HttpSamples measure_steps(const Choice& choice, const Servers& servers, const HttpLoad::Job& job) {
+  HttpLoad load(servers.ports(), job);
+  // These workflows wait for every partition and worker to start.
+  load.run_until_job(std::int64_t{4} * kHttpClients);
+  HttpSamples samples = measure_many_clients(choice, servers, load, "workflow", "run");
+  for (Row& row : measure_one_client(choice, load, "workflow")) samples.push_back(std::move(row));
+  return samples;
+}
+
+/// Adds what the grid consumes while nobody calls it. The first period lets it finish its writes.
+void add_idle_usage(const Choice& choice, const ServiceGrid& grid, std::int64_t workflows,
+                    Table& table) {
+  const std::string of = fmt::format("ovid, {} waiting", workflows);
+  Row processor{"waiting, CPU", of, 3, 0, "ms/s", {}};
+  std::this_thread::sleep_for(choice.seconds);
+  Usage usage = grid.usage();
+  for (int round = 0; round < choice.rounds; ++round) {
+    std::this_thread::sleep_for(choice.seconds);
+    const Seconds before = std::exchange(usage, grid.usage()).processor_time;
+    processor.samples.push_back(1e3 * ((usage.processor_time - before) / choice.seconds));
+  }
+  table.add(processor);
+  table.add({"waiting, threads", of, 3, 0, "threads", {static_cast<double>(usage.threads)}});
+  table.add({"waiting, memory", of, 3, 0, "MiB", {mebibytes(usage.resident_bytes)}});
+}
+
 struct HttpContender {
   std::string name;
   std::function<HttpSamples()> measure;
@@ -256,13 +335,15 @@ HttpContender ovid_counters(const Choice& choice, const std::string& name, const
           }};
 }
 
-HttpContender restate_counters(const Choice& choice, int partitions) {
-  return {fmt::format("Restate, {} partitions", partitions), [&choice, partitions] {
-            return measure_counters(choice, kRestateKeyLifetime,
-                                    [&](std::chrono::seconds key_lifetime) {
-                                      return RestateCluster(choice, partitions, key_lifetime);
-                                    });
-          }};
+/// Returns one contender for each number of partitions, or none if Restate is not installed.
+std::vector<HttpContender> restate_contenders(
+    const Choice& choice, const std::function<HttpSamples(int partitions)>& measure_with) {
+  std::vector<HttpContender> all;
+  if (choice.restate.empty()) return all;
+  for (const int partitions : {24, 3})
+    all.push_back({fmt::format("Restate, {} partitions", partitions),
+                   [measure_with, partitions] { return measure_with(partitions); }});
+  return all;
 }
 
 bool has_feature(const Choice& choice, std::string_view feature) {
@@ -278,6 +359,15 @@ Row better_restate_row(const Row& one, const Row& other) {
   Row better = one_is_higher == one.unit.ends_with("/s") ? one : other;
   better.of = "Restate, best";
   return better;
+}
+
+/// Adds the row with that index of each configuration of Restate, and Ovid's ratio to the better.
+void add_restate_rows(const std::vector<HttpContender>& restate, const HttpContender& python,
+                      std::size_t index, Table& table) {
+  if (restate.empty()) return;
+  for (const HttpContender& each : restate) table.add(each.rows[index]);
+  table.add_ratio(python.rows[index],
+                  better_restate_row(restate[0].rows[index], restate[1].rows[index]));
 }
 
 /// If the program cannot run Python behind HTTP, it skips the figure and returns false.
@@ -373,14 +463,60 @@ void measure_tables(const Choice& choice, Table& table) {
     measure_writes(choice, type, {.application = type, .code = choice.counter_directory}, table);
 }
 
+void measure_workflows(const Choice& choice, Table& table) {
+  if (!serves_python(choice, "workflows", table)) return;
+  const Folder code(choice.folder);
+  std::vector<HttpContender> restate = restate_contenders(choice, [&](int partitions) {
+    return measure_steps(choice, RestateCluster(choice, partitions, std::chrono::seconds(0)),
+                         restate_steps);
+  });
+  HttpContender python{
+      "ovid", [&] { return measure_steps(choice, start_workflow_grid(choice, code), ovid_steps); }};
+  for (int round = 0; round < choice.rounds; ++round) {
+    for (HttpContender& each : restate) each.run_round();
+    python.run_round();
+  }
+  for (std::size_t i = 0; i < python.rows.size(); ++i) {
+    table.add(python.rows[i]);
+    add_restate_rows(restate, python, i, table);
+  }
+  if (restate.empty()) table.skip("Restate's workflows", std::string(kHowToInstallRestate));
+}
+
+void measure_waiting(const Choice& choice, Table& table) {
+  constexpr std::int64_t kKeysPerWorkflow = 10;
+  constexpr std::int64_t kWoken = 100;
+  if (!serves_python(choice, "waiting", table)) return;
+  const Folder code(choice.folder);
+  const ServiceGrid grid = start_workflow_grid(choice, code);
+  HttpLoad starts(grid.ports(), [](std::int64_t number) {
+    return std::vector<HttpCall>{
+        {fmt::format("/Waiter/{}/start", number), number_argument(number)}};
+  });
+  for (const std::int64_t workflows : {std::int64_t{1}, choice.keys / kKeysPerWorkflow}) {
+    starts.run_until_job(workflows);
+    add_idle_usage(choice, grid, workflows, table);
+  }
+  // An evenly spread sample proves that the workflows were still waiting.
+  HttpLoad(grid.ports(), [&](std::int64_t sample) {
+    const std::int64_t number = sample * starts.jobs() / kWoken;
+    return std::vector<HttpCall>{
+        {fmt::format("/Waiter/{}/wake", number), number_argument(1), "true"},
+        {fmt::format("/Waiter/{}/result?wait=30", number), "", std::to_string(number + 1)}};
+  }).run_until_job(kWoken);
+}
+
 void measure_http(const Choice& choice, Table& table) {
   if (!serves_python(choice, "http", table)) return;
   const Folder code(choice.folder);
   app::write_file(code.make("counter") + "/counter.py", kPythonCounter);
   output_of({choice.program, "examples", code.path() + "/examples"});
-  std::vector<HttpContender> restate, others;
-  if (!choice.restate.empty())
-    for (const int partitions : {24, 3}) restate.push_back(restate_counters(choice, partitions));
+  std::vector<HttpContender> restate = restate_contenders(choice, [&](int partitions) {
+    return measure_counters(choice, kRestateKeyLifetime, [&](std::chrono::seconds key_lifetime) {
+      return RestateCluster(choice, partitions, key_lifetime);
+    });
+  });
+  std::vector<HttpContender> others;
   for (const std::string& type : choice.counters)
     others.push_back(ovid_counters(choice, type, type, choice.counter_directory));
   HttpContender python = ovid_counters(choice, "ovid", "python:counter", code.path() + "/counter");
@@ -408,9 +544,7 @@ void measure_http(const Choice& choice, Table& table) {
       table.add_ratio(python.rows[i], baseline.rows[i]);
       for (const HttpContender& each : others) table.add_ratio(each.rows[i], baseline.rows[i]);
     }
-    if (restate.empty()) continue;
-    for (const HttpContender& each : restate) table.add(each.rows[i]);
-    table.add_ratio(python.rows[i], better_restate_row(restate[0].rows[i], restate[1].rows[i]));
+    add_restate_rows(restate, python, i, table);
   }
   for (const Row& row : shop.rows) table.add(row);
   if (restate.empty()) table.skip("Restate", std::string(kHowToInstallRestate));

@@ -25,7 +25,9 @@ void run(const bench::Options& options) {
   bench::measure(choice, table);
   const bool may_skip = choice.figures.contains(bench::Figure::Pipeline) ||
                         choice.figures.contains(bench::Figure::Redis) ||
-                        choice.figures.contains(bench::Figure::Http);
+                        choice.figures.contains(bench::Figure::Http) ||
+                        choice.figures.contains(bench::Figure::Workflows) ||
+                        choice.figures.contains(bench::Figure::Waiting);
   if (table.empty() && !may_skip)
     throw bench::BenchError("nothing to measure: a grid of one has no peers");
   if (options.json) app::print_result(table.json());

@@ -223,6 +223,10 @@ void measure(const Choice& choice, Table& table) {
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);
   if (choice.figures.contains(Figure::Http)) measure_http(choice, table);
+  if (choice.figures.contains(Figure::Workflows) ||
+      (choice.figures.contains(Figure::Http) && !choice.rates_only))
+    measure_workflows(choice, table);
+  if (choice.figures.contains(Figure::Waiting)) measure_waiting(choice, table);
   if (choice.figures.contains(Figure::Tables)) measure_tables(choice, table);
   const bool broadcasts =
       choice.figures.contains(Figure::One) || choice.figures.contains(Figure::All);

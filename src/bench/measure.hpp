@@ -38,7 +38,9 @@ enum class Figure : std::uint8_t {
   Repair,
   Restart,
   Http,
-  Tables
+  Tables,
+  Workflows,
+  Waiting
 };
 
 struct Choice {

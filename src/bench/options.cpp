@@ -27,7 +27,8 @@ const std::map<std::string, Figure> kFigures{
     {"pipeline", Figure::Pipeline}, {"size", Figure::Size},       {"curve", Figure::Curve},
     {"changes", Figure::Changes},   {"shards", Figure::Shards},   {"slow", Figure::Slow},
     {"repair", Figure::Repair},     {"restart", Figure::Restart}, {"redis", Figure::Redis},
-    {"http", Figure::Http},         {"tables", Figure::Tables}};
+    {"http", Figure::Http},         {"tables", Figure::Tables},   {"workflows", Figure::Workflows},
+    {"waiting", Figure::Waiting}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -87,8 +88,8 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default("10");
   app::add(command, "--keys", fmt::format("{}..{}", kKeysMin, kKeysMax),
            app::take_integer(choice.keys, kKeysMin, kKeysMax),
-           "keys in `changes`, `shards`, `repair` and `tables`; `size`, `absent` and `restart` "
-           "scale with it")
+           "keys in `changes`, `shards`, `repair` and `tables`; `size`, `absent`, `restart` and "
+           "`waiting` scale with it")
       .shown_default(fmt::format("{}", choice.keys));
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
@@ -105,7 +106,7 @@ void declare(CLI::App& command, Choice& choice) {
            "another ovid executable to compare with in one, all, redis and http");
   app::add(command, "--restate", "DIR",
            take_path(choice.restate, std::filesystem::is_directory, "is not a directory"),
-           "compare `http` with the Restate server and SDK in DIR/node_modules");
+           "compare `http` and `workflows` with the Restate server and SDK in DIR/node_modules");
   app::add(
       command, "--counter", "TYPE",
       [&choice](const std::string& called, const std::vector<std::string>& texts) {
@@ -134,7 +135,8 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
       "repair, restart: the store of a service file; http: applications over HTTP; tables: writes "
-      "to their tables; also latency, start, crash, stop, idle, get, store");
+      "to their tables; workflows: that part of http; waiting: the cost of workflows that wait; "
+      "also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");

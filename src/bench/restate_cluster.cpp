@@ -42,7 +42,12 @@ const counter = restate.object({
   handlers: {add, value: restate.handlers.object.shared(value)},
   options: {journalRetention: 0, ...keys},
 });
-require("node:http2").createServer(restate.createEndpointHandler({services: [counter]}))
+const run = async (context, {number}) => {
+  for (let step = 0; step < 3; ++step) number = await context.run("increment", () => number + 1);
+  return number;
+};
+const steps = restate.workflow({name: "Steps", handlers: {run}, options: {journalRetention: 0}});
+require("node:http2").createServer(restate.createEndpointHandler({services: [counter, steps]}))
   .listen(Number(port), "127.0.0.1");
 )js";
 

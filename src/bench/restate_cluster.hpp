@@ -1,6 +1,6 @@
 #pragma once
 // The baseline of `ovid-bench http`: three Restate nodes on loopback, and one Node.js process that
-// serves their counters.
+// serves their counters and workflows.
 
 #include <chrono>
 #include <string>

@@ -43,11 +43,11 @@ class HttpBenchTest(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.directory = pathlib.Path(directory.name)
 
-    def bench(self, *arguments, status=0):
+    def bench(self, *arguments, status=0, figure="http"):
         """Runs one round in the test's directory, which it must leave as it was."""
         before = self.files()
         done = subprocess.run(
-            [OVID_BENCH, "http", "--json", "--rounds", "1", "--seconds", "1", *arguments],
+            [OVID_BENCH, figure, "--json", "--rounds", "1", "--seconds", "1", *arguments],
             cwd=self.directory, capture_output=True, text=True, timeout=200, check=False)
         self.assertEqual(done.returncode, status, done.stderr)
         self.assertEqual(self.files(), before)
@@ -65,12 +65,21 @@ class HttpBenchTest(unittest.TestCase):
         rows = json.loads(done.stdout)
         self.assertLessEqual({("add, 64 conn.", "calls/s"), ("add, 1 conn., median", "ms"),
                               ("add, memory", "MiB"), ("keyed, 64 conn.", "calls/s"),
-                              ("shop, 64 conn.", "orders/s")},
+                              ("shop, 64 conn.", "orders/s"), ("workflow, 64 conn.", "runs/s"),
+                              ("workflow, 1 conn., median", "ms")},
                              {(row["figure"], row["unit"]) for row in rows})
         for row in rows:
             self.assertEqual(row["of"], "ovid")
             self.assertGreater(row["median"], 0, row)
         self.assertRegex(done.stderr, "skipped: Restate: .*npm install.* --restate DIR")
+
+    def test_waiting_workflows_need_no_threads(self):
+        rows = json.loads(self.bench("--keys", "10000", figure="waiting").stdout)
+        threads = {row["of"]: row["median"] for row in rows if row["figure"] == "waiting, threads"}
+        self.assertEqual({row["unit"] for row in rows}, {"ms/s", "threads", "MiB"})
+        self.assertGreaterEqual(threads["ovid, 1 waiting"], 3)
+        # A box may have started a thread for a snapshot.
+        self.assertLessEqual(threads["ovid, 1000 waiting"], threads["ovid, 1 waiting"] + 3)
 
     def test_a_counter_that_loses_the_calls_to_one_key_fails_the_run(self):
         # The service file of the benchmark has the same name.

@@ -47,7 +47,8 @@ TEST(BenchOptions, WithoutAFigureEveryFigureIsMeasured) {
           Figure::Stop,     Figure::Idle,    Figure::Store,    Figure::Get,     Figure::Watch,
           Figure::Service,  Figure::Commits, Figure::Failover, Figure::Absent,  Figure::Resp,
           Figure::Pipeline, Figure::Size,    Figure::Curve,    Figure::Changes, Figure::Shards,
-          Figure::Slow,     Figure::Repair,  Figure::Restart,  Figure::Redis,   Figure::Http}));
+          Figure::Slow,     Figure::Repair,  Figure::Restart,  Figure::Redis,   Figure::Http,
+          Figure::Tables,   Figure::Waiting, Figure::Workflows}));
   EXPECT_EQ(choice_of({"one", "start", "one"}).figures, (std::set{Figure::One, Figure::Startup}));
 }
 
