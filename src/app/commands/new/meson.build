@@ -68,6 +68,18 @@ foreach name : [
   'tickets/main.cpp',
   'tickets/meson.build',
   'tickets/tickets.toml',
+  'trip/payments.py',
+  'trip/provider.py',
+  'trip/test_trip.py',
+  'trip/trip.py',
+  'trip/trip.toml',
+  'workflows/approval.py',
+  'workflows/approval.toml',
+  'workflows/billing.py',
+  'workflows/billing.toml',
+  'workflows/schedule.py',
+  'workflows/schedule.toml',
+  'workflows/test_workflows.py',
 ]
   example_files += files('../../../../examples' / name)
 endforeach
