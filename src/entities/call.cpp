@@ -16,6 +16,7 @@
 #include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
 #include "entities/json_errors.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -149,6 +150,22 @@ std::string normalize_arguments(std::string& arguments) {
 
 std::string notice_of(const EntityId& entity) {
   return fmt::format("{:x}", base::text_hash(entity.key, base::text_hash(entity.type)) >> 16);
+}
+
+std::string end_notice_of(const EntityId& workflow) {
+  return notice_of(workflow) + '.';
+}
+
+std::string shown_handler(const Schema& schema, const Event& event) {
+  const std::string entity = text_of(schema.shown(event.entity));
+  if (is_hidden(event.method)) return entity + " (" + hidden_invocation_text(event.method) + ")";
+  return entity + "/" + base::shown(schema.shown_method(event.entity.type, event.method));
+}
+
+std::string type_and_method(const Schema& schema, const std::string& type, std::string_view method) {
+  const std::string name = schema.shown({type, ""}).type;
+  if (is_hidden(method)) return name + " (" + hidden_invocation_text(method) + ")";
+  return name + "." + schema.shown_method(type, method);
 }
 
 std::string path_of(const EntityId& entity) {

@@ -19,6 +19,9 @@
 namespace ovid::entities {
 
 inline constexpr std::size_t kIdempotencyKeyBytesMax = 255;
+/// Every workflow has this query and this public method.
+inline constexpr std::string_view kWorkflowResultQuery = "result";
+inline constexpr std::string_view kWorkflowCancelMethod = "cancel";
 
 /// It has the names that clients use, not the stored ones.
 struct Call {
@@ -46,6 +49,13 @@ std::string normalize_arguments(std::string& arguments);
 /// Returns the notice (agent::kListeners) that a shard emits when this entity's state changes. Two
 /// entities rarely have the same one. The type has its stored name.
 std::string notice_of(const EntityId& entity);
+/// Returns the further notice that a shard emits when this workflow ends.
+std::string end_notice_of(const EntityId& workflow);
+
+/// These two name a handler for people, as in "Order/17/place" and "Order.place". They take stored
+/// names, and put the hidden handlers of workflows into words.
+std::string shown_handler(const Schema& schema, const Event& event);
+std::string type_and_method(const Schema& schema, const std::string& type, std::string_view method);
 
 /// Only a call that is answered with Ok has changed anything.
 enum class Status : std::uint8_t {

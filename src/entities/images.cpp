@@ -14,6 +14,7 @@
 #include "core/base/shown.hpp"
 #include "entities/replies.hpp"
 #include "entities/transaction.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -101,7 +102,9 @@ class PartitionRepair {
   /// Call it once the other sequence numbers are noted.
   void repair_revisions(std::vector<std::string>& warnings) {
     before_.scan(prefix_of(Space::Entity, partition_), {}, [this](Record record) {
-      note_sequence(cluster::decode_stored<StoredState>(record.value).revision);
+      const auto state = cluster::decode_stored<StoredState>(record.value);
+      note_sequence(state.revision);
+      if (state.wait) table_.put(prefix_of(Space::OpenWorkflow, entity_in(record.key)), "");
       return true;
     });
     const std::string space = prefix_of(Space::Entry, partition_);
@@ -275,9 +278,13 @@ class ImageDecoder {
     const Schema::Type* type = schema_.stored_type(arguments.type);
     if (!type ||
         std::ranges::count(type->methods, arguments.name, &Schema::Method::stored_name) == 0)
-      return "its pending work needs a method that is stored as " + arguments.name;
+      return is_hidden(arguments.name)
+                 ? "its pending work needs a workflow that is stored as " + arguments.type
+                 : "its pending work needs a method that is stored as " + arguments.name;
     const std::string error = application_.arguments_error(arguments);
     if (error.empty()) return {};
+    if (is_hidden(arguments.name))
+      return fmt::format("{} does not fit: {}", hidden_invocation_text(arguments.name), error);
     return fmt::format("the stored arguments of its method {} do not fit: {}",
                        schema_.shown_method(arguments.type, arguments.name), error);
   }

@@ -9,6 +9,8 @@
 #include "core/base/text_hash.hpp"
 #include "entities/task_steps.hpp"
 #include "entities/tombstones.hpp"
+#include "entities/workflow_steps.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -23,11 +25,12 @@ constexpr std::size_t kChangesPerPageMin = 256;
 constexpr std::size_t kReadBytesPerPage = std::size_t{16} << 20;
 constexpr std::size_t kShownArgumentsBytes = 4096;
 
-/// A request may have any number for either argument.
-bool applies_to(Action action, Subject subject) {
-  switch (subject) {
+/// A request may have any number for its action and its subject.
+bool is_applicable(const Visit& visit) {
+  const Action action = visit.action;
+  switch (visit.subject) {
     case Subject::Entities:
-      return action == Action::List;
+      return action == Action::List || (action == Action::Refuse && visit.only_open);
     case Subject::Timers:
     case Subject::Messages:
       return action == Action::List || action == Action::Drop;
@@ -50,8 +53,12 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
                             std::uint64_t code) {
   if (subject == Subject::Entities) {
     auto state = cluster::decode_stored<StoredState>(entry.value);
-    return Item{
-        .entity = entity_in(entry.key), .json = std::move(state.json), .version = state.version};
+    const EntityId entity = entity_in(entry.key);
+    return Item{.entity = entity,
+                .json = std::move(state.json),
+                .version = state.version,
+                .is_parked = state.wait && table.first(prefix_of(Space::Parked, entity)),
+                .wait = std::move(state.wait)};
   }
   if (subject == Subject::Timers) {
     const Event timer = timer_in(entry.key);
@@ -73,7 +80,8 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
                 .version = parked.message.version,
                 .unix_time = parked.unix_time,
                 .error = parked.error,
-                .is_pending = parked.code == 0};
+                .is_pending = parked.code == 0,
+                .is_awaited = event.reply_to.has_value()};
   }
   const auto outgoing = cluster::decode_stored<Outgoing>(entry.value);
   if (const auto* message = std::get_if<Message>(&outgoing)) {
@@ -83,7 +91,8 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
                 .peer = message->event.entity,
                 .method = message->event.method,
                 .json = message->event.arguments,
-                .version = message->version};
+                .version = message->version,
+                .is_awaited = message->event.reply_to.has_value()};
   }
   if (subject != Subject::Tasks) return std::nullopt;
   const auto& open = std::get<OpenTask>(outgoing);
@@ -91,7 +100,7 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
   const TaskProgress progress =
       read_record<TaskProgress>(table, task_key(open.entity, sequence)).value_or(TaskProgress{});
   const auto waiting = [&](const std::optional<Continuation>& next) {
-    return next && !progress.is_orphan ? next->method : "";
+    return next && !progress.is_orphan && !is_hidden(next->method) ? next->method : "";
   };
   return Item{.entity = open.entity,
               .sequence = sequence,
@@ -103,7 +112,9 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
               .error = progress.error,
               .is_parked = progress.is_parked(code),
               .then = waiting(open.task.then),
-              .otherwise = waiting(open.task.otherwise)};
+              .otherwise = waiting(open.task.otherwise),
+              .is_awaited =
+                  open.task.then && is_hidden(open.task.then->method) && !progress.is_orphan};
 }
 
 /// The code may have lost a type of which entities or parked events remain.
@@ -157,10 +168,13 @@ class Visitor {
   }
 
  private:
+  bool is_indexed() const { return visit_.subject == Subject::Entities && visit_.only_open; }
+
   std::string prefix(Partition partition) const {
     constexpr std::array kSpaces{Space::Entity, Space::Timer, Space::Outbox, Space::Outbox,
                                  Space::Parked};
-    const Space space = kSpaces.at(static_cast<std::size_t>(visit_.subject));
+    const Space space =
+        is_indexed() ? Space::OpenWorkflow : kSpaces.at(static_cast<std::size_t>(visit_.subject));
     std::string bytes = prefix_of(space, partition);
     if (space == Space::Outbox && visit_.sequence != 0)
       return outbox_key(partition, visit_.sequence);
@@ -176,14 +190,27 @@ class Visitor {
       if (++records_ > kRecordsPerPage || is_page_full()) {
         page_.partition = partition;
         page_.from = entry.key;
-        if (visit_.action == Action::Drop && visit_.subject == Subject::Parked) hold_back(entry);
+        if (visit_.action == Action::Drop && visit_.subject == Subject::Parked)
+          hold_back(table, entry);
         return false;
+      }
+      if (is_indexed()) {
+        // A salvage may have kept a key of the index without its state.
+        const auto state = table.find(prefix_of(Space::Entity, entity_in(entry.key)));
+        if (!state) return true;
+        entry.value = *state;
       }
       read_ += entry.key.size() + entry.value.size();
       const auto item = item_of(table, visit_.subject, entry, step_.host.code);
       if (!item || !matches(*item)) return true;
       Item shown = with_current_names(*item);
       if (!has_method(shown, visit_.method)) return true;
+      if (visit_.action == Action::Drop && is_needed(table, *item)) {
+        ++page_.kept;
+        return true;
+      }
+      if (visit_.subject == Subject::Entities && !visit_.key.empty() && !type_.empty())
+        read_workflow(*item, shown);
       if (visit_.action != Action::List) act(entry, *item);
       add(std::move(shown));
       return true;
@@ -198,15 +225,35 @@ class Visitor {
 
   /// The event on which a page ends may now be first in its queue, and must not run before the next
   /// page drops it.
-  void hold_back(table::Table::Entry entry) {
+  void hold_back(const table::Table& table, table::Table::Entry entry) {
     auto parked = cluster::decode_stored<Parked>(entry.value);
-    if (parked.code != 0 || visit_.sequence != 0) return;
+    const Event& event = parked.message.event;
+    if (parked.code != 0 || visit_.sequence != 0 ||
+        is_needed(table, {.entity = event.entity, .method = event.method}))
+      return;
     parked.code = step_.host.code;
     parked.error = "the command that drops it has not finished";
     step_.records.put(std::string(entry.key), parked);
   }
 
+  /// Returns whether a workflow might wait for ever, or never be forgotten, without this item. A
+  /// pending call cannot be answered instead, because it may have taken effect.
+  bool is_needed(const table::Table& table, const Item& item) const {
+    if (visit_.subject == Subject::Tasks) return false;
+    if (visit_.subject != Subject::Parked) return item.is_awaited || is_hidden(item.method);
+    return is_hidden(item.method) && table.find(prefix_of(Space::OpenWorkflow, item.entity));
+  }
+
+  void read_workflow(const Item& stored, Item& shown) const {
+    shown.workflow = take_workflow_record(shown.json);
+    if (!shown.workflow) return;
+    shown.workflow->use_current_names(schema_, stored.entity.type);
+    const auto timer = step_.records.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
+    if (timer) shown.unix_time = timer->unix_time;
+  }
+
   bool matches(const Item& item) const {
+    if (is_indexed() && !item.wait) return false;
     if (visit_.subject == Subject::Tasks && !item.is_parked &&
         (visit_.only_parked || visit_.action == Action::Retry))
       return false;
@@ -217,6 +264,8 @@ class Visitor {
 
   void act(table::Table::Entry entry, const Item& item) {
     std::string key(entry.key);
+    if (visit_.subject == Subject::Entities)
+      return terminate_workflow(step_, item.entity, visit_.reason);
     if (visit_.subject == Subject::Messages)
       return drop_send(step_, std::get<Message>(cluster::decode_stored<Outgoing>(entry.value)));
     if (visit_.subject == Subject::Timers) {
@@ -236,6 +285,7 @@ class Visitor {
     if (visit_.action == Action::Drop) {
       step_.records.erase(std::move(key));
       step_.observe({Observation::Kind::Dropped, parked.message});
+      if (item.is_awaited) refuse_dropped_call(step_, parked.message);
     } else if (std::exchange(parked.code, 0) != 0) {
       bytes_ += entry.value.size();
       step_.records.put(std::move(key), parked);
@@ -244,9 +294,14 @@ class Visitor {
 
   Item with_current_names(Item item) const {
     const EntityId& receiver = visit_.subject == Subject::Messages ? item.peer : item.entity;
-    item.method = visit_.subject == Subject::Tasks
-                      ? schema_.shown_task(item.method)
-                      : schema_.shown_method(receiver.type, item.method);
+    item.is_hidden = is_hidden(item.method);
+    if (item.is_hidden)
+      item.method = base::truncated(
+          hidden_invocation_text(item.method, std::exchange(item.json, {})), kShownArgumentsBytes);
+    else if (visit_.subject == Subject::Tasks)
+      item.method = schema_.shown_task(item.method);
+    else
+      item.method = schema_.shown_method(receiver.type, item.method);
     for (std::string* next : {&item.then, &item.otherwise})
       *next = schema_.shown_method(item.entity.type, *next);
     item.entity = schema_.shown(std::move(item.entity));
@@ -276,7 +331,7 @@ class Visitor {
 }  // namespace
 
 Reply visit_records(ShardStep& step, const Visit& visit) {
-  if (!applies_to(visit.action, visit.subject))
+  if (!is_applicable(visit))
     return {Status::Invalid, "this action does not apply to these records"};
   if (visit.action == Action::Drop && visit.subject == Subject::Messages &&
       step.access.level() < kTombstoneLevel)

@@ -73,6 +73,11 @@ std::vector<JsonPart> json_parts(std::string_view container) {
   return parts;
 }
 
+std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name) {
+  const auto found = std::ranges::find(members, name, &JsonPart::decoded_name);
+  return found == members.end() ? std::string_view() : found->value;
+}
+
 std::string sorted_json(std::string_view value) {
   constexpr int kSortedDepthMax = 32;
   std::string sorted;

@@ -20,6 +20,8 @@ struct JsonPart {
 
 /// Accepts any bytes, and does not recurse, since a client chooses the depth.
 std::vector<JsonPart> json_parts(std::string_view container);
+/// Returns an empty text if there is no such member.
+std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name);
 
 /// Returns the same text for values that differ only in the order of their objects' members, down
 /// to a fixed depth. It accepts any bytes.

@@ -9,6 +9,7 @@
 #include "entities/replies.hpp"
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
+#include "entities/task_steps.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -23,8 +24,8 @@ class Forecast {
   bool add(std::string_view text) {
     if (!text.starts_with(kRequestMark)) return add_call(text);
     const auto request = parse_request(text);
-    if (request && std::holds_alternative<Finish>(*request))
-      return false;  // It changes some entity.
+    if (const auto* finish = request ? std::get_if<Finish>(&*request) : nullptr)
+      return add_finish(*finish);
     const auto* deliver = request ? std::get_if<Deliver>(&*request) : nullptr;
     return !deliver || step_.host.frozen_until ||
            std::ranges::all_of(deliver->messages, [this](auto each) { return add_send(each); });
@@ -58,6 +59,12 @@ class Forecast {
       return true;
     ++received->second;
     return step_.records.table().first(queue_of(*message)) || add_event(std::move(message->event));
+  }
+
+  bool add_finish(const Finish& finish) {
+    if (!finish.result.ends_task()) return false;  // The task may give up, and change its entity.
+    std::optional<Event> event = event_at_finish(step_.records, finish);
+    return !event || add_event(*std::move(event));
   }
 
   bool add_event(Event event) {

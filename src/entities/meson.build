@@ -32,6 +32,8 @@ entities_files = files(
   'tombstones.cpp',
   'trace.cpp',
   'transaction.cpp',
+  'workflow_record.cpp',
+  'workflow_steps.cpp',
   'workflow_text.cpp',
   'workload.cpp',
 )

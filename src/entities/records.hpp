@@ -53,6 +53,7 @@ enum class Space : table::Space {
   ReplyGeneration,  ///< deadline, GenerationId: ReplyGeneration
   Dropped,          ///< sequence: Tombstone
   Entry,            ///< entity, the name of an entry of its tables (tables.hpp): StoredEntry
+  OpenWorkflow,     ///< an entity whose state has a Wait: nothing
 };
 
 /// A partition has none until it needs a sequence number or the time.

@@ -15,6 +15,7 @@
 #include "cluster/layout/codec.hpp"
 #include "entities/records.hpp"
 #include "entities/tables.hpp"
+#include "entities/workflow_record.hpp"
 
 namespace ovid::entities {
 
@@ -75,12 +76,16 @@ struct EntrySelection {
   }
 };
 
+/// A workflow gets this reason for a task or a parked call that an operator has dropped.
+inline constexpr std::string_view kDropReason = "dropped by an operator";
+
 /// Visits records from a cursor on, as far as one shard and one step reach. The reply is a Page.
 struct Visit {
   static constexpr std::string_view kName = "visit";
   enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
   /// Retry applies to parked events and parked tasks, Drop to all but entities, and Refuse to
-  /// tasks. They list what they have changed. A box of 0.5.0 rejects Refuse, and Retry for tasks.
+  /// tasks and to an open workflow, which it terminates. They list what they have changed. A box of
+  /// 0.5.0 rejects Refuse, and Retry for tasks.
   enum class Action : std::uint8_t { List, Retry, Drop, Refuse };
   Partition partition = 0;  ///< with `from`, the cursor
   std::string from{};
@@ -96,13 +101,14 @@ struct Visit {
   std::string reason{};      ///< of a refusal
   /// Asks for entries of the entity instead of items. A box of 0.5.0 ignores it, and has no tables.
   std::optional<EntrySelection> entries{};
+  bool only_open = false;  ///< Selects open workflows. A box of 0.5.0 ignores it, and has none.
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
                     self.sequence);
   }
   static auto added(auto& self) {
-    return std::tie(self.method, self.only_parked, self.reason, self.entries);
+    return std::tie(self.method, self.only_parked, self.reason, self.entries, self.only_open);
   }
 };
 
@@ -116,23 +122,32 @@ struct Item {
   /// The arguments, shortened if they are long; or the state, if the visit names a key.
   std::string json{};
   std::uint32_t version = 0;  ///< of the code that has written the state or the message
-  /// When the timer is due, the task was started, or the event was parked.
+  /// When the timer is due, the task was started, the event was parked, or the workflow is
+  /// forgotten.
   base::Duration unix_time{};
   std::string task_id{};
   std::uint32_t failures = 0;
   std::string error{};      ///< empty for a send that only waits behind a parked one
   bool is_pending = false;  ///< A parked event will run as soon as it is first in its queue.
-  bool is_parked = false;   ///< A task gets no further attempt; `error` says why.
+  /// A task gets no further attempt, and `error` says why; or an open workflow has a parked event.
+  bool is_parked = false;
   /// These are the methods that wait for a task; empty if there is none, or its entity was deleted.
   std::string then{};
   std::string otherwise{};
+  bool is_awaited = false;  ///< A workflow waits for the outcome of this task or call.
+  bool is_hidden = false;   ///< It is for a hidden handler, so `method` has words for all of it.
+  std::optional<Wait> wait{};
+  std::optional<WorkflowRecord> workflow{};  ///< if the visit names its key; `json` has the fields
 
   static auto fields(auto& self) {
     return std::tie(self.entity, self.sequence, self.cause, self.peer, self.method, self.json,
                     self.version, self.unix_time, self.task_id, self.failures, self.error,
                     self.is_pending);
   }
-  static auto added(auto& self) { return std::tie(self.is_parked, self.then, self.otherwise); }
+  static auto added(auto& self) {
+    return std::tie(self.is_parked, self.then, self.otherwise, self.is_awaited, self.is_hidden,
+                    self.wait, self.workflow);
+  }
 };
 
 /// Returns whether a timer or a message has this method, which is METHOD, TYPE.METHOD or empty.
@@ -155,9 +170,10 @@ struct Page {
   std::optional<Partition> partition{};  ///< with `from`, the next cursor; nullopt at the end
   std::string from{};
   std::optional<EntryPage> table{};  ///< answers Visit::entries
+  std::uint64_t kept = 0;            ///< what a drop has left, because workflows depend on it
 
   static auto fields(auto& self) { return std::tie(self.items, self.partition, self.from); }
-  static auto added(auto& self) { return std::tie(self.table); }
+  static auto added(auto& self) { return std::tie(self.table, self.kept); }
 };
 
 using Request = std::variant<Deliver, Acknowledge, Finish, Freeze, Visit>;

@@ -160,6 +160,11 @@ void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
   if (before == state && !outcome.awaited) return;
   records.put(std::move(key), state);
   effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
+  if (state.wait && !(before && before->wait)) records.add(prefix_of(Space::OpenWorkflow, entity));
+  if (outcome.awaited && !state.wait) {
+    records.erase(prefix_of(Space::OpenWorkflow, entity));
+    effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(entity))});
+  }
   // A workflow has no tables, and its library warns of a long journal.
   if (state.json.size() > kLargeStateBytes && !state.wait &&
       host.large_types.insert(entity.type).second)
@@ -220,6 +225,7 @@ void ShardStep::remove_timer(const std::string& key) {
 void ShardStep::remove_entity(const EntityId& entity) {
   const auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
   records.erase_all(prefix_of(Space::Entity, entity));
+  if (state && state->wait) records.erase(prefix_of(Space::OpenWorkflow, entity));
   while (const auto timer = records.table().first(prefix_of(Space::Timer, entity)))
     remove_timer(std::string(timer->key));
   records.erase_all(parked_prefix(entity, Event::Cause::Timer));
@@ -239,7 +245,7 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* 
   const auto may_park = [&] {
     return capacity == Capacity::Waived || host.limits.may_park(records.table());
   };
-  if (records.table().first(queue_of(message))) {
+  if (records.first(queue_of(message))) {
     if (!may_park()) return false;
     effects.count_state("send queued behind a parked one");
     park(message, nullptr, task);
@@ -321,7 +327,7 @@ void ShardStep::report_failure(const Message& message, const Outcome& outcome,
   write_log(event, outcome);
   if (!event.has_caller() || outcome.end == Outcome::End::Failed)
     effects.write_log(base::Severity::Error,
-                      fmt::format("{} {}: {}", describe(event),
+                      fmt::format("{} {}: {}", shown_handler(host.application->schema(), event),
                                   event.has_caller() ? "failed" : "is parked", error_of(outcome)));
   if (access.is_observed())
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
@@ -336,12 +342,6 @@ void ShardStep::write_log(const Event& event, const Outcome& outcome) {
 void ShardStep::observe(const Observation& observation) {
   if (access.is_observed() && !access.is_read())
     effects.reply(table::kObservers, {base::Bytes::of(cluster::encode(observation))});
-}
-
-std::string ShardStep::describe(const Event& event) const {
-  const Schema& schema = host.application->schema();
-  return text_of(schema.shown(event.entity)) + "/" +
-         base::shown(schema.shown_method(event.entity.type, event.method));
 }
 
 }  // namespace ovid::entities

@@ -73,8 +73,6 @@ class ShardStep {
   void report_failure(const Message& message, const Outcome& outcome,
                       const std::string& idempotency_key = {});
   void observe(const Observation& observation);
-  /// Returns "Order/17/place", with the current names.
-  std::string describe(const Event& event) const;
 
   HostState& host;
   HandlerRuns& runs;

@@ -15,15 +15,6 @@
 #include "entities/schema_check.hpp"
 
 namespace ovid::entities {
-namespace {
-
-/// Returns an empty text if there is no such member.
-std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name) {
-  const auto found = std::ranges::find(members, name, &JsonPart::decoded_name);
-  return found == members.end() ? std::string_view() : found->value;
-}
-
-}  // namespace
 
 struct Signature::Parameter {
   std::string name;

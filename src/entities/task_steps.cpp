@@ -61,8 +61,19 @@ class TaskStep {
     store();
   }
 
+  void drop() {
+    if (open_.task.then && open_.task.then->method == kReplyMethod && !progress_.is_orphan) {
+      TaskResult result = refusal(kDropReason);
+      result.has_given_up = true;
+      return refuse(result);
+    }
+    erase();
+    step_.observe({Observation::Kind::Dropped, {.from = open_.entity, .sequence = id_.sequence}});
+  }
+
   void refuse(const TaskResult& result) {
-    if (const auto message = remove(result, Observation::Kind::Refused)) {
+    const auto kind = result.has_given_up ? Observation::Kind::GaveUp : Observation::Kind::Refused;
+    if (const auto message = remove(result, kind)) {
       step_.park(*message, nullptr, &open_.task);
       step_.review_parked();
     }
@@ -206,6 +217,14 @@ Reply finish_attempt(ShardStep& step, const Finish& finish) {
   return {};
 }
 
+std::optional<Event> event_at_finish(const Transaction& records, const Finish& finish) {
+  const auto open = open_task(records, {finish.partition, finish.sequence});
+  if (!open || finish.task_id != open->id) return std::nullopt;
+  const auto progress = records.get<TaskProgress>(task_key(open->entity, finish.sequence));
+  if (progress && progress->is_orphan) return std::nullopt;
+  return event_after(open->entity, open->task, finish.result);
+}
+
 void cancel_tasks(ShardStep& step, const EntityId& entity,
                   const std::vector<TaskCancellation>& cancellations) {
   if (cancellations.empty()) return;
@@ -237,8 +256,7 @@ std::string digest_of_task(const std::string& name, const std::string& arguments
 }
 
 void drop_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence) {
-  TaskStep(step, open, sequence).erase();
-  step.observe({Observation::Kind::Dropped, {.from = open.entity, .sequence = sequence}});
+  TaskStep(step, open, sequence).drop();
 }
 
 void retry_task(ShardStep& step, const OpenTask& open, std::uint64_t sequence) {

@@ -25,6 +25,13 @@ std::optional<std::string_view> Transaction::find(std::string_view key) const {
   return access_->table().find(key);
 }
 
+std::optional<table::Table::Entry> Transaction::first(std::string_view prefix) const {
+  const auto written = writes_.lower_bound(prefix);
+  const bool is_unchanged =
+      erased_ranges_.empty() && (written == writes_.end() || !written->first.starts_with(prefix));
+  return (is_unchanged ? access_->table() : table()).first(prefix);
+}
+
 void Transaction::write(std::string key, std::optional<std::string> value) {
   if (changed_) changed_->put(key, value);
   written_bytes_ += key.size() + (value ? value->size() : 0);
@@ -32,7 +39,7 @@ void Transaction::write(std::string key, std::optional<std::string> value) {
 }
 
 void Transaction::erase_all(const std::string& prefix) {
-  while (const auto entry = table().first(prefix)) erase(std::string(entry->key));
+  while (const auto entry = first(prefix)) erase(std::string(entry->key));
 }
 
 void Transaction::erase_range(std::string prefix) {
@@ -59,9 +66,9 @@ base::Duration Transaction::stale_now(Partition partition) {
 std::uint64_t Transaction::take_sequences(Partition partition, std::uint64_t count) {
   std::string key = prefix_of(Space::Header, partition);
   PartitionHeader header = get<PartitionHeader>(key).value_or(PartitionHeader{});
-  const std::uint64_t first = std::exchange(header.sequence, header.sequence + count) + 1;
+  const std::uint64_t last = std::exchange(header.sequence, header.sequence + count);
   put(std::move(key), header);
-  return first;
+  return last + 1;
 }
 
 void Transaction::commit() {

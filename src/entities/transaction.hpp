@@ -37,6 +37,8 @@ class Transaction {
     const auto value = find(key);
     return value ? std::optional(cluster::decode_stored<Record>(*value)) : std::nullopt;
   }
+  /// Like table().first(), but makes no copy unless the step has changed a key with this prefix.
+  std::optional<table::Table::Entry> first(std::string_view prefix) const;
   template <typename Record>
   void put(std::string key, const Record& record) {
     std::optional<std::string> value = cluster::encode(record);

@@ -11,6 +11,7 @@
 #include "drivers/net/now.hpp"
 #include "entities/kind.hpp"
 #include "entities/relay.hpp"
+#include "entities/call.hpp"
 #include "entities/signature.hpp"
 #include "workers/supervision/handler_worker.hpp"
 #include "workers/task_worker.hpp"
@@ -65,8 +66,7 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   // The step that would log the failure never comes if the caller has given up.
   parts.on_timeout = [this, log, &schema = kind.application->schema(), agent = key.first](
                          const entities::Event& event, const std::string& error) {
-    log(base::Severity::Warning, fmt::format("hangs in {}/{}", text_of(schema.shown(event.entity)),
-                                             schema.shown_method(event.entity.type, event.method)));
+    log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
     if (on_timeout_) on_timeout_(agent, event, error);
   };
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
@@ -141,10 +141,10 @@ void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std:
     add(worker->restarts(), "handler", program_of(key.second), led_types.contains(key.second));
     if (const entities::Event* event = worker->running_for(kReportedHandlerTime)) {
       const entities::Schema& schema = app::kind_of(kinds_, key.second).application->schema();
-      warnings.push_back(fmt::format("{} waits for {}.{}, which has been running for over {} s",
-                                     key.first, schema.shown(event->entity).type,
-                                     schema.shown_method(event->entity.type, event->method),
-                                     kReportedHandlerTime.count()));
+      warnings.push_back(
+          fmt::format("{} waits for {}, which has been running for over {} s", key.first,
+                      entities::type_and_method(schema, event->entity.type, event->method),
+                      kReportedHandlerTime.count()));
     }
   }
   for (const auto& [key, worker] : tasks_) {

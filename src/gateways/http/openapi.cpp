@@ -156,6 +156,27 @@ json operation_of(const std::string& type, const entities::Schema::Method& metho
   return operation;
 }
 
+/// Says what the replies mean, which is the same for every workflow.
+void describe_workflow_replies(json& responses, const entities::Schema::Method& method,
+                               int not_yet_status) {
+  const auto describe = [&responses](int status, const char* meaning) {
+    responses[std::to_string(status)]["description"] = meaning;
+  };
+  if (method.starts_workflow) {
+    describe(200, "The workflow has started; the query `result` waits for its end");
+    describe(kRefused.status, "A workflow with this key is open, or has not been forgotten yet");
+  } else if (method.name == entities::kWorkflowResultQuery) {
+    describe(200, "The workflow has ended with this result");
+    describe(kRefused.status, "The workflow has ended with a refusal, or by its cancellation");
+    describe(not_yet_status, "The workflow has not started, has not ended, or has been forgotten");
+  } else if (method.name == entities::kWorkflowCancelMethod) {
+    describe(200, "Whether the workflow was open; the query `result` tells how it ends");
+  } else if (method.access == entities::Schema::Access::Public) {
+    describe(200, "True if the signal was accepted, and false if the workflow has finished");
+    describe(kRefused.status, "The workflow has refused the signal");
+  }
+}
+
 }  // namespace
 
 json schema_of(std::string_view text) {
@@ -180,8 +201,11 @@ std::string openapi_document(const entities::Schema& schema, const std::string& 
     for (const entities::Schema::Method& method : type.methods) {
       if (method.access == entities::Schema::Access::Internal) continue;
       const char* verb = method.access == entities::Schema::Access::Query ? "get" : "post";
+      json operation = operation_of(type.name, method, not_yet_status, types);
+      if (type.is_workflow)
+        describe_workflow_replies(operation["responses"], method, not_yet_status);
       document["paths"][fmt::format("/{}/{{key}}/{}", type.name, method.name)][verb] =
-          operation_of(type.name, method, not_yet_status, types);
+          std::move(operation);
     }
     if (document["paths"].size() == earlier_paths) continue;
     json& tag = document["tags"].emplace_back(json{{"name", type.name}});

@@ -117,6 +117,13 @@ std::optional<Response> read_query(const Request& request, const Code& code, ent
   return std::nullopt;
 }
 
+/// The result of a workflow changes only at its end, whereas other queries may read any change.
+std::string awaited_notice(const entities::Event& query, const entities::Schema& schema) {
+  const bool awaits_end = query.method == entities::kWorkflowResultQuery &&
+                          schema.stored_type(query.entity.type)->is_workflow;
+  return awaits_end ? entities::end_notice_of(query.entity) : entities::notice_of(query.entity);
+}
+
 }  // namespace
 
 Target::Target(const Request& request) {
@@ -202,7 +209,7 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   invocation.text = text_of(call);
   if (call.arguments.size() > kBodyBytesMax || invocation.text.size() > agent::kContentsBytesMax)
     return response_for(kBodyTooLarge, fmt::format("the call exceeds {} bytes", kBodyBytesMax));
-  if (invocation.wait > base::Duration()) invocation.notice = entities::notice_of(event.entity);
+  if (invocation.wait > base::Duration()) invocation.notice = awaited_notice(event, schema);
   return invocation;
 }
 

@@ -1,0 +1,89 @@
+#include "entities/workflow_record.hpp"
+
+#include <string_view>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "core/base/numbers.hpp"
+#include "entities/json_parts.hpp"
+#include "entities/workflow_text.hpp"
+
+namespace ovid::entities {
+namespace {
+
+/// Returns an empty text unless the member is a string.
+std::string string_member(const std::vector<JsonPart>& members, std::string_view name) {
+  const auto value = nlohmann::json::parse(json_member(members, name), nullptr, false);
+  return value.is_string() ? value.get<std::string>() : "";
+}
+
+JournalEntry journal_entry_of(std::string_view json) {
+  const std::vector<JsonPart> members = json_parts(json);
+  JournalEntry entry{.kind = string_member(members, "kind"),
+                     .receiver = {"", string_member(members, "key")},
+                     .name = string_member(members, "name"),
+                     .outcome = std::string(json_member(members, "outcome"))};
+  if (const std::size_t dot = entry.name.rfind('.');
+      !entry.receiver.key.empty() && dot != std::string::npos) {
+    entry.receiver.type = entry.name.substr(0, dot);
+    entry.name.erase(0, dot + 1);
+  }
+  return entry;
+}
+
+WorkflowRecord workflow_record_of(std::string_view json) {
+  const std::vector<JsonPart> members = json_parts(json);
+  WorkflowRecord record{
+      .arguments = std::string(json_member(members, "arguments")),
+      .version = base::numbers::whole<std::uint32_t>(json_member(members, "version")).value_or(0),
+      .is_cancelled = json_member(members, "cancelled") == "true",
+      .end = std::string(json_member(members, "end"))};
+  const std::vector<JsonPart> parent = json_parts(json_member(members, "parent"));
+  if (std::string context = string_member(parent, "context"); context.starts_with('['))
+    record.parent =
+        ReplyAddress{{string_member(parent, "entity_type"), string_member(parent, "entity_key")},
+                     std::move(context)};
+  for (const JsonPart& each : json_parts(json_member(members, "journal")))
+    record.journal.push_back(journal_entry_of(each.value));
+  for (const JsonPart& each : json_parts(json_member(members, "signals"))) {
+    const std::vector<JsonPart> queued = json_parts(each.value);
+    const std::string_view value = json_member(queued, "value");
+    record.signals.emplace_back(string_member(queued, "name"), value.empty() ? "null" : value);
+  }
+  return record;
+}
+
+}  // namespace
+
+void WorkflowRecord::use_current_names(const Schema& schema, const std::string& type) {
+  if (parent) parent->entity = schema.shown(parent->entity);
+  for (auto& [name, value] : signals) name = schema.shown_method(type, name);
+  for (JournalEntry& entry : journal) {
+    entry.name =
+        entry.kind == "task"
+            ? schema.shown_task(entry.name)
+            : schema.shown_method(entry.kind == "receive" ? type : entry.receiver.type, entry.name);
+    entry.receiver = schema.shown(entry.receiver);
+  }
+}
+
+std::optional<WorkflowRecord> take_workflow_record(std::string& state) {
+  std::optional<WorkflowRecord> record;
+  std::string fields;
+  for (const JsonPart& each : json_parts(state))
+    if (each.name == kWorkflowField)
+      record = workflow_record_of(each.value);
+    else
+      fields += fmt::format(R"({}"{}":{})", fields.empty() ? "" : ",", each.name, each.value);
+  if (record) state = '{' + fields + '}';
+  return record;
+}
+
+std::string refused_workflow_state(const std::string& fields, const std::string& reason) {
+  return fmt::format(R"({}{}"{}":{{"format":1,"end":{{"refusal":{}}}}}}})",
+                     fields.substr(0, fields.size() - 1), fields == "{}" ? "" : ",", kWorkflowField,
+                     reason);
+}
+
+}  // namespace ovid::entities
