@@ -19,6 +19,7 @@
 #include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/entity_tables.hpp"
 #include "app/commands/operate/progress.hpp"
+#include "app/commands/operate/workflow_report.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
@@ -43,6 +44,9 @@ constexpr std::size_t kInspectedItemsMax = 1000;
 constexpr std::chrono::minutes kDropTimeout{2};
 constexpr std::size_t kRefusalBytesMax = 4096;
 constexpr const char* kDefaultRefusal = "refused by an operator";
+constexpr const char* kDefaultTermination = "terminated by an operator";
+/// `show` asks so many receivers of a workflow's open calls whether they have parked them.
+constexpr std::size_t kAskedReceiversMax = 32;
 
 struct ItemList {
   Visit::Subject subject;
@@ -142,6 +146,10 @@ class EntitiesCommand {
         return list(Visit::Subject::Messages);
       case EntitiesAction::Timers:
         return list(Visit::Subject::Timers);
+      case EntitiesAction::Workflows:
+        return list_workflows();
+      case EntitiesAction::Terminate:
+        return terminate();
       case EntitiesAction::Retry:
         return retry();
       case EntitiesAction::Drop:
@@ -161,12 +169,19 @@ class EntitiesCommand {
     const auto listed =
         options_.action == EntitiesAction::Tasks ? Visit::Subject::Tasks : Visit::Subject::Parked;
     ItemJson json{{"items_max", items_max_}};
+    if (options_.action == EntitiesAction::Workflows) {
+      for (const Item& item : items(open_workflows()))
+        json["workflows"].push_back(open_workflow_json(item));
+      return dumped_items(json);
+    }
     // The state stays a string, because parsing it would round large integers.
     if (shows_entity)
-      for (const Item& stored : items(Visit::Subject::Entities))
+      for (const Item& stored : items(Visit::Subject::Entities)) {
         json.update({{"state", stored.json},
                      {"version", stored.version},
                      {"tables", tables_in(stored.json).lines}});
+        if (stored.workflow) json["workflow"] = workflow_of(stored).json;
+      }
     for (const ItemList& list : kItemLists)
       if (shows_entity || list.subject == listed)
         for (const Item& item : items(list.subject))
@@ -197,9 +212,12 @@ class EntitiesCommand {
   void visit(const Visit& request, const std::function<void(Item&)>& take) {
     std::size_t count = 0;
     const auto error = walk(request, [&](entities::Page& page) {
+      kept_ += page.kept;
       for (Item& item : page.items) {
-        // A box of 0.5.0 applies neither of these filters.
-        if (!has_method(item, request.method) || (request.only_parked && !item.is_parked)) continue;
+        // A box of 0.5.0 applies none of these filters.
+        if (!has_method(item, request.method) || (request.only_parked && !item.is_parked) ||
+            (request.only_open && !item.wait))
+          continue;
         take(item);
         if (++count == items_max_) return false;
       }
@@ -229,6 +247,12 @@ class EntitiesCommand {
     return request;
   }
 
+  Visit open_workflows() const {
+    Visit request = request_for(Visit::Subject::Entities);
+    request.only_open = true;
+    return request;
+  }
+
   /// Returns the request for one task. Tasks change only by their ids, because a box of 0.5.0 that
   /// leads some other shard would reject a wider request, or drop tasks that are not parked.
   Visit request_for(const Item& task, Visit::Action action) const {
@@ -243,7 +267,34 @@ class EntitiesCommand {
   /// Visits one of the lists that operators see.
   void visit_list(Visit::Subject subject, const std::function<void(Item&)>& take) {
     visit(request_for(subject), take);
-    if (subject == Visit::Subject::Parked) visit(parked_tasks(), take);
+    if (subject != Visit::Subject::Parked) return;
+    visit(parked_tasks(), take);
+    for (Item& each : parked_calls_) take(each);
+  }
+
+  /// Also finds the workflow's calls that their receivers have parked, for later lists.
+  WorkflowReport workflow_of(const Item& stored) {
+    std::set<entities::EntityId> receivers;
+    for (const entities::JournalEntry& entry : stored.workflow.value().journal)
+      if ((entry.kind == "call" || entry.kind == "child") && entry.outcome.empty() &&
+          receivers.size() < kAskedReceiversMax)
+        receivers.insert(entry.receiver);
+    receivers.erase(stored.entity);
+    for (const auto& [type, key] : receivers) {
+      const Visit request{.partition = entities::partition_of(key),
+                          .subject = Visit::Subject::Parked,
+                          .type = type,
+                          .key = key};
+      const auto error = walk(request, [&](entities::Page& page) {
+        for (Item& item : page.items)
+          if (item.is_awaited && item.peer == stored.entity)
+            parked_calls_.push_back(std::move(item));
+        return true;
+      });
+      // Each further receiver in an unavailable shard would take as long.
+      if (error && !error->rejection) break;
+    }
+    return report_workflow(stored, !items(Visit::Subject::Parked).empty());
   }
 
   std::vector<Item> items(Visit::Subject subject) {
@@ -267,9 +318,12 @@ class EntitiesCommand {
 
   /// Items are printed as they arrive, because there may be millions.
   void print_item(Visit::Subject subject, const Item& item, const char* verb = "") {
-    print_result(options_.json
-                     ? (printed_ == 0 ? "[\n" : ",\n") + dumped_items(item_json(subject, item))
-                     : verb + item_line(subject, item) + "\n");
+    print_listed(options_.json ? dumped_items(item_json(subject, item))
+                               : verb + item_line(subject, item));
+  }
+
+  void print_listed(const std::string& text) {
+    print_result(options_.json ? (printed_ == 0 ? "[\n" : ",\n") + text : text + "\n");
     ++printed_;
   }
 
@@ -281,7 +335,9 @@ class EntitiesCommand {
       print_item(request.subject, item, is_refusal ? "refused " : "dropped ");
       const bool is_awaited = item.cause == entities::Event::Cause::Result || !item.then.empty() ||
                               !item.otherwise.empty();
-      if (is_awaited && (!is_refusal || item.otherwise.empty())) unanswered_.add(item);
+      if (is_awaited && !item.is_hidden && (!is_refusal || item.otherwise.empty()))
+        unanswered_.add(item);
+      if (item.is_awaited && !is_refusal) ++answered_;
     });
     return printed_ - before;
   }
@@ -294,6 +350,33 @@ class EntitiesCommand {
   int list(Visit::Subject subject) {
     visit_list(subject, [&](const Item& item) { print_item(subject, item); });
     return end_items();
+  }
+
+  int list_workflows() {
+    visit(open_workflows(), [&](const Item& item) {
+      print_listed(options_.json ? dumped_items(open_workflow_json(item))
+                                 : open_workflow_line(item));
+    });
+    return end_items();
+  }
+
+  /// Prints the journal, which the operator needs for repairs, and which is gone afterwards.
+  int terminate() {
+    const std::string subject = base::shown(options_.subject);
+    const std::string absence = subject + " is not an open workflow";
+    Visit request = open_workflows();
+    if (items(request).empty()) throw base::CannotStart(absence);
+    if (!options_.yes)
+      require_confirmation(fmt::format("End {} for good, without its compensation?", subject));
+    request.action = Visit::Action::Refuse;
+    request.reason = options_.reason.empty() ? kDefaultTermination : options_.reason;
+    const std::vector<Item> ended = items(request);
+    if (ended.empty() || !ended[0].workflow) throw base::CannotStart(absence);
+    const WorkflowReport report = report_workflow(ended[0], false);
+    print_result(options_.json ? dumped_items(report.json) + "\n"
+                               : report.lines + "terminated " + subject + "\n");
+    print_error("warning: nothing was undone, and its open tasks, calls and children go on\n");
+    return 0;
   }
 
   ShownTables tables_in(const std::string& state) {
@@ -327,6 +410,11 @@ class EntitiesCommand {
     json["version"] = stored.empty() ? ItemJson() : ItemJson(stored[0].version);
     std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
     text += tables.lines;
+    if (!stored.empty() && stored[0].workflow) {
+      WorkflowReport report = workflow_of(stored[0]);
+      text += report.lines;
+      json["workflow"] = std::move(report.json);
+    }
     for (const auto& [subject, list, label] : kItemLists) {
       json[list] = ItemJson::array();
       for (const Item& item : items(subject)) {
@@ -456,10 +544,27 @@ class EntitiesCommand {
 
   int end_discarding() const {
     unanswered_.warn(options_);
+    if (answered_ > 0)
+      print_error(fmt::format(
+          "warning: workflows awaited {} of these; a task raises GaveUp there, and a call is "
+          "refused\n",
+          answered_));
+    if (kept_ > 0) return end_keeping();
     if (printed_ == 0 && !options_.all) throw base::CannotStart(nothing_found());
     if (printed_ == 0 && !options_.json)
       print_result(options_.action == EntitiesAction::Refuse ? "no task is parked\n"
                                                              : "nothing is parked\n");
+    return end_items();
+  }
+
+  /// A drop that has left what workflows depend on fails only if it has dropped nothing else.
+  int end_keeping() const {
+    const std::string text = fmt::format(
+        "keeping {} that workflows depend on; correct their code, cancel them, or as a last resort "
+        "run `ovid entities FILE {} terminate TYPE/KEY`",
+        base::counted(kept_, "event"), options_.agent);
+    if (printed_ == 0) throw base::CannotStart(text);
+    print_error("warning: " + with_complete_commands(text, options_) + "\n");
     return end_items();
   }
 
@@ -481,7 +586,7 @@ class EntitiesCommand {
     if (sends && discard(request_for(Visit::Subject::Messages, Visit::Action::Drop)) > 0)
       print_error("warning: a send that had arrived, or was in flight, may still take effect\n");
     pause_.reset();
-    if (sends && filter_.sequence == 0)
+    if (sends && filter_.sequence == 0 && kept_ == 0)
       if (const std::size_t left = count_of(Visit::Subject::Messages); left > 0)
         print_error(fmt::format("warning: {} arose meanwhile; if a loop survives, drop again\n",
                                 base::counted(left, "matching send")));
@@ -498,6 +603,7 @@ class EntitiesCommand {
   }
 
   int end_drop(bool timers, bool sends) const {
+    if (kept_ > 0) return end_keeping();
     if (printed_ > 0) return end_items();
     const char* const what = timers && sends ? "timer or send" : timers ? "timer" : "send";
     if (!options_.all)
@@ -528,6 +634,9 @@ class EntitiesCommand {
   const Visit filter_;
   std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
   std::size_t printed_ = 0;
+  std::size_t answered_ = 0;  // the dropped tasks and calls that workflows awaited
+  std::uint64_t kept_ = 0;    // see Page::kept
+  std::vector<Item> parked_calls_;
   Unanswered unanswered_;
   std::optional<DeliveryPause> pause_;
 };
@@ -541,7 +650,10 @@ std::string entities_usage_error(const OperatorOptions& options) {
   const bool refuses = options.action == EntitiesAction::Refuse;
   const bool changes =
       refuses || options.action == EntitiesAction::Retry || options.action == EntitiesAction::Drop;
-  if (!refuses && !options.reason.empty()) return "--reason applies only to refuse";
+  const bool terminates = options.action == EntitiesAction::Terminate;
+  if (!refuses && !terminates && !options.reason.empty())
+    return "--reason applies only to refuse and terminate";
+  if (terminates && filter.key.empty()) return "terminate needs TYPE/KEY";
   if (options.reason.size() > kRefusalBytesMax)
     return fmt::format("--reason has {} bytes; the limit is {}", options.reason.size(),
                        kRefusalBytesMax);
@@ -560,6 +672,8 @@ std::string entities_usage_error(const OperatorOptions& options) {
     return "--table, --start, --limit and --reverse apply only to show";
   if (!options.start.empty() && options.table.empty()) return "--start needs --table";
   if (options.action == EntitiesAction::Keys && filter.sequence != 0) return "keys takes a TYPE";
+  if (options.action == EntitiesAction::Workflows && filter.sequence != 0)
+    return "workflows takes a TYPE or TYPE/KEY";
   return {};
 }
 

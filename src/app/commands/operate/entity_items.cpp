@@ -15,19 +15,10 @@ namespace {
 using entities::Item;
 using entities::Visit;
 
-std::string date_of(base::Duration unix_time) {
-  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
-}
-
 std::string cause_of(const Item& parked) {
   using Cause = entities::Event::Cause;
   if (parked.is_parked) return "task";
   return parked.cause == Cause::Send ? "send" : parked.cause == Cause::Timer ? "timer" : "result";
-}
-
-ItemJson text_or_null(const std::string& text) {
-  return text.empty() ? ItemJson() : ItemJson(text);
 }
 
 std::string progress_of_task(const Item& task) {
@@ -37,18 +28,24 @@ std::string progress_of_task(const Item& task) {
   return task.error.empty() ? "" : ": " + task.error;  // An interruption is no failure.
 }
 
+std::string invocation_at(const entities::EntityId& receiver, const Item& item) {
+  const std::string path = entities::path_of(receiver);
+  return item.is_hidden ? fmt::format("{} ({})", path, item.method)
+                        : fmt::format("{}/{} {}", path, item.method, item.json);
+}
+
 std::string unescaped_line(Visit::Subject subject, const Item& item) {
   const std::string entity = entities::path_of(item.entity);
   const std::string date = date_of(item.unix_time);
   const std::string id = item_id(item);
-  switch (item.is_parked ? Visit::Subject::Tasks : subject) {
+  switch (item.is_parked && !item.wait ? Visit::Subject::Tasks : subject) {
     case Visit::Subject::Entities:
       return entity;
     case Visit::Subject::Timers:
-      return fmt::format("{}  {}/{} {}, due {}", id, entity, item.method, item.json, date);
+      return fmt::format("{}  {}, due {}", id, invocation_at(item.entity, item), date);
     case Visit::Subject::Messages:
-      return fmt::format("{}  {}/{} {}, from {}", id, entities::path_of(item.peer), item.method,
-                         item.json, entity);
+      return fmt::format("{}  {}, {}from {}", id, invocation_at(item.peer, item),
+                         item.is_awaited ? "a call " : "", entity);
     case Visit::Subject::Tasks:
       return fmt::format("{}  {} {} of {}, since {}{}", id, item.method, item.json, entity, date,
                          progress_of_task(item));
@@ -56,12 +53,26 @@ std::string unescaped_line(Visit::Subject subject, const Item& item) {
       break;
   }
   const bool is_send = item.cause == entities::Event::Cause::Send;
-  return fmt::format("{}  {}/{} {}, a {}{}, since {}: {}", id, entity, item.method, item.json,
-                     cause_of(item), is_send ? " from " + entities::path_of(item.peer) : "", date,
+  return fmt::format("{}  {}, a {}{}, since {}: {}", id, invocation_at(item.entity, item),
+                     item.is_awaited ? "call" : cause_of(item),
+                     is_send ? " from " + entities::path_of(item.peer) : "", date,
                      item.error.empty() ? "waits behind an earlier one" : item.error);
 }
 
 }  // namespace
+
+std::string date_of(base::Duration unix_time) {
+  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
+}
+
+ItemJson text_or_null(const std::string& text) {
+  return text.empty() ? ItemJson() : ItemJson(text);
+}
+
+std::string wait_text(const entities::Wait& wait) {
+  return fmt::format("waits for {}, since {}", wait.text, date_of(wait.unix_time));
+}
 
 std::string item_id(const Item& item) {
   if (item.sequence == 0) return {};  // A box of 0.5.0 gives its timers none.
@@ -82,6 +93,7 @@ ItemJson item_json(Visit::Subject subject, const Item& item) {
   // Scripts that read the parked events find all of their fields in a parked task, too.
   if (subject != Visit::Subject::Tasks) json["method"] = item.method;
   json["arguments"] = item.json;
+  if (item.is_awaited) json["awaited"] = true;
   if (subject == Visit::Subject::Timers) json["due"] = date_of(item.unix_time);
   if (subject == Visit::Subject::Messages) json["to"] = entity_json(item.peer);
   if (is_task)
@@ -102,6 +114,19 @@ ItemJson item_json(Visit::Subject subject, const Item& item) {
 
 std::string item_line(Visit::Subject subject, const Item& item) {
   return base::on_one_line(unescaped_line(subject, item));
+}
+
+ItemJson open_workflow_json(const Item& item) {
+  return {{"entity", entity_json(item.entity)},
+          {"waits_for", item.wait.value().text},
+          {"since", date_of(item.wait.value().unix_time)},
+          {"parked", item.is_parked}};
+}
+
+std::string open_workflow_line(const Item& item) {
+  return base::on_one_line(fmt::format("{}  {}{}", entities::path_of(item.entity),
+                                       wait_text(item.wait.value()),
+                                       item.is_parked ? "; an event of it is parked" : ""));
 }
 
 std::string dumped_items(const ItemJson& json) {

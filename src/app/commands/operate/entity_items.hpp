@@ -12,6 +12,11 @@ namespace ovid::app {
 
 using ItemJson = nlohmann::ordered_json;
 
+std::string date_of(base::Duration unix_time);
+ItemJson text_or_null(const std::string& text);
+/// Returns "waits for ..., since ...".
+std::string wait_text(const entities::Wait& wait);
+
 /// Returns an id such as 17-4, or an empty string if the item has none.
 std::string item_id(const entities::Item& item);
 ItemJson entity_json(const entities::EntityId& entity);
@@ -19,6 +24,9 @@ ItemJson entity_json(const entities::EntityId& entity);
 ItemJson item_json(entities::Visit::Subject subject, const entities::Item& item);
 /// Returns one line, without its end.
 std::string item_line(entities::Visit::Subject subject, const entities::Item& item);
+/// These two do the same for the list of open workflows.
+ItemJson open_workflow_json(const entities::Item& item);
+std::string open_workflow_line(const entities::Item& item);
 std::string dumped_items(const ItemJson& json);
 
 }  // namespace ovid::app

@@ -24,6 +24,7 @@ app_commands_operate_files = files(
   'status_page.cpp',
   'status_report.cpp',
   'upgrade_command.cpp',
+  'workflow_report.cpp',
 )
 status_page_files = files(
   'page/calls.js',
@@ -34,4 +35,5 @@ status_page_files = files(
   'page/grid.js',
   'page/main.js',
   'page/status.css',
+  'page/workflows.js',
 )

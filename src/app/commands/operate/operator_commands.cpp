@@ -85,15 +85,18 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
                                    {"tasks", EntitiesAction::Tasks},
                                    {"sends", EntitiesAction::Sends},
                                    {"timers", EntitiesAction::Timers},
+                                   {"workflows", EntitiesAction::Workflows},
                                    {"retry", EntitiesAction::Retry},
                                    {"refuse", EntitiesAction::Refuse},
-                                   {"drop", EntitiesAction::Drop}}),
-      "list keys, parked, tasks, sends or timers; show; retry; refuse a task; drop")
+                                   {"drop", EntitiesAction::Drop},
+                                   {"terminate", EntitiesAction::Terminate}}),
+      "list keys, parked, tasks, sends, timers or open workflows; show; retry; refuse a task; "
+      "drop; terminate a workflow")
       .required();
   add_text(command, "subject", "WHAT", options.subject, "TYPE, TYPE/KEY, or an id from a list");
   add_flag(command, "--all", options.all, "retry, refuse or drop for all entities");
   add_text(command, "--reason", "TEXT", options.reason,
-           "what the `otherwise` method of a refused task gets");
+           "the reason for refusing a task, or for terminating a workflow");
   add_flag(command, "--sends", options.sends, "drop pending sends instead of parked events");
   add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
   add_text(command, "--method", "NAME", options.method,

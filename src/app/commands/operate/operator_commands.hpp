@@ -23,9 +23,11 @@ enum class EntitiesAction : std::uint8_t {
   Tasks,
   Sends,
   Timers,
+  Workflows,
   Retry,
   Refuse,
   Drop,
+  Terminate,
 };
 
 /// What a restore takes the data of one agent from.

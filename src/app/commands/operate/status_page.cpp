@@ -252,7 +252,8 @@ int serve_status(const OperatorOptions& options) {
   };
   for (const auto& [path, action] :
        {std::pair("/show", EntitiesAction::Show), std::pair("/parked", EntitiesAction::Parked),
-        std::pair("/tasks", EntitiesAction::Tasks)})
+        std::pair("/tasks", EntitiesAction::Tasks),
+        std::pair("/workflows", EntitiesAction::Workflows)})
     site.handlers[path] = std::bind_front(inspect_for_page, options, action);
   site.handlers["/keys"] = std::bind_front(list_entities, options);
   site.announce = [](const std::string& address) {

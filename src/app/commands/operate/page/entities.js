@@ -3,7 +3,8 @@
 
 const LOOKUP_TIMEOUT_MS = 30000;
 const LISTED_ITEMS_MAX = 50;
-const ITEM_LISTS = {timers: "Timers", sends: "Undelivered sends", tasks: "Open tasks", parked: "Parked work"};
+const ITEM_LISTS = {workflows: "Open workflows", timers: "Timers", sends: "Undelivered sends", tasks: "Open tasks",
+  parked: "Parked work"};
 let latestLookup = 0;
 
 // A narrow window leaves out the first three counts.
@@ -81,12 +82,12 @@ function itemList(name, reply) {
   if (items[0].since) items.sort((one, other) => one.since.localeCompare(other.since));
   const count = `${formatCount(items.length)}${items.length === reply.items_max ? " or more" : ""}`;
   return [html("h3", {}, `${ITEM_LISTS[name]}: ${count}`),
-    html("ul", {}, items.slice(0, LISTED_ITEMS_MAX).map(itemRow)),
+    html("ul", {}, items.slice(0, LISTED_ITEMS_MAX).map(name === "workflows" ? workflowRow : itemRow)),
     items.length > LISTED_ITEMS_MAX && html("p", {class: "muted"},
       withCode(`These are ${LISTED_ITEMS_MAX} of them; \`ovid entities\` lists all.`))];
 }
 
-// `action` is show, parked or tasks. The result is not refreshed, so it says when it was read.
+// `action` is show, parked, tasks or workflows. The result is not refreshed, so it says when it was read.
 async function lookUp(action, subject = "") {
   const lookup = ++latestLookup;
   const agent = byId("application").value;
@@ -96,10 +97,11 @@ async function lookUp(action, subject = "") {
   try {
     const reply = await ask(action, JSON.stringify({agent, subject}), LOOKUP_TIMEOUT_MS);
     const lists = Object.keys(ITEM_LISTS).map((name) => itemList(name, reply)).filter(Boolean);
-    const nothing = {show: `${subject} does not exist.`, parked: "Nothing is parked.", tasks: "No task is open."};
+    const nothing = {show: `${subject} does not exist.`, parked: "Nothing is parked.", tasks: "No task is open.",
+      workflows: "No workflow is open."};
     present(html("p", {class: "muted"}, `Read from ${agent} at ${new Date().toLocaleTimeString()}`),
       "state" in reply ? [html("h3", {}, `${subject}, written by v${reply.version}`), html("pre", {}, indented(reply.state)),
-        reply.tables !== "" && html("pre", {}, reply.tables)]
+        reply.tables !== "" && html("pre", {}, reply.tables), reply.workflow && workflowView(reply.workflow)]
         : lists.length === 0 && html("p", {}, nothing[action]),
       lists);
     // The list of entities may have pushed the result out of the window.
@@ -115,7 +117,7 @@ byId("lookup").addEventListener("submit", (event) => {
   const [type, ...key] = byId("entity").value.trim().split("/");
   lookUp("show", `${type}/${key.join("%2F")}`);
 });
-for (const action of ["parked", "tasks"]) byId(action).addEventListener("click", () => lookUp(action));
+for (const action of ["parked", "tasks", "workflows"]) byId(action).addEventListener("click", () => lookUp(action));
 byId("applications").addEventListener("click", ({target}) => {
   if (!target.dataset.entity) return;
   byId("entity").value = target.dataset.entity;

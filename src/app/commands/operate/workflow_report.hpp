@@ -1,0 +1,19 @@
+#pragma once
+
+// Words the record of one workflow for `ovid entities show` and the status page.
+
+#include <string>
+
+#include "app/commands/operate/entity_items.hpp"
+
+namespace ovid::app {
+
+struct WorkflowReport {
+  std::string lines;
+  ItemJson json;
+};
+
+/// `entity` must have a `workflow`. `is_stuck` says whether any of its work is parked.
+WorkflowReport report_workflow(const entities::Item& entity, bool is_stuck);
+
+}  // namespace ovid::app
