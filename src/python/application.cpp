@@ -56,19 +56,20 @@ std::optional<base::Duration> duration_from(std::optional<std::int64_t> nanoseco
 }
 
 entities::Schema schema_from(const py::object& application) {
-  using Method = std::tuple<std::string, std::string, int, std::string, std::string, std::string>;
-  using Type = std::tuple<std::string, std::string, std::vector<Method>, std::string>;
+  using Method =
+      std::tuple<std::string, std::string, int, std::string, std::string, std::string, bool>;
+  using Type = std::tuple<std::string, std::string, std::vector<Method>, std::string, bool>;
   using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t,
                           std::optional<std::uint32_t>, std::optional<std::int64_t>>;
   const auto [types, tasks] =
       application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
   entities::Schema schema;
-  for (const auto& [type, stored_type, methods, type_description] : types) {
-    schema.types.push_back({type, stored_type, {}, type_description});
-    for (const auto& [name, stored_name, access, parameters, result, description] : methods)
+  for (const auto& [type, stored_type, methods, type_description, is_workflow] : types) {
+    schema.types.push_back({type, stored_type, {}, type_description, is_workflow});
+    for (const auto& [name, stored_name, access, parameters, result, description, starts] : methods)
       schema.types.back().methods.push_back({name, stored_name,
                                              static_cast<entities::Schema::Access>(access),
-                                             parameters, result, description});
+                                             parameters, result, description, starts});
   }
   for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
     schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
@@ -104,9 +105,9 @@ entities::Outcome outcome_from(const py::object& given) {
       .text = given.attr("text").cast<std::string>(),
       .state = given.attr("state").cast<std::string>(),
       .deletes = given.attr("deletes").cast<bool>()};
-  for (auto& [type, key, method, arguments] :
-       given.attr("sends").cast<std::vector<std::array<std::string, 4>>>())
-    outcome.sends.push_back({{type, key}, method, std::move(arguments)});
+  for (auto& [type, key, method, arguments, context] :
+       given.attr("sends").cast<std::vector<std::array<std::string, 5>>>())
+    outcome.sends.push_back({{type, key}, method, std::move(arguments), std::move(context)});
   using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
   for (auto& [method, arguments, delay] : given.attr("timers").cast<std::vector<Timer>>())
     outcome.timers.push_back({method, std::move(arguments), duration_from(delay)});
@@ -120,7 +121,18 @@ entities::Outcome outcome_from(const py::object& given) {
   for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
+  outcome.awaited = given.attr("awaited").cast<std::optional<std::string>>();
   return outcome;
+}
+
+/// Returns the `reply_to` of the worker protocol, or None.
+py::object reply_address_of(const entities::Event& event) {
+  if (!event.reply_to) return py::none();
+  py::dict address;
+  address["entity_type"] = event.reply_to->entity.type;
+  address["entity_key"] = event.reply_to->entity.key;
+  address["context"] = event.reply_to->context;
+  return {std::move(address)};
 }
 
 /// Reads an ovid._task_result.TaskResult.
@@ -164,7 +176,8 @@ class PythonApplication final : public entities::Application {
     return outcome_from(
         (*handle_)(event.entity.type, event.entity.key, event.method, py::bytes(event.arguments),
                    json, state ? state->version : 0, *ask_,
-                   entities::TableReader(state ? state->tables : entities::Tables(), true)));
+                   entities::TableReader(state ? state->tables : entities::Tables(), true),
+                   reply_address_of(event)));
   }
 
   std::string decoding_error(const entities::EntityId& entity,

@@ -35,13 +35,15 @@ class Outcome(NamedTuple):
     text: str | bytes
     state: str = ""
     deletes: bool = False
-    sends: Sequence[tuple[str, str, str, str]] = ()  # the type, key, method and arguments
+    # These have the type, the key, the method, the arguments, and the context of a call or nothing.
+    sends: Sequence[tuple[str, str, str, str, str]] = ()
     timers: Sequence[tuple[str, str, int | None]] = ()  # the method, arguments and nanoseconds
     # These have the name, the arguments, `then` and `otherwise`.
     tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
     cancellations: Sequence[tuple[str, str]] = ()  # the name and the arguments
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
     table_changes: str = ""  # JSON, or nothing
+    awaited: str | None = None
 
 
 def _utf8(text: str) -> bytes:
@@ -104,13 +106,14 @@ class Application:
         """Returns the types and the tasks, each as a tuple with the members of entities::Schema."""
         described = []
         for each in self.types.values():
-            methods = [(method.name, method.stored_name, method.access, "", "", "")
+            methods = [(method.name, method.stored_name, method.access, "", "", "", False)
                        if method.access == Access.INTERNAL else
                        (method.name, method.stored_name, method.access,
                         to_json(method.signature.schema()), to_json(method.signature.result.schema),
-                        description_of(method.function))
+                        description_of(method.function), False)
                        for method in each.handlers.values()]
-            described.append((each.name, each.stored_name, methods, description_of(each.cls)))
+            described.append((each.name, each.stored_name, methods, description_of(each.cls),
+                              False))
         return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
                             each.concurrency, each.attempts, each.give_up_after_ns)
                            for each in self.tasks.values()]
@@ -162,7 +165,8 @@ class Application:
         return ""
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
-               version: int, environment: Environment, read: Read) -> Outcome:
+               version: int, environment: Environment, read: Read,
+               reply_to: dict[str, str] | None = None) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
@@ -187,7 +191,7 @@ class Application:
                                            (), changes))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
-            sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded)
+            sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded, "")
                    for to, target, encoded in step.sends],
             timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),

@@ -33,8 +33,9 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         _FIELD_OF_END[outcome.end]: text if isinstance(text, str) else text.decode(),
         "state": outcome.state,
         "deletes": outcome.deletes,
-        "sends": [{"entity_type": kind, "entity_key": key, "method": method, "arguments": arguments}
-                  for kind, key, method, arguments in outcome.sends],
+        "sends": [{"entity_type": kind, "entity_key": key, "method": method, "arguments": arguments,
+                   **({"context": context} if context else {})}
+                  for kind, key, method, arguments, context in outcome.sends],
         "timers": [{"method": method, "arguments": arguments,
                     "delay": None if delay is None else delay / 1e9}
                    for method, arguments, delay in outcome.timers],
@@ -45,7 +46,8 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
                           for name, arguments in outcome.cancellations],
         "log": [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
                 for severity, line in outcome.log],
-        "table_changes": json.loads(outcome.table_changes or "[]")}
+        "table_changes": json.loads(outcome.table_changes or "[]"),
+        "awaited": outcome.awaited}
 
 
 class HandlerWorker:
@@ -76,13 +78,13 @@ class HandlerWorker:
         outcome = self._application.handle(
             request["entity_type"], request["entity_key"], request["method"],
             request["arguments"].encode(errors="surrogateescape"), request["state"],
-            request["state_version"], self._ask, self.read)
+            request["state_version"], self._ask, self.read, request.get("reply_to"))
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes, awaited = outcome
         if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
-        if isinstance(text, str) and not (
+        if isinstance(text, str) and awaited is None and not (
                 deletes or sends or timers or tasks or cancellations or log or self._bounds):
             more = ',"used_time":true' if self._used_time else ""
             if changes:
