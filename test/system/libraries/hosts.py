@@ -7,6 +7,11 @@ A sandbox also has the `entries` of its fake ledger.
 The commands that begin with `shelf` are for a second entity, which has tables. They return the
 stored entries of its table `words`. A worker also has the numbers of the step's `reads` and
 `writes`, and the names of the `tables` that have entries.
+
+After the command `workflow`, the entity is the workflow `Flow`, which `call` starts. Its hidden
+timers and sends are not in VIEW. It also has the keys of its open `calls`, and the text of what it
+has `awaited` last. A worker also has its `record` without the checksums, the `hidden` sends so
+far, and the `warnings` in its log.
 """
 import contextlib
 import dataclasses
@@ -22,11 +27,14 @@ from stored_tables import Reads, Tables, changed
 from support import TIMEOUT
 from table import FAILURES, Fields
 
-FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results", "tables")
+FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results", "tables",
+            "workflows")
 LEVEL = 5
 VIEW = ("notes", "log", "sends", "timers", "tasks")
 ENTITY = {"entity_type": "Subject", "entity_key": "k"}
 SHELF = {"entity_type": "Shelf", "entity_key": "k"}
+FLOW = {"entity_type": "Flow", "entity_key": "k"}
+PARENT = {"entity_type": "Flow", "entity_key": "p", "context": '[3,"x"]'}
 MARKERS = dict.fromkeys(("words", "numbers", "pairs"), "<table>")
 ENDS = ("result", "refusal", "not_yet", "invalid", "error", "unstorable", "postponed")
 TEXT_CHARACTERS_MAX = 2**20
@@ -141,6 +149,26 @@ class Sandbox(contextlib.ExitStack):
         return self._ask("new", notes=[], words={key: [value] for key, value
                                                  in zip(words[::2], words[1::2])})
 
+    def workflow(self) -> Fields:
+        """As a case's first command, makes the entity a `Flow`."""
+        return self._ask("new", notes=[], words={}, workflow=True)
+
+    def tell(self, text: str) -> Fields:
+        return self._ask("tell", text=text)
+
+    def cancel(self) -> Fields:
+        return self._ask("cancel")
+
+    def result(self) -> Fields:
+        return self._ask("result")
+
+    def answer(self, key: str, result: str) -> Fields:
+        """Ends the oldest open call to that key, which may have started a child."""
+        return self._ask("answer", key=key, text=result)
+
+    def deny(self, key: str, reason: str) -> Fields:
+        return self._ask("deny", key=key, text=reason)
+
     def shelf(self, *words: str) -> Fields:
         return self._ask("shelf_call", script=script(words))
 
@@ -199,6 +227,12 @@ class Worker(contextlib.ExitStack):
         self._code_version = 1
         self._shelf: Fields = {"state": None, "state_version": 0}
         self._tables: Tables = {}
+        self._entity = ENTITY
+        self._state_version = 0
+        self._calls: list[Fields] = []  # the open ones
+        self._hidden: list[list[Any]] = []  # each with the key, the method and the arguments
+        self._warnings: list[str] = []
+        self._awaited = ""
 
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
@@ -224,11 +258,30 @@ class Worker(contextlib.ExitStack):
             "log": list(self._log),
             "sends": [(key, argument(arguments)) for key, arguments in self._sends],
             "timers": [(method, argument(arguments))
-                       for method, arguments in sorted(self._timers, key=self._timers.__getitem__)],
-            "tasks": [(each.name, argument(each.arguments)) for each in self._tasks]})
+                       for method, arguments in sorted(self._timers, key=self._timers.__getitem__)
+                       if not method.startswith("#")],
+            "tasks": [(each.name, argument(each.arguments)) for each in self._tasks],
+            "calls": [each["entity_key"] for each in self._calls], "awaited": self._awaited,
+            "is_new_await": "awaited" in reply, "hidden": list(self._hidden),
+            "warnings": list(self._warnings), "record": self._record()})
+
+    def _record(self) -> Fields | None:
+        record: Fields | None = json.loads(self._state or "{}").get("#workflow")
+        for entry in (record or {}).get("journal", ()):
+            if entry["kind"] in ("task", "call", "child", "send"):
+                assert 0 <= entry.pop("sum", 0) < 2**32
+        return record
 
     def _store(self, reply: Fields) -> None:
-        self._sends += [(each["entity_key"], each["arguments"]) for each in reply.get("sends", ())]
+        self._awaited = reply.get("awaited", self._awaited)
+        for each in reply.get("sends", ()):
+            if each.get("context"):
+                self._calls.append(each)
+            elif each["method"].startswith("#"):
+                self._hidden.append([each["entity_key"], each["method"],
+                                     *json.loads(each["arguments"])])
+            else:
+                self._sends.append((each["entity_key"], each["arguments"]))
         cancelled = [(each["name"], json.loads(each["arguments"]))
                      for each in reply.get("cancellations", ())]
         self._tasks = [each for each in self._tasks
@@ -245,14 +298,16 @@ class Worker(contextlib.ExitStack):
             for task in self._tasks:
                 task.continuations = {}
         else:
-            self._state = reply["state"]
+            self._state, self._state_version = reply["state"], self._code_version
 
-    def event(self, cause: str, method: str, arguments: str) -> Fields:
+    def event(self, cause: str, method: str, arguments: str, **more: Any) -> Fields:
         """Runs any handler, with arguments as they arrive or as they are stored."""
         reply = self._checked(self._process("handlers").ask(
-            type="handle", cause=cause, **ENTITY, method=method, arguments=arguments, choices=[],
-            state=self._state, state_version=int(bool(self._state)), now=self._now,
-            unix_time=self._now, level=LEVEL))
+            type="handle", cause=cause, **self._entity, method=method, arguments=arguments,
+            state=self._state, state_version=self._state_version if self._state else 0, choices=[],
+            now=self._now, unix_time=self._now, level=LEVEL, **more))
+        self._warnings += [each["text"] for each in reply.get("log", ())
+                           if each["severity"] == "warning"]
         self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
         if reply.keys() & ENDS == {"result"}:
             if cause == "query":
@@ -263,8 +318,50 @@ class Worker(contextlib.ExitStack):
         return self._viewed(reply)
 
     def given(self, *notes: str) -> Fields:
-        self._state = json.dumps({"notes": notes})
+        return self.stored(json.dumps({"notes": notes}))
+
+    def stored(self, state: str) -> Fields:
+        """Replaces the state, as code of version 1 has stored it."""
+        self._state, self._state_version = state, 1
         return self._viewed({})
+
+    def workflow(self) -> Fields:
+        self._entity = FLOW
+        return self._viewed({})
+
+    def tell(self, text: str, times: str = "1") -> Fields:
+        return [self.event("call", "tell", json.dumps([text])) for _ in range(int(times))][-1]
+
+    def cancel(self) -> Fields:
+        return self.event("call", "cancel", "[]")
+
+    def result(self) -> Fields:
+        return self.event("query", "result", "[]")
+
+    def _reply(self, key: str, outcome: Fields) -> Fields:
+        self._calls.remove(call := next(each for each in self._calls if each["entity_key"] == key))
+        return self.event("send", "#reply", json.dumps([outcome, *json.loads(call["context"])]))
+
+    def answer(self, key: str, result: str) -> Fields:
+        return self._reply(key, {"result": result})
+
+    def deny(self, key: str, reason: str) -> Fields:
+        return self._reply(key, {"refusal": reason})
+
+    def adopt(self, *words: str) -> Fields:
+        """Starts the workflow as the child of PARENT."""
+        return self.event("send", "act", json.dumps([script(words)]), reply_to=PARENT)
+
+    def desk(self, method: str, arguments: str) -> Fields:
+        """Calls a new `Desk` for PARENT."""
+        return self._viewed(self._checked(self._process("handlers").ask(
+            type="handle", cause="send", entity_type="Desk", entity_key="k", method=method,
+            arguments=arguments, state=None, state_version=0, choices=[], now=0, unix_time=0,
+            level=LEVEL, reply_to=PARENT)))
+
+    def decode(self) -> Fields:
+        return self._viewed(self._process("handlers").ask(
+            type="decode", **self._entity, state=self._state, state_version=self._state_version))
 
     def call(self, *words: str) -> Fields:
         return self.event("call", "act", json.dumps([script(words)]))
@@ -340,7 +437,7 @@ class Worker(contextlib.ExitStack):
                 return self._viewed({})
             self._now = due[first]
             if isinstance(first, OpenTask):
-                outcome = self._end(first, "otherwise", "gave up at its deadline")
+                outcome = self._end(first, "gave_up", "gave up at its deadline")
             else:
                 del self._timers[first]
                 outcome = self.event("timer", *first)
@@ -350,23 +447,24 @@ class Worker(contextlib.ExitStack):
     def _open(self, task: str, index: str) -> OpenTask:
         return [each for each in self._tasks if each.name == task][int(index)]
 
-    def _end(self, task: OpenTask, way: str, text: str) -> Fields:
+    def _end(self, task: OpenTask, end: str, text: str) -> Fields:
         self._tasks.remove(task)
-        if not (continuation := task.continuations.get(way)):
+        if not (continuation := task.continuations.get("then" if end == "result" else "otherwise")):
             return self._viewed({})
-        arguments = json.dumps([text, *json.loads(continuation["context"])])
+        first = {end: text} if continuation["method"] == "#reply" else text
+        arguments = json.dumps([first, *json.loads(continuation["context"])])
         return self.event("result", continuation["method"], arguments)
 
     def finish(self, task: str, result: str, index: str = "0") -> Fields:
-        return self._end(self._open(task, index), "then", result)
+        return self._end(self._open(task, index), "result", result)
 
     def refuse(self, task: str, reason: str, index: str = "0") -> Fields:
-        return self._end(self._open(task, index), "otherwise", reason)
+        return self._end(self._open(task, index), "refusal", reason)
 
     def give_up(self, task: str, error: str, index: str = "0") -> Fields:
         count = self.describe(task).get("attempts") or 1
         reason = f"gave up after {count} failed attempt{'s' * (count > 1)}: {error}"
-        return self.refuse(task, reason, index)
+        return self._end(self._open(task, index), "gave_up", reason)
 
     def describe(self, task: str) -> Fields:
         self._library.process("handlers")
@@ -376,8 +474,8 @@ class Worker(contextlib.ExitStack):
         """Starts a worker for the rest of the case.
 
         `features` is `-NAME` or `+NAME` for a change of FEATURES, or `none` as from Ovid 0.5.0.
-        With the variant `unlimited`, no task of the application has limits, and it has no `Shelf`.
-        With the variant `later`, its `code_version` is 2.
+        With the variant `unlimited`, no task of the application has limits, and it has no `Shelf`
+        and no `Flow`. With the variant `later`, its `code_version` is 2.
         """
         listed = {} if features == "none" else {"features": sorted({*FEATURES} ^ {features[1:]})}
         process = self._own_processes[role] = Process(self._library.worker_command, VARIANT=variant)

@@ -5,6 +5,7 @@ import socket
 from typing import Any
 
 import ovid
+from flow import Flow
 from ovid._application import Application
 from subject import TASKS, FakeLedger, Shelf, Subject, post
 
@@ -17,12 +18,21 @@ def describe() -> dict[str, Any]:
                       for name, _, timeout, concurrency, attempts, deadline in tasks]}
 
 
-def obey(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> Any:
+def obey(sandbox: ovid.Sandbox[Any], request: dict[str, Any]) -> Any:
     match request:
         case {"type": "call", "script": script}:
-            return sandbox.call(Subject.act, script)
+            return sandbox.call(cls.act, script)
         case {"type": "query", "script": script}:
-            return sandbox.call(Subject.peek, script)
+            return sandbox.call(cls.peek, script)
+        case {"type": "tell", "text": text}:
+            return sandbox.call(Flow.tell, text)
+        case {"type": "cancel"}:
+            return sandbox.call(Flow.cancel)
+        case {"type": "result"}:
+            return sandbox.call(Flow.result)
+        case {"type": "answer" | "deny" as way, "key": key, "text": text}:
+            method = next(each[0] for each in sandbox.calls if each[1] == key)
+            sandbox.answer(method, key, text if way == "answer" else ovid.Refused(text))
         case {"type": "shelf_call", "script": script}:
             return shelf.call(Shelf.act, script)
         case {"type": "shelf_query", "script": script}:
@@ -43,7 +53,7 @@ def obey(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> Any:
             sandbox.attempt(post, stop_after=calls)
 
 
-def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str, Any]:
+def outcome(sandbox: ovid.Sandbox[Any], request: dict[str, Any]) -> dict[str, Any]:
     try:
         end = {"result": obey(sandbox, request)}
     except ovid.Refused as refusal:
@@ -55,6 +65,7 @@ def outcome(sandbox: ovid.Sandbox[Subject], request: dict[str, Any]) -> dict[str
     return end | {"notes": sandbox.state.notes, "log": sandbox.log, "exists": sandbox.exists,
                   "entries": sandbox.outside(FakeLedger).entries,
                   "words": [f"{key}={value[0]}" for key, value in shelf.state.words.items()],
+                  "calls": [key for _, key, _ in sandbox.calls], "awaited": sandbox.awaited,
                   "delays": [delay for _, delay, _ in sandbox.timers],
                   "sends": [(key, label) for _, key, label in sandbox.sends],
                   "timers": [(method.__name__, label) for method, _, label in sandbox.timers],
@@ -65,7 +76,8 @@ with socket.socket(fileno=3).makefile("rw") as lines:
     for request in map(json.loads, iter(lines.readline, "")):
         if request["type"] == "new":
             fields = {"notes": request["notes"]} if request["notes"] else {}
-            sandbox = ovid.Sandbox(Subject, "k", **fields)
+            cls: Any = Flow if request.get("workflow") else Subject
+            sandbox = ovid.Sandbox(cls, "k", **fields)
             shelf = ovid.Sandbox(Shelf, "k", **({"words": request["words"]} if request["words"]
                                                 else {}))
         reply = describe() if request["type"] == "describe" else outcome(sandbox, request)

@@ -1,0 +1,145 @@
+"""The workflow that cases/workflows.txt drives, and the entity that it calls.
+
+`Flow.act` performs a script, as the handlers of subject.py do. Its handles are numbered from 0, in
+the order of the actions that have made them since the start or the latest restart.
+"""
+import os
+from typing import Any
+
+import ovid
+
+Script = list[list[str]]
+TASKS: dict[str, ovid.TaskFunction[[str], str]] = {}  # subject.py adds its tasks.
+IS_LATER = os.environ.get("VARIANT") == "later"
+kept: list["Flow"] = []  # workflows that have outlived their steps
+
+
+class Desk(ovid.Entity):
+    def serve(self, label: str) -> str:
+        if label == "no":
+            raise ovid.Refused("closed")
+        return f"{label}!"
+
+    @ovid.query
+    def look(self) -> str:
+        return "seen"
+
+
+class Flow(ovid.Workflow, retention=600):
+    notes: list[str] = []
+
+    @ovid.public
+    async def act(self, script: Script) -> str:
+        handles: list[ovid.Handle[str]] = []
+        last: Script = []
+        try:
+            for index, action in enumerate(script):
+                match action:
+                    case ["return", word]:
+                        return word
+                    case ["restart"]:  # with the rest of the script
+                        return self.restart(script[index + 1:])
+                    case ["again"]:
+                        return self.restart(script)
+                    case ["finally", *inner]:  # however the function ends; `defer` in Go
+                        last.append(inner)
+                    case _:
+                        await self._perform(action, handles)
+            return "done"
+        finally:
+            for action in last:
+                await self._perform(action, handles)
+
+    @ovid.signal
+    def tell(self, text: str) -> str:
+        """Refuses a text that is among the notes, and tries to change them for `write`."""
+        if text in self.notes:
+            raise ovid.Refused("known")
+        if text == "write":
+            self.notes.append(text)
+        return f"told {text}"
+
+    @ovid.query
+    def peek(self, script: Script) -> str:
+        """Ignores the script, and returns the notes."""
+        return ",".join(self.notes)
+
+    async def _perform(self, action: list[str], handles: list[ovid.Handle[str]]) -> None:
+        note = self.notes.append
+        match action:
+            case ["note", text]:
+                note(text)
+            case ["log", text]:
+                self.log(text)
+            case ["refuse", reason]:
+                raise ovid.Refused(reason)
+            case ["fail", message]:
+                raise OSError(message)
+            case ["run", task, label]:
+                handles.append(self.run(TASKS[task], label))
+            case ["call", key, label]:
+                handles.append(self.call(Desk.serve, key, label))
+            case ["child", key, label]:
+                handles.append(self.call(Flow.act, key, [["return", label]]))
+            case ["send", key, label]:
+                self.send(Desk.serve, key, label)
+            case ["await", index]:
+                note(await handles[int(index)])
+            case ["succeeded", index]:
+                note("yes" if await handles[int(index)].succeeded() else "no")
+            case ["within", seconds, index]:
+                note(await handles[int(index)].within(float(seconds)))
+            case ["gather", *indexes]:
+                note("+".join(await self.gather(*(handles[int(each)] for each in indexes))))
+            case ["first", seconds, *indexes]:  # `never` stands for no timeout.
+                winner = await self.first(*(handles[int(each)] for each in indexes),
+                                          timeout=None if seconds == "never" else float(seconds))
+                note(f"first {handles.index(winner)}")
+            case ["sleep", seconds]:
+                await self.sleep(float(seconds))
+            case ["receive", seconds]:
+                note(await self.receive(self.tell, timeout=float(seconds)))
+            case ["now"]:
+                note(f"at {self.now:g}")
+            case ["unix_time"]:
+                note("dated" if self.unix_time >= 0 else "")
+            case ["random", bound]:  # sends the number to the desk `dice`, as its label
+                self.send(Desk.serve, "dice", str(self.random.randrange(int(bound))))
+            case ["version"]:
+                note(f"version {self.version}")
+            case ["repeat", count, *inner]:
+                for _ in range(int(count)):
+                    await self._perform(inner, handles)
+            case ["old" | "new" as code, *inner]:  # only in the code of that version, unguarded
+                if IS_LATER == (code == "new"):
+                    await self._perform(inner, handles)
+            case ["guarded", *inner]:
+                if self.version >= 2:
+                    await self._perform(inner, handles)
+            case ["try", *inner]:
+                try:
+                    await self._perform(inner, handles)
+                except ovid.TimedOut:
+                    note("timed out")
+                except ovid.Cancelled:
+                    note("cancelled")
+                except ovid.Refused as refusal:
+                    note(f"refused: {refusal.reason}")
+                except ovid.GaveUp as error:
+                    note(f"lost: {error}")
+            case ["swallow", *inner]:  # catches all that the language can; `recover` in Go
+                try:
+                    await self._perform(inner, handles)
+                except BaseException:
+                    pass
+            case ["unawaited"]:  # Go has neither this nor the next.
+                _: Any = self.sleep(1)
+            case ["foreign"]:
+                import asyncio
+                await asyncio.sleep(0)
+            case ["keep"]:
+                kept.append(self)
+            case ["late"]:  # sends from the workflow of the last `keep`
+                kept.pop().send(Desk.serve, "a", "late")
+            case _:
+                os._exit(2)  # An exception could pass for the one that a case expects.
