@@ -71,6 +71,12 @@ def test_the_shop_tutorial_is_true_and_builds_the_example(tmp_path, shell):
     follow(extension, tmp_path / "shop", tmp_path / "shop", shell)
 
 
+@pytest.mark.usefixtures("http")
+@pytest.mark.parametrize("shell", SHELLS)
+def test_the_workflow_tutorial_is_true(tmp_path, shell):
+    follow(page("workflow-tutorial.md"), tmp_path, tmp_path / "shop", shell)
+
+
 @pytest.mark.parametrize("installation", ["build", "wheel"], indirect=True)
 def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path):
     with Shell("bash", tmp_path) as shell:
