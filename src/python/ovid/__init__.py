@@ -1,7 +1,8 @@
 """Distributed services from deterministic agents: run, simulate, replicate and shard them.
 
 For an application, subclass `Entity` in a module, and name that in a service file as
-``type = "python:module"``. `Sandbox` tests one entity, and `Client.application` calls them.
+``type = "python:module"``. A `Workflow` is an entity that awaits. `Sandbox` tests one entity, and
+`Client.application` calls them.
 
 For a protocol, subclass `Agent`, name the class as ``type = "python:module.Class"``, test it with
 `simulate`, start it with ``ovid grid FILE``, and call it with `Client`.
@@ -20,6 +21,7 @@ from ._fake import Fake, outside
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
+from ._replay import Cancelled, GaveUp, Handle, TimedOut
 from ._sandbox import Sandbox
 from ._search import constraint, leads_to, sometimes
 from ._signature import InvalidCall
@@ -27,6 +29,7 @@ from ._simulate import SimulationFailure, simulate
 from ._step import StepError
 from ._table import Table
 from ._task import Refused, RetryAfter, Task, TaskFunction, task
+from ._workflow import Workflow, signal
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                      invariant)
 
@@ -39,5 +42,5 @@ __all__ = [
     "Invocation", "invariant", "leads_to", "simulate", "Durable",
     "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
-    "Fake", "outside", "Table",
+    "Fake", "outside", "Table", "Workflow", "Handle", "Cancelled", "GaveUp", "TimedOut", "signal",
 ]

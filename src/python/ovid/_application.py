@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 from ._attempt import Attempt, AttemptRun
 from ._changes import Warn, log_once
 from ._constants import constants_of
-from ._entity import Entity, NotYet
+from ._entity import Addressed, NotYet
 from ._entity_step import Continuation, Environment, Step, storage_of
-from ._entity_type import by_stored_name, entity_type
+from ._entity_type import EntityType, by_stored_name
 from ._errors import explain, reason_of, shortened, text_of
 from ._fake import FakeType, fake_type
 from ._import_record import ImportRecord
@@ -24,6 +24,7 @@ from ._step import severity_of
 from ._table import Read
 from ._task import Refused, Task, TaskFunction
 from ._task_result import TaskResult, raised, returned
+from ._workflow_type import entity_type, is_served
 
 _REASON_CHARACTERS_MAX = 16384  # The box shortens a reason further, and marks the cut.
 
@@ -76,9 +77,9 @@ class Application:
         self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
-        self.classes: list[type[Entity]] = list(dict.fromkeys(
+        self.classes: list[type[Addressed]] = list(dict.fromkeys(
             each for each in vars(self.module).values()
-            if issubclass(type(each), type) and issubclass(each, Entity) and each is not Entity))
+            if issubclass(type(each), type) and is_served(each)))
         if not self.classes:
             raise LoadError(f"module {path} has no subclass of ovid.Entity; to run an agent class, "
                             f"write python:{path}.CLASS")
@@ -106,14 +107,15 @@ class Application:
         """Returns the types and the tasks, each as a tuple with the members of entities::Schema."""
         described = []
         for each in self.types.values():
-            methods = [(method.name, method.stored_name, method.access, "", "", "", False)
+            methods = [(method.name, method.stored_name, method.access, "", "", "",
+                        method.starts_workflow)
                        if method.access == Access.INTERNAL else
                        (method.name, method.stored_name, method.access,
                         to_json(method.signature.schema()), to_json(method.signature.result.schema),
-                        description_of(method.function), False)
+                        description_of(method.function), method.starts_workflow)
                        for method in each.handlers.values()]
             described.append((each.name, each.stored_name, methods, description_of(each.cls),
-                              False))
+                              each.is_workflow))
         return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
                             each.concurrency, each.attempts, each.give_up_after_ns)
                            for each in self.tasks.values()]
@@ -135,17 +137,18 @@ class Application:
     def _old(self, version: int) -> int | None:
         return version if 0 < version < self.version else None
 
-    def entity(self, type_name: str, key: str, state: str | None, version: int, read: Read) -> Any:
-        """Returns an object that can only be read. Raises if the state is unreadable."""
+    def _type(self, type_name: str) -> EntityType:
         if type_name not in self.types:
             raise InvalidCall(f"{self.path} has no entity class that is stored as {type_name}")
-        return self.types[type_name].view(key, state, self._old(version), read, self.version)
+        return self.types[type_name]
+
+    def entity(self, type_name: str, key: str, state: str | None, version: int, read: Read) -> Any:
+        """Returns an object that can only be read. Raises if the state is unreadable."""
+        return self._type(type_name).view(key, state, self._old(version), read, self.version)
 
     def decoding_error(self, type_name: str, key: str, state: str, version: int, read: Read) -> str:
         try:
-            entity = self.entity(type_name, key, state, version, read)
-            for table in self.types[type_name].tables.values():
-                getattr(entity, table.name).values()
+            self._type(type_name).verify(key, state, self._old(version), read, self.version)
         except BaseException as error:
             return explain(error)[0]
         return ""
@@ -171,7 +174,7 @@ class Application:
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
-        step = Step(key, environment, is_query, self._members)
+        step = Step(key, environment, is_query, self._members, reply_to)
         values = None
         try:
             if not kind or not handler:
@@ -188,16 +191,16 @@ class Application:
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
             # The constructor of a named tuple takes twice as long.
             return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
-                                           (), changes))
+                                           (), changes, step.awaited))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
-            sends=[(entity_type(to.owner).stored_name, target, to.stored_name, encoded, "")
-                   for to, target, encoded in step.sends],
+            sends=[(owner, target, to.stored_name, encoded, context)
+                   for to, owner, target, encoded, context in step.sends],
             timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],
             cancellations=[(task.stored_name, encoded) for task, encoded in step.cancellations],
-            log=self._log_of(step), table_changes=changes)
+            log=self._log_of(step), table_changes=changes, awaited=step.awaited)
 
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:

@@ -1,20 +1,20 @@
 """The classes and decorators with which an application is written."""
 import dataclasses
+import functools
 import inspect
 from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta
 from random import Random
 from typing import Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
-from ._entity_step import Choices, Handler, Step, TaskStart, check_key
+from ._entity_step import Choices, Handler, Step, TaskStart
 from ._native import Access, Question
-from ._signature import MissingArgument
 from ._step import StepError, severity_of
 from ._task import DELAY_SECONDS_MAX, TaskFunction
 
 P = ParamSpec("P")
 R = TypeVar("R")
-E = TypeVar("E", bound="Entity")
+E = TypeVar("E", bound="Addressed")
 _Declared = TypeVar("_Declared")
 _Method = TypeVar("_Method", bound=Callable[..., object])
 NAME_BYTES_MAX = 128
@@ -72,7 +72,7 @@ def stored_as(name: str, /) -> StoredName:
     return StoredName(name)
 
 
-def _delay_ns(step: Step, when: object) -> int:
+def delay_ns(step: Step, when: object, action: str) -> int:
     """Returns the time from this step until a timer is due."""
     if isinstance(when, date):
         if not isinstance(when, datetime):
@@ -81,13 +81,15 @@ def _delay_ns(step: Step, when: object) -> int:
             raise ValueError(f"the time {when} has no zone, and boxes may differ in theirs; give "
                              "it one, such as tzinfo=datetime.UTC")
         delay = ((when - _EPOCH) // timedelta.resolution * 1000
-                 - step.check("after")(Question.UNIX_TIME, 0))
+                 - step.check(action)(Question.UNIX_TIME, 0))
         if delay > DELAY_SECONDS_MAX * 10**9:
             raise ValueError(f"the time {when} is more than 100 years away")
         return max(delay, 0)
     seconds = when.total_seconds() if isinstance(when, timedelta) else when
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
-        raise TypeError(f"after expects the seconds first, or a date, not {seconds!r:.80}")
+        raise TypeError(f"{action} expects the seconds first, or a date, not {seconds!r:.80}"
+                        if action == "after" else
+                        f"{action} expects seconds, a timedelta or a date, not {seconds!r:.80}")
     if not seconds <= DELAY_SECONDS_MAX:
         raise ValueError(f"the delay is {seconds!r} seconds; expected at most 100 years")
     return round(max(seconds, 0) * 10**9)
@@ -123,45 +125,26 @@ class Started(Generic[R]):
         return self
 
 
-class Entity:
-    """An object for each key, whose fields, timers, messages and tasks Ovid keeps.
+@functools.cache
+def reserved_names(base: type) -> frozenset[str]:
+    """Returns the members of `Entity` or `Workflow` that a subclass cannot define."""
+    return frozenset(name for name in dir(base) if name[0] != "_") - {"upgrade_state"}
 
-    The entity classes that are variables of a module form the application ``python:MODULE``.
 
-    **Fields** are annotated in the class body, each with a default: ``items: list[str] = []``.
-    Each entity starts with its own copy of the defaults, so it needs no creation. Other attributes
-    and ``__init__`` are refused; constants are in upper case, or annotated with ``ClassVar``.
+def declare_handlers(cls: type, reserved: frozenset[str], kind: type[Handler],
+                     includes_helpers: bool) -> None:
+    for name, member in vars(cls).items():
+        if inspect.isfunction(member) and not name.startswith("__") and (
+                includes_helpers or name[0] != "_" or hasattr(member, "_ovid_access")):
+            served = name[:-1] if name.endswith("_") and name[:-1] in reserved else name
+            setattr(member, "_ovid_handler", kind(cls, served, member))
 
-    **Handlers** are the methods. Each call, send, timer or task result runs one of them as a step,
-    on a fresh object, and one at a time for each entity. The fields, sends, timers and tasks of a
-    step commit together; an exception discards them all. A handler must not block or reach outside
-    its entity: that is what `run` and `send` are for. Parameters need annotations, unless the
-    method's name begins with an underscore and it is only called directly. Only such helpers can be
-    inherited. To name a handler like a method of this class, append an underscore: ``cancel_`` is
-    served and stored as ``cancel``.
 
-    **Types** of fields, parameters and results are str, int, finite float, bool, bytes, None,
-    datetime, date, timedelta, finite Decimal, UUID, enums, ``Literal``, dataclasses, TypedDicts,
-    pydantic 2 models, and lists, tuples, sets, dicts and unions of them. Values are checked, and
-    stored as JSON. A dataclass is an object with its fields; in a union with another dataclass or a
-    collection, that is wrapped as ``{"ClassName": {...}}``. Bytes are Base64, and a dict whose keys
-    are not strings is a list of pairs. Decimals and UUIDs are strings, and times are ISO 8601. A
-    stored time keeps its ``ZoneInfo``, whereas clients see only its offset. A value that would come
-    back changed fails the step, or gets a warning if its copy is equal, as with a subclass.
-
-    **Later code** may add fields, add parameters with defaults at the end, and rename parameters.
-    See `stored_as` for other renamings, and `upgrade_state` for the rest.
-    """
+class Addressed:
+    """What `Entity` and `Workflow` have in common."""
 
     __slots__ = ("_ovid",)
     _ovid: Step
-
-    def __init_subclass__(cls) -> None:
-        super().__init_subclass__()
-        for name, member in vars(cls).items():
-            if inspect.isfunction(member) and not name.startswith("__"):
-                served = name[:-1] if name.endswith("_") and name[:-1] in RESERVED else name
-                setattr(member, "_ovid_handler", Handler(cls, served, member))
 
     def __init__(self, *_: object, **__: object) -> None:
         name = type(self).__name__
@@ -203,7 +186,7 @@ class Entity:
             level: Literal["debug", "info", "warning", "error"] = "info") -> None:
         """Writes a line to the log of the box, or to the trace of a simulation."""
         self._ovid.check("log", changes_state=False)
-        self._ovid.log.append((severity_of(level), str(text)))
+        self._ovid.write_log(severity_of(level), str(text))
 
     def send(self, method: Callable[Concatenate[E, P], object], key: str, /, *args: P.args,
              **kwargs: P.kwargs) -> None:
@@ -213,12 +196,54 @@ class Entity:
         reply; the receiver can send one. If its handler raises, the message is parked until the
         code changes or an operator acts.
         """
-        handler = self._ovid.target("send", method)
-        try:
-            arguments = handler.signature.encode(args, kwargs)
-        except MissingArgument as error:
-            raise TypeError(error.with_key(key)) from None
-        self._ovid.sends.append((handler, check_key(key), arguments))
+        self._ovid.send(method, key, args, kwargs)
+
+    @staticmethod
+    def upgrade_state(state: dict[str, Any], version: int) -> None:
+        """Override it to change, in place, a state that code of an earlier `version` has stored.
+
+        `state` has the fields as parsed JSON, by their stored names. The hook runs before each
+        step on such a state, until a step stores it again. The module's variable ``code_version``
+        (default 1) is the current version. So to remove a field, raise ``code_version``, and write
+        ``state.pop("field", None)`` here; a stored field that the class lacks is an error.
+        """
+
+
+class Entity(Addressed):
+    """An object for each key, whose fields, timers, messages and tasks Ovid keeps.
+
+    The entity classes that are variables of a module form the application ``python:MODULE``.
+
+    **Fields** are annotated in the class body, each with a default: ``items: list[str] = []``.
+    Each entity starts with its own copy of the defaults, so it needs no creation. Other attributes
+    and ``__init__`` are refused; constants are in upper case, or annotated with ``ClassVar``.
+
+    **Handlers** are the methods. Each call, send, timer or task result runs one of them as a step,
+    on a fresh object, and one at a time for each entity. The fields, sends, timers and tasks of a
+    step commit together; an exception discards them all. A handler must not block or reach outside
+    its entity: that is what `run` and `send` are for. Parameters need annotations, unless the
+    method's name begins with an underscore and it is only called directly. Only such helpers can be
+    inherited. To name a handler like a method of this class, append an underscore: ``cancel_`` is
+    served and stored as ``cancel``.
+
+    **Types** of fields, parameters and results are str, int, finite float, bool, bytes, None,
+    datetime, date, timedelta, finite Decimal, UUID, enums, ``Literal``, dataclasses, TypedDicts,
+    pydantic 2 models, and lists, tuples, sets, dicts and unions of them. Values are checked, and
+    stored as JSON. A dataclass is an object with its fields; in a union with another dataclass or a
+    collection, that is wrapped as ``{"ClassName": {...}}``. Bytes are Base64, and a dict whose keys
+    are not strings is a list of pairs. Decimals and UUIDs are strings, and times are ISO 8601. A
+    stored time keeps its ``ZoneInfo``, whereas clients see only its offset. A value that would come
+    back changed fails the step, or gets a warning if its copy is equal, as with a subclass.
+
+    **Later code** may add fields, add parameters with defaults at the end, and rename parameters.
+    See `stored_as` for other renamings, and `upgrade_state` for the rest.
+    """
+
+    __slots__ = ()
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        declare_handlers(cls, reserved_names(Entity), Handler, includes_helpers=True)
 
     def after(self, seconds: float | timedelta | date, method: Callable[P, object], /,
               *args: P.args, **kwargs: P.kwargs) -> None:
@@ -232,10 +257,10 @@ class Entity:
         later code finds a timer again after adding a parameter, but not after adding a field to a
         dataclass among the arguments.
         """
-        delay_ns = _delay_ns(self._ovid, seconds)
+        delay = delay_ns(self._ovid, seconds, "after")
         if self._ovid.deletes:
             raise StepError("a timer that is set after delete would never fire")
-        self._ovid.set_timer(self._ovid.own_target("after", self, method), args, kwargs, delay_ns)
+        self._ovid.set_timer(self._ovid.own_target("after", self, method), args, kwargs, delay)
 
     @overload
     def cancel(self, method: TaskFunction[P, object], /, *args: P.args,
@@ -261,10 +286,7 @@ class Entity:
 
         Meanwhile the entity handles other events.
         """
-        self._ovid.check("run")
-        if not isinstance(task, TaskFunction):
-            raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
-        self._ovid.check_member(task, task.name)
+        self._ovid.check_task(task)
         start = TaskStart(task, task.signature.canonical_forms(args, kwargs, sorts=False)[0])
         self._ovid.tasks.append(start)
         return Started(self, start)
@@ -277,16 +299,3 @@ class Entity:
         """
         self._ovid.check("delete")
         self._ovid.deletes = True
-
-    @staticmethod
-    def upgrade_state(state: dict[str, Any], version: int) -> None:
-        """Override it to change, in place, a state that code of an earlier `version` has stored.
-
-        `state` has the fields as parsed JSON, by their stored names. The hook runs before each
-        step on such a state, until a step stores it again. The module's variable ``code_version``
-        (default 1) is the current version. So to remove a field, raise ``code_version``, and write
-        ``state.pop("field", None)`` here; a stored field that the class lacks is an error.
-        """
-
-
-RESERVED = frozenset(name for name in vars(Entity) if name[0] != "_") - {"upgrade_state"}

@@ -5,7 +5,7 @@ import time
 import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 from urllib.parse import quote
 
 from ._call_errors import CallError, NotExecuted, OutcomeUnknown
@@ -17,6 +17,7 @@ from ._native import Access
 from ._json_form import MISMATCHES
 from ._signature import InvalidCall, MissingArgument
 from ._task import Refused
+from ._workflow import Awaited, W, started_by
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -144,16 +145,32 @@ class ApplicationClient:
                                  self._wait if wait is None else wait,
                                  self._timeout if timeout is None else timeout)
 
+    @overload
+    def call(self, method: Callable[Concatenate[W, P], Awaited[object]], key: str, /,
+             *args: P.args, **kwargs: P.kwargs) -> None: ...
+
+    @overload
     def call(self, method: Callable[Concatenate[E, P], R], key: str, /, *args: P.args,
-             **kwargs: P.kwargs) -> R:
+             **kwargs: P.kwargs) -> R: ...
+
+    def call(self, method: object, key: str, /, *args: Any, **kwargs: Any) -> Any:
         """Returns the result of a public method or a query: ``shop.call(Stock.add, "tea", 5)``.
 
         After `Refused`, `NotYet`, `InvalidCall`, `HandlerFailed` or `NotExecuted`, the call has
         changed nothing. After `OutcomeUnknown`, it may have taken effect, or may still do so.
+
+        It also starts, signals and cancels a `Workflow`. A start returns None at once.
         """
         refuse_options(method, _OPTIONS.intersection(kwargs))
         text = self._execute(request_of(method, key, args, kwargs, self._idempotency_key))
-        result: R = handler_of(method).signature.decode_result(text)
+        return handler_of(method).signature.decode_result(text)
+
+    def result(self, start: Callable[..., Awaited[R]], key: str, /) -> R:
+        """Returns the result of a workflow: ``shop.with_options(wait=30).result(Trip.book, "17")``.
+
+        It calls the query `Workflow.result`, and has the type of the function that it names.
+        """
+        result: R = self.call(started_by(start).result, key)
         return result
 
     def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:

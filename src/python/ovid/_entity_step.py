@@ -5,13 +5,15 @@ import json
 import random
 import re
 import threading
+import typing
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
 from ._changes import Storage, Warn
 from ._errors import write
+from ._json_form import MISMATCHES, Form, to_json
 from ._native import Access, Question
-from ._signature import Signature
+from ._signature import MissingArgument, Signature
 from ._step import StepError
 from ._task import TaskFunction
 
@@ -48,11 +50,41 @@ class Handler:
         self.label = f"{owner.__name__}.{name}"
         self.stored_name = stored_name_of(function, name)
         self.access: Access = getattr(function, "_ovid_access", Access.INTERNAL)
+        self.is_signal = hasattr(function, "_ovid_is_signal")
+        self.starts_workflow = False
+
+    @functools.cached_property
+    def type_name(self) -> str:
+        """The stored name of its class, whose decorator runs after the constructor."""
+        return stored_name_of(self.owner, self.owner.__name__)
 
     @functools.cached_property
     def signature(self) -> Signature:
         """Raises TypeError for an invalid declaration. Annotations may name later classes."""
         return Signature(self.function, self.label, has_result=self.access != Access.INTERNAL)
+
+    @functools.cached_property
+    def returned(self) -> Form:
+        """The annotated result. That of an internal method matters only if a workflow calls it."""
+        try:
+            return Form(typing.get_type_hints(self.function).get("return", Any),
+                        f"{self.label}: the result")
+        except Exception as error:
+            raise TypeError(f"the result of {self.label}: {error}") from None
+
+    def stored_result(self, value: object) -> Any:
+        """Returns the result for a workflow as parsed JSON. Raises TypeError if it does not fit."""
+        form = self.returned
+        try:
+            return form.write(value)
+        except MISMATCHES as error:
+            raise TypeError(f"the result of {self.label}: {error}") from None
+
+    def reply(self, value: object, step: "Step") -> str:
+        """Returns the JSON of what the step's caller gets."""
+        if step.reply_to:
+            return to_json(self.stored_result(value))
+        return "null" if self.access == Access.INTERNAL else self.signature.encode_result(value)
 
 
 def handler_of(method: object) -> Handler:
@@ -91,18 +123,23 @@ Cancellation = tuple[TaskFunction[..., Any], str]  # with the arguments
 class Step:
     """Collects the effects of one handler. Without an environment, the entity is only for reading.
 
-    `members` has the classes and tasks of the application, if there is one.
+    `members` has the classes and tasks of the application, if there is one. If a workflow has
+    called the handler, `reply_to` is as in the worker protocol, and so is `awaited`.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
-                 "tasks", "cancellations", "log")
+                 "tasks", "cancellations", "log", "reply_to", "awaited")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
-                 members: Container[object] | None = None) -> None:
+                 members: Container[object] | None = None,
+                 reply_to: dict[str, str] | None = None) -> None:
         self.key, self.environment = key, environment
         self.read_only, self.members = read_only, members
         self.deletes = False
-        self.sends: list[tuple[Handler, str, str]] = []  # with the key and the arguments
+        self.reply_to = reply_to
+        self.awaited: str | None = None
+        # These have the stored type, the key, the arguments, and the context of a call or nothing.
+        self.sends: list[tuple[Handler, str, str, str, str]] = []
         self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds
         self.tasks: list[TaskStart] = []
         self.cancellations: list[Cancellation] = []  # of the tasks of earlier steps
@@ -127,6 +164,24 @@ class Step:
         if self.members is not None and member not in self.members:
             raise TypeError(f"{name} is not part of this application; import it in the "
                             f"application's module: from {member.__module__} import {name}")
+
+    def check_task(self, task: object) -> None:
+        self.check("run")
+        if not isinstance(task, TaskFunction):
+            raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
+        self.check_member(task, task.name)
+
+    def write_log(self, severity: int, text: str) -> None:
+        self.log.append((severity, text))
+
+    def send(self, method: object, key: str, values: Sequence[Any],
+             named: Mapping[str, Any]) -> None:
+        handler = self.target("send", method)
+        try:
+            arguments = handler.signature.encode(values, named)
+        except MissingArgument as error:
+            raise TypeError(error.with_key(key)) from None
+        self.sends.append((handler, handler.type_name, check_key(key), arguments, ""))
 
     def target(self, action: str, method: object) -> Handler:
         """Returns the handler that a send, timer or result is for."""

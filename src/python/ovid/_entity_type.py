@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from ._changes import warn_of_sharing
 from ._codec import DecodeError
-from ._entity import NAME_BYTES_MAX, RESERVED, Entity, StoredName
+from ._entity import NAME_BYTES_MAX, Addressed, Entity, StoredName, reserved_names
 from ._entity_step import Handler, Step, stored_name_of
 from ._json_form import MISMATCHES, Form, from_json, to_json
 from ._native import Access, Question
@@ -50,7 +50,8 @@ def _field(cls: type, base: type, name: str, hint: Any) -> Field | TableField:
     marks = [each for each in getattr(hint, "__metadata__", ()) if isinstance(each, StoredName)]
     try:
         default = getattr(cls, name, dataclasses.MISSING)
-        if isinstance(vars(base).get(name), property) or base is Entity and name in RESERVED:
+        if isinstance(vars(base).get(name), property) or (
+                Addressed in base.__mro__ and name in reserved_names(base)):
             raise TypeError(f"ovid.{base.__name__} uses that name; choose another")
         if repr(hint).count("StoredName(") > len(marks):
             raise TypeError("write Annotated[TYPE, ovid.stored_as(...)] around its whole type")
@@ -83,15 +84,16 @@ def check_constant(cls: type, name: str, member: object) -> None:
                         f"write `{name}: TYPE = ...` for a field, or use upper case for a constant")
 
 
-def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
-    """Validates one attribute of a class, and returns its handler if it has one."""
+def _handler(cls: type, kind: type, name: str, hints: dict[str, Any]) -> Handler | None:
+    """Validates one attribute of a subclass of `kind`, and returns its handler if it has one."""
     base = next(each for each in cls.__mro__ if name in vars(each))
     member, label = vars(base)[name], f"{cls.__name__}.{name}"
-    if base in (Entity, object, typing.Generic) or name in hints:
+    if base in (*kind.__mro__, typing.Generic) or name in hints:
         return None
-    if name in RESERVED:
-        raise TypeError(f"{label} hides a member of ovid.Entity; name it {name}_, which clients "
-                        f"call as {name}")
+    is_built_in = getattr(member, "__wrapped__", 0) is getattr(kind, name, None)  # as `result` is
+    if name in reserved_names(kind) and not is_built_in:
+        raise TypeError(f"{label} hides a member of ovid.{kind.__name__}; name it {name}_, which "
+                        f"clients call as {name}")
     if name in _IGNORED_METHODS:
         raise TypeError(f"{cls.__name__} cannot have {name}, or be a dataclass; declare its fields "
                         "with defaults in the class body")
@@ -110,8 +112,11 @@ def _handler(cls: type, name: str, hints: dict[str, Any]) -> Handler | None:
                         f"{label} would name the wrong class; define it in {cls.__name__}, and "
                         "share code in a function, or in a method whose name begins with _")
     handler: Handler | None = getattr(member, "_ovid_handler", None)
-    if base is not cls or name.startswith("__"):
+    if base is not cls or name.startswith("__") or is_helper and kind is not Entity:
         return None
+    if kind is Entity and hasattr(member, "_ovid_is_signal"):
+        raise TypeError(f"{label} is a signal, which only an ovid.Workflow can have; use "
+                        "@ovid.public")
     if not handler or handler.owner is not cls or handler.name not in (name, name[:-1]):
         raise TypeError(f"{label} is a function that is also used elsewhere, or was assigned "
                         "later; define each handler with a def of its own")
@@ -238,15 +243,17 @@ def freeze(record: Any, reader: str, advice: str) -> None:
 class EntityType(Record):
     """Get one from `entity_type`. `handlers` is by stored name."""
 
-    def __init__(self, cls: type[Entity]) -> None:
-        super().__init__(cls, Entity)
+    is_workflow = False
+
+    def __init__(self, cls: type[Addressed], kind: type[Addressed]) -> None:
+        super().__init__(cls, kind)
         self.stored_name = stored_name_of(cls, self.name)
         hook = inspect.getattr_static(cls, "upgrade_entry", None)
         if self.tables and hook is not None and not isinstance(hook, (staticmethod, classmethod)):
             raise TypeError(f"{self.name}.upgrade_entry is not a @staticmethod")
         names = dict.fromkeys([*vars(cls), *dir(cls)])  # in the order of their definition
         self.handlers = by_stored_name(
-            filter(None, (_handler(cls, each, self.hints) for each in names)),
+            filter(None, (_handler(cls, kind, each, self.hints) for each in names)),
             f"methods of {self.name}")
 
     def view(self, key: str, state: str | None, old_version: int | None, read: Read,
@@ -255,6 +262,19 @@ class EntityType(Record):
         step = Step(key)
         return self.decode(step, state, old_version,
                            OpenTables(step, read, version) if self.tables else None)
+
+    def verify(self, key: str, state: str, old_version: int | None, read: Read,
+               version: int) -> None:
+        """Raises unless this code can read the state and its tables."""
+        entity = self.view(key, state, old_version, read, version)
+        for table in self.tables.values():
+            getattr(entity, table.name).values()
+
+    def changed_field(self, before: str, after: str) -> str | None:
+        """Returns the name of a field that differs between two results of `encode`."""
+        old, new = from_json(before), from_json(after)
+        return next((name for name, stored_name, _, _ in self.fields.values()
+                     if old[stored_name] != new[stored_name]), None)
 
     def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
             old_version: int | None, read: Read, version: int) -> tuple[str, str, str]:
@@ -281,21 +301,8 @@ class EntityType(Record):
                                     "with clear() and update()")
             changes = "" if step.deletes else tables.changes()
         if step.read_only and after != state:
-            old = from_json(self.encode(self.view(step.key, state, old_version, read, version)))
-            new = from_json(after)
-            for name, stored_name, _, _ in self.fields.values():
-                if old[stored_name] != new[stored_name]:
-                    raise StepError(f"the query {handler.label} has changed the field {name}; "
-                                    "declare the method with @ovid.public")
-        is_served = handler.access != Access.INTERNAL
-        return handler.signature.encode_result(result) if is_served else "null", after, changes
-
-
-_types: dict[type, EntityType] = {}
-
-
-def entity_type(cls: type) -> EntityType:
-    """Raises TypeError with the reason why a class is invalid."""
-    if not isinstance(cls, type) or not issubclass(cls, Entity) or cls is Entity:
-        raise TypeError(f"expected a subclass of ovid.Entity, not {cls!r}")
-    return _types.get(cls) or _types.setdefault(cls, EntityType(cls))
+            before = self.encode(self.view(step.key, state, old_version, read, version))
+            if changed := self.changed_field(before, after):
+                raise StepError(f"the query {handler.label} has changed the field {changed}; "
+                                "declare the method with @ovid.public")
+        return handler.reply(result, step), after, changes

@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ._codec import DecodeError
 from ._entity_step import Step, check_key, handler_of
-from ._entity_type import entity_type, freeze
+from ._entity_type import freeze
 from ._fake import Fake, fake_type
 from ._json_form import from_json
 from ._native import Access, ItemKind, Tables
 from ._signature import InvalidCall, Signature
 from ._task import TaskFunction
+from ._workflow_type import entity_type
 
 if TYPE_CHECKING:
     from ._application import Application
@@ -193,10 +194,10 @@ class EntityView:
                 if task is None or each.tasks.get(item[2]) is task]
 
     def _for(self, kind: ItemKind, method: object) -> Iterator[tuple["Application", _Item]]:
-        """Yields the items of a method, or all for None."""
+        """Yields the items of a method, or for None all but those of hidden handlers."""
         if method is None:
             return ((each, item) for each, read in self.applications.values()
-                    for item in self._read(read, kind, ""))
+                    for item in self._read(read, kind, "") if not item[2].startswith("#"))
         handler = handler_of(method)
         application, read = self._owner(handler.owner)
         items = self._read(read, kind, entity_type(handler.owner).stored_name)

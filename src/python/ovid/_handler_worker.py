@@ -1,4 +1,4 @@
-"""Answers the `handle` requests of a box, in the process that _worker.py serves."""
+"""Answers `handle` and `decode` requests, in the process that _worker.py serves."""
 import json
 import random
 import threading
@@ -80,11 +80,11 @@ class HandlerWorker:
             request["arguments"].encode(errors="surrogateescape"), request["state"],
             request["state_version"], self._ask, self.read, request.get("reply_to"))
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes, awaited = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes, _ = outcome
         if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.
-        if isinstance(text, str) and awaited is None and not (
+        if isinstance(text, str) and outcome.awaited is None and not (
                 deletes or sends or timers or tasks or cancellations or log or self._bounds):
             more = ',"used_time":true' if self._used_time else ""
             if changes:
@@ -97,6 +97,15 @@ class HandlerWorker:
             line = json.dumps({"id": request["id"], "used_time": self._used_time, "error": (
                 f"its state, result, effects and log have {len(line)} bytes, far over the limits")})
         return f"{line}\n".encode()
+
+    def decode(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Returns the fields of the reply."""
+        self._request = request
+        error = self._application.decoding_error(
+            request["entity_type"], request["entity_key"], request["state"],
+            request["state_version"], self.read)
+        self._request = {}
+        return {"error": error or None}
 
     def read(self, text: str) -> str:
         """Reads a table for the current request."""

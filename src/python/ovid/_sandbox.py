@@ -3,28 +3,33 @@ import dataclasses
 import functools
 import math
 import random
+import sys
 from collections.abc import Callable, Mapping
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from ._attempt import Attempt
 from ._changes import warn_in_python
 from ._entity import E
 from ._entity_step import Handler, Step, TaskStart, check_key, handler_of, storage_of
-from ._entity_type import entity_type, freeze
+from ._entity_type import freeze
 from ._errors import reason_of
 from ._fake import F, fake_type
-from ._json_form import to_json
+from ._json_form import from_json, to_json
 from ._native import Access, Question, Tables, TaskEnd
+from ._replay import FORGET, REPLY, TIMEOUT, outcome_of
+from ._source import version_of
 from ._step import StepError
 from ._table import TABLES_LEVEL, TableField
 from ._task import Refused, Task, TaskFunction
 from ._task_result import is_far_too_large, returned
+from ._workflow import Awaited, started_by
+from ._workflow_type import entity_type
 
 P = ParamSpec("P")
 R = TypeVar("R")
 _UNIX_TIME_NS = 1_700_000_000 * 10**9
 _REPEAT_DELAY_MIN_NS = 10**6
-_VERSION = 1  # of all states and entries
+_VERSION = 1  # of the states and entries of all entities but workflows
 
 
 @dataclasses.dataclass(eq=False)
@@ -45,15 +50,20 @@ class Sandbox(Generic[E]):
     `random` repeats from run to run. A timer or a result whose handler raises is gone, whereas a
     service would park it.
 
+    It also holds a `Workflow`, which `call` starts, signals and cancels. Its calls and children
+    stay open until `answer`. Its `version` is the ``code_version`` of its class's module.
+
     Attributes:
         sends: A tuple ``(Stock.reserve, key, *arguments)`` for each message so far. Arguments are
             by position and include defaults, also in `timers` and `tasks`.
         log: The lines that `Entity.log` has written so far.
+        awaited: What an open workflow waits for, such as "the task charge (trip.py:31)".
     """
 
     def __init__(self, cls: type[E], key: str, /, **fields: Any) -> None:
         self.sends: list[tuple[Any, ...]] = []
         self.log: list[str] = []
+        self.awaited = ""
         self._type, self._key = entity_type(cls), check_key(key)
         self._state: str | None = None
         self._tables = Tables()
@@ -64,6 +74,13 @@ class Sandbox(Generic[E]):
         self._tasks: list[_OpenTask] = []
         self._started: list[_OpenTask] = []  # also those that have ended
         self._fakes: dict[str, str] = {}
+        self._calls: list[tuple[Handler, str, str, str]] = []  # with key, arguments and context
+        self._version = _VERSION
+        if self._type.is_workflow:
+            self._version = version_of(sys.modules.get(cls.__module__, cls))
+            if fields:
+                raise TypeError(f"the workflow {self._type.name} starts from its defaults, so a "
+                                "sandbox cannot set its fields")
         if fields:
             vars(entity := self.state).update(fields)
             self._state = self._type.encode(entity)
@@ -96,7 +113,8 @@ class Sandbox(Generic[E]):
         """A tuple ``(Order.expire, seconds_left, *arguments)`` for each timer, earliest first."""
         return [(handler.function, (deadline - self._now_ns) / 1e9,
                  *handler.signature.decode(arguments)) for (handler, arguments), deadline
-                in sorted(self._timers.items(), key=lambda each: each[1])]
+                in sorted(self._timers.items(), key=lambda each: each[1])
+                if handler not in (TIMEOUT, FORGET)]
 
     @property
     def tasks(self) -> list[tuple[Any, ...]]:
@@ -104,8 +122,22 @@ class Sandbox(Generic[E]):
         starts = (each.start for each in self._tasks)
         return [(each.task, *each.task.signature.decode(each.arguments)) for each in starts]
 
+    @property
+    def calls(self) -> list[tuple[Any, ...]]:
+        """A tuple like those of `sends` for each open call or child of a workflow, oldest first."""
+        return [(to.function, key, *to.signature.decode(arguments))
+                for to, key, arguments, _ in self._calls]
+
+    @overload
+    def call(self,  # type: ignore[misc]  # Both apply to an async function; the first wins.
+             method: Callable[Concatenate[E, P], Awaited[object]], /, *args: P.args,
+             **kwargs: P.kwargs) -> None: ...
+
+    @overload
     def call(self, method: Callable[Concatenate[E, P], R], /, *args: P.args,
-             **kwargs: P.kwargs) -> R:
+             **kwargs: P.kwargs) -> R: ...
+
+    def call(self, method: object, /, *args: Any, **kwargs: Any) -> Any:
         """Runs any handler as one step: ``order.call(Order.place, "tea", 450)``.
 
         Returns the result of a public method or a query, and None for an internal method.
@@ -113,8 +145,37 @@ class Sandbox(Generic[E]):
         handler = handler_of(method)
         if handler.owner is not self._type.cls:
             raise TypeError(f"{handler.label} is not a method of {self._type.name}")
-        result: R = self._step(handler, handler.signature.encode(args, kwargs))
+        return self._step(handler, handler.signature.encode(args, kwargs))
+
+    def result(self, start: Callable[..., Awaited[R]], /) -> R:
+        """Calls `Workflow.result`, with the type of the function: ``trip.result(Trip.book)``."""
+        query: Any = started_by(start).result
+        result: R = self.call(query)
         return result
+
+    @overload
+    def answer(self, method: Callable[..., Awaited[R]], key: str,
+               result: R | Refused, /, index: int = 0) -> None: ...
+
+    @overload
+    def answer(self, method: Callable[..., R], key: str, result: R | Refused, /,
+               index: int = 0) -> None: ...
+
+    def answer(self, method: object, key: str, result: object, /, index: int = 0) -> None:
+        """Ends an open call or child of a workflow with a result or ``ovid.Refused("reason")``.
+
+        `index` selects among the open calls of this method and key; 0 is the oldest.
+        """
+        handler = handler_of(method)
+        calls = [each for each in self._calls if each[:2] == (handler, key)]
+        if not 0 <= index < len(calls):
+            raise ValueError(f"{handler.label} has {len(calls)} open calls with the key {key!r}, "
+                             f"so none has index {index}")
+        outcome = outcome_of(result) if isinstance(result, Refused) else {
+            "result": from_json(handler.signature.encode_result(result)) if handler.is_signal
+            else handler.stored_result(result)}
+        self._calls.remove(calls[index])
+        self._continue(REPLY, to_json(outcome), calls[index][3])
 
     def advance(self, seconds: float) -> None:
         """Lets time pass. Each timer fires when it is due, and tasks give up at their deadlines."""
@@ -126,7 +187,7 @@ class Sandbox(Generic[E]):
             self._now_ns = int(deadline)
             if deadline not in self._timers.values():
                 self._end(min(self._tasks, key=lambda each: each.deadline_ns),
-                          Refused("gave up at its deadline"))
+                          Refused("gave up at its deadline"), has_given_up=True)
                 continue
             timer = min(self._timers, key=self._timers.__getitem__)
             del self._timers[timer]
@@ -159,7 +220,7 @@ class Sandbox(Generic[E]):
                              "`give_up_after`")
         count = task.attempts or 1
         failures = f"{count} failed attempt{'s' * (count > 1)}"
-        self._end(opened, Refused(f"gave up after {failures}: {error}"))
+        self._end(opened, Refused(f"gave up after {failures}: {error}"), has_given_up=True)
 
     def attempt(self, task: TaskFunction[..., R], /, index: int = 0, *, lost: bool = False,
                 stop_after: int | None = None) -> R | Refused | None:
@@ -238,7 +299,7 @@ class Sandbox(Generic[E]):
             raise ValueError(f"{task!r} has {len(runs)} open runs, so none has index {index}")
         return runs[index]
 
-    def _end(self, opened: _OpenTask, result: object) -> None:
+    def _end(self, opened: _OpenTask, result: object, has_given_up: bool = False) -> None:
         start = opened.start
         text = (to_json(reason_of(result)) if isinstance(result, Refused)
                 else "" if is_far_too_large(result) else start.task.signature.encode_result(result))
@@ -253,7 +314,13 @@ class Sandbox(Generic[E]):
                             "wait for ever")
         if continuation := start.otherwise if isinstance(result, Refused) else start.then:
             handler, context = continuation
-            self._step(handler, f"[{text}]" if context == "[]" else f"[{text},{context[1:]}")
+            if handler is REPLY:
+                end = "refusal" if isinstance(result, Refused) else "result"
+                text = f'{{"{"gave_up" if has_given_up else end}":{text}}}'
+            self._continue(handler, text, context)
+
+    def _continue(self, handler: Handler, first: str, context: str) -> None:
+        self._step(handler, f"[{first}]" if context == "[]" else f"[{first},{context[1:]}")
 
     def _environment(self, question: Question, count: int) -> int:
         if question == Question.CHOOSE:
@@ -268,13 +335,18 @@ class Sandbox(Generic[E]):
             with storage_of(self._environment, None if step.read_only else self._warn):
                 text, state, changes = self._type.run(
                     handler, handler.signature.decode(arguments), step, self._state, None,
-                    self._tables.reader(True), _VERSION)
+                    self._tables.reader(True), self._version)
         finally:
             self.log += [line for _, line in step.log]
         if changes:
             self._change(changes)
-        self.sends += [(to.function, key, *to.signature.decode(encoded))
-                       for to, key, encoded in step.sends]
+        for to, _, key, encoded, context in step.sends:
+            if context:
+                self._calls.append((to, key, encoded, context))
+            elif not to.name.startswith("#"):
+                self.sends.append((to.function, key, *to.signature.decode(encoded)))
+        if step.awaited is not None:
+            self.awaited = step.awaited
         self._tasks = [each for each in self._tasks
                        if not each.start.is_cancelled_by(step.cancellations)]
         for start in step.tasks:

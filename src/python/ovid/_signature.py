@@ -48,15 +48,16 @@ class Signature:
     """
 
     def __init__(self, function: Callable[..., Any], label: str, has_result: bool,
-                 is_task: bool = False) -> None:
+                 is_task: bool = False, may_await: bool = False) -> None:
         self.label, self._is_task = label, is_task
         for layer in function, inspect.unwrap(function):
             yields = inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer)
             if is_task and yields:
                 raise TypeError(f"{label} uses yield, so it would never run; return one result")
-            if not is_task and (yields or inspect.iscoroutinefunction(layer)):
+            if not is_task and (yields or inspect.iscoroutinefunction(layer) and not may_await):
                 raise TypeError(f"{label} uses async or yield, so it would never run; a handler "
-                                "starts a task for what takes time, and a task may be async")
+                                "starts a task for what takes time, and a task or the function of "
+                                "an ovid.Workflow may be async")
         declared = list(inspect.signature(function).parameters.values())
         if not declared or any(each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD)
                                for each in declared):

@@ -23,7 +23,7 @@ _CONCURRENCY_MAX = 65536
 _ATTEMPTS_MAX = 2**32 - 1
 
 
-def _seconds(what: str, given: object, least: float, most: float, expected: str) -> float:
+def checked_seconds(what: str, given: object, least: float, most: float, expected: str) -> float:
     seconds = given.total_seconds() if isinstance(given, timedelta) else given
     if type(given) is bool or not (isinstance(seconds, (int, float)) and least <= seconds <= most):
         raise ValueError(f"{what} is {given!r:.80}; expected {least} seconds to {expected}")
@@ -53,7 +53,8 @@ class RetryAfter(Exception):
 
     def __init__(self, seconds: float | timedelta, reason: object = "") -> None:
         super().__init__(seconds, reason)
-        self._seconds = float(_seconds("the delay", seconds, 0, DELAY_SECONDS_MAX, "100 years"))
+        self._seconds = float(
+            checked_seconds("the delay", seconds, 0, DELAY_SECONDS_MAX, "100 years"))
         self._reason = reason
 
     @property
@@ -252,8 +253,8 @@ def task(*_: NoReturn, timeout: float | timedelta,
             against the fakes of those services, so it must be deterministic, and must not open a
             socket or start a process. ``uses=[]`` suits a pure computation. It excludes `fake`.
     """
-    seconds = _seconds("timeout", timeout, 0.001, _TIMEOUT_SECONDS_MAX, "one year")
-    deadline = None if give_up_after is None else _seconds(
+    seconds = checked_seconds("timeout", timeout, 0.001, _TIMEOUT_SECONDS_MAX, "one year")
+    deadline = None if give_up_after is None else checked_seconds(
         "give_up_after", give_up_after, 0.001, DELAY_SECONDS_MAX, "100 years")
     if attempts is not None and (type(attempts) is not int or not 1 <= attempts <= _ATTEMPTS_MAX):
         raise ValueError(f"attempts is {attempts!r:.80}; expected 1 to {_ATTEMPTS_MAX}")

@@ -19,16 +19,17 @@ _GENERATORS_MAX = 256
 def description_of(application: Application) -> dict[str, Any]:
     """Returns the fields with which a reply to `hello` describes an application."""
     def method(name: str, stored_name: str, access: Access, parameters: str, result: str,
-               *_: object) -> dict[str, Any]:
-        described = {"name": name, "stored_name": stored_name, "access": access.name.lower()}
+               _: str, starts_workflow: bool) -> dict[str, Any]:
+        described = {"name": name, "stored_name": stored_name, "access": access.name.lower(),
+                     "starts_workflow": starts_workflow}
         return described if access == Access.INTERNAL else described | {
             "result": json.loads(result),
             "parameters": [{"name": key, "schema": schema}
                            for key, schema in json.loads(parameters)["properties"].items()]}
 
-    types = [{"name": name, "stored_name": stored_name,
+    types = [{"name": name, "stored_name": stored_name, "workflow": is_workflow,
               "methods": list(itertools.starmap(method, methods))}
-             for name, stored_name, methods, *_ in application.schema()[0]]
+             for name, stored_name, methods, _, is_workflow in application.schema()[0]]
     tasks = [{"name": each.name, "stored_name": each.stored_name, "timeout": each.timeout,
               "concurrency": each.concurrency, "attempts": each.attempts,
               "give_up_after": each.give_up_after_ns and each.give_up_after_ns / 1e9,
@@ -60,14 +61,6 @@ class TestWorker:
                  handlers: HandlerWorker) -> None:
         self._application, self._features, self._handlers = application, features, handlers
         self._generators: dict[tuple[str, int, int], _Generator] = {}  # the latest is last
-
-    def decode(self, request: dict[str, Any]) -> dict[str, Any]:
-        self._handlers.begin(request)
-        error = self._application.decoding_error(
-            request["entity_type"], request["entity_key"], request["state"],
-            request["state_version"], self._handlers.read)
-        self._handlers.end()
-        return {"error": error or None}
 
     def fake(self, request: dict[str, Any]) -> dict[str, Any]:
         result = self._application.fake(*self._task_in(request), self._handlers.begin(request))

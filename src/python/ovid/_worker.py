@@ -84,7 +84,9 @@ class _Worker:
                 self._tasks.cancel(request)
             elif request["type"] == "ping":
                 self._tasks.ping(request)
-            elif self._tests and request["type"] in ("attempt", "decode", "fake", "workload"):
+            elif request["type"] == "decode":
+                self._reply(request, **self._handlers.decode(request))
+            elif self._tests and request["type"] in ("attempt", "fake", "workload"):
                 self._reply(request, **getattr(self._tests, request["type"])(request))
             elif request["type"] != "entries":  # An exception may have interrupted its read.
                 self._reply(request, error=f"unknown request {request['type']}")
@@ -97,6 +99,9 @@ class _Worker:
         for table in (each for kind in self._application.types.values()
                       for each in kind.tables.values()):
             if lack := self._features.lack("tables", f"the table {table.label}"):
+                return self._reply(self._hello, error=lack)
+        for kind in (each for each in self._application.types.values() if each.is_workflow):
+            if lack := self._features.lack("workflows", f"the workflow {kind.name}"):
                 return self._reply(self._hello, error=lack)
         if self._hello["role"] == "handlers":
             self._handlers.watch()

@@ -11,7 +11,7 @@ from typing import Any, Concatenate, Literal, NamedTuple, ParamSpec, TypeVar, ov
 from . import _native
 from ._codec import Payload
 from ._declarations import Origin, declare
-from ._entity import Entity
+from ._entity import Addressed
 from ._entity_client import check_idempotency_key, refuse_options, request_of
 from ._entity_view import EntityView, Invocation
 from ._fake import F
@@ -53,7 +53,7 @@ class World:
 
     def all(self, cls: type[T]) -> list[T]:
         """Returns the running agents of this class, or the values of `entities`."""
-        if Entity in getattr(cls, "__mro__", ()):
+        if Addressed in getattr(cls, "__mro__", ()):
             return list(self.entities(cls).values())
         agents, known, found = self._last_all
         if (running := self._running()) is not agents or cls is not known:

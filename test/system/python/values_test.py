@@ -20,7 +20,7 @@ import pytest
 from ovid._changes import Storage
 from ovid._entity_client import request_of
 from ovid._entity_step import Step
-from ovid._entity_type import entity_type
+from ovid._workflow_type import entity_type
 from ovid._json_form import MISMATCHES, Form, from_json, to_json
 from ovid._signature import InvalidCall
 from ovid._task_result import returned

@@ -10,7 +10,9 @@ from decimal import Decimal
 from typing import Any
 from zoneinfo import ZoneInfo
 
+import flow
 import ovid
+from flow import Desk, Flow  # noqa: F401
 
 Script = list[list[str]]
 gate = threading.Semaphore(0)
@@ -158,6 +160,7 @@ def post(task: ovid.Task, words: str) -> str:
 
 
 TASKS: dict[str, Any] = {each.name: each for each in (charge, mail, hold, ship, pack, post)}
+flow.TASKS.update(TASKS)
 
 
 def argument(task: str, word: str) -> Any:
@@ -247,7 +250,7 @@ class Shelf(ovid.Entity):
 
 
 if os.environ.get("VARIANT") == "unlimited":
-    del Shelf
+    del Shelf, Flow
 
 
 class Subject(ovid.Entity):

@@ -1,0 +1,572 @@
+"""Runs the function of a workflow against its journal, and turns new entries into effects."""
+import contextlib
+import functools
+import os
+import random
+import sys
+import types
+import warnings
+import weakref
+from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
+from datetime import date, timedelta
+from typing import Any, Generic, NoReturn, TypeVar, cast
+
+from ._codec import DecodeError
+from ._entity import delay_ns
+from ._entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
+from ._errors import reason_of
+from ._journal import Entry, Journal, Outcome
+from ._json_form import MISMATCHES, Form, from_json, to_json
+from ._native import Question
+from ._signature import MissingArgument
+from ._step import StepError
+from ._task import Refused, TaskFunction
+
+R = TypeVar("R", covariant=True)
+Time = float | timedelta | date
+_Steps = Generator["Replay", None, Any]
+_Place = tuple[str, int]  # a file and a line
+_PACKAGE = os.path.dirname(__file__) + os.sep
+_UNWINDINGS_MAX = 1000
+_NAMES_SHOWN_MAX = 4
+_REASON_CHARACTERS_MAX = 16384
+_KIND_OF_QUESTION = {Question.NOW: "now", Question.UNIX_TIME: "unix_time",
+                     Question.CHOOSE: "random"}
+_muted_random = random.Random(0)
+_FOREIGN = ("a workflow can await only its own handles, sleep, receive, gather and first; use "
+            "those in place of asyncio's, and a task for other work")
+
+
+class TimedOut(Refused):
+    """The timeout of `Workflow.receive`, `Workflow.first` or `Handle.within` has passed."""
+
+
+class Cancelled(Refused):
+    """The workflow was cancelled, or the child that it awaits has ended by cancellation."""
+
+    def __init__(self, reason: object = "cancelled") -> None:
+        super().__init__(reason)
+
+
+class GaveUp(Exception):
+    """An awaited task has given up. This is no `Refused`, because the work may have happened."""
+
+    @property
+    def reason(self) -> str:
+        """A text with the task's name and its last error."""
+        return str(self)
+
+
+class _Unwinding(BaseException):
+    """Ends a function that cannot go on, so that its `finally` blocks run while they are muted."""
+
+
+def _hidden(name: str) -> Callable[[Callable[..., None]], Handler]:
+    """The function only declares the parameters. _workflow_type.py has what the handler does."""
+    return functools.partial(Handler, object, name)
+
+
+@_hidden("#reply")
+def REPLY(_: object, outcome: Any, position: int, label: str) -> None: ...
+
+
+@_hidden("#timeout")
+def TIMEOUT(_: object, position: int, label: str) -> None: ...
+
+
+@_hidden("#cancel")
+def CANCEL(_: object, type: str, key: str, position: int) -> None: ...
+
+
+@_hidden("#forget")
+def FORGET(_: object) -> None: ...
+
+
+def outcome_of(refusal: Refused) -> Outcome:
+    outcome: Outcome = {"refusal": reason_of(refusal)[:_REASON_CHARACTERS_MAX]}
+    return outcome | {"cancelled": True} if isinstance(refusal, Cancelled) else outcome
+
+
+def value_of(outcome: Outcome, form: Form) -> Any:
+    """Returns a copy of the result. Raises the refusal, or DecodeError."""
+    if "result" not in outcome:
+        raise (Cancelled if outcome.get("cancelled") else Refused)(outcome["refusal"])
+    if type(plain := outcome["result"]) is form.exact:
+        return plain
+    try:
+        return form.read(from_json(to_json(plain)) if type(plain) in (list, dict) else plain)
+    except MISMATCHES as error:
+        raise DecodeError(f"{form.label} that is stored does not fit its annotation: {error}"
+                          ) from None
+
+
+def _place() -> _Place:
+    """Returns where the author's code has called into this package."""
+    frame = sys._getframe(2)
+    while frame.f_back and frame.f_code.co_filename.startswith(_PACKAGE):
+        frame = frame.f_back
+    return frame.f_code.co_filename, frame.f_lineno
+
+
+def _at(text: str, place: _Place) -> str:
+    return f"{text} ({os.path.basename(place[0])}:{place[1]})"
+
+
+def _listed(handles: Sequence["Handle[Any]"], word: str) -> str:
+    names = [each._name for each in handles[:_NAMES_SHOWN_MAX]]
+    if len(handles) > len(names):
+        names.append(f"{len(handles) - len(names)} more")
+    return f"{', '.join(names[:-1])} {word} {names[-1]}" if names[1:] else names[0]
+
+
+class Handle(Generic[R]):
+    """A task, a call or a child that a workflow has started.
+
+    ``await handle`` gives its result, or raises its `Refused` or `GaveUp`, as often as it is asked.
+    The workflow must read each handle before it ends or restarts: with ``await``, `succeeded`,
+    `within` or `Workflow.gather`.
+    """
+
+    __slots__ = ("_replay", "_position", "_name", "_form")
+
+    def __init__(self, replay: "Replay", position: int, name: str, form: Form) -> None:
+        self._replay, self._position, self._name, self._form = replay, position, name, form
+
+    def __repr__(self) -> str:
+        return f"<handle of {self._name}>"
+
+    def __bool__(self) -> bool:
+        raise self._replay.mistake(StepError(
+            f"the handle of {self._name} is used as a bool; await it, or compare it with None"))
+
+    def __await__(self) -> Generator[Any, None, R]:
+        return self._replay.result(self)
+
+    def succeeded(self) -> Coroutine[Any, Any, bool]:
+        """Waits, and gives whether there is a result and not a refusal. It may raise `GaveUp`."""
+        return self._replay.awaitable("succeeded", Replay.succeeded, self)
+
+    def within(self, seconds: Time) -> Coroutine[Any, Any, R]:
+        """Like ``await``, but raises `TimedOut` after that time. The work then goes on."""
+        return self._replay.awaitable("within", Replay.within, self, seconds)
+
+
+class _Awaitable:
+    """Unlike a coroutine, it fails the step unless it is awaited exactly once."""
+
+    __slots__ = ("replay", "name", "place", "function", "arguments")
+
+    def __init__(self, replay: "Replay", name: str, function: Callable[..., _Steps],
+                 arguments: Sequence[object]) -> None:
+        self.replay, self.name, self.place = replay, name, _place()
+        self.function, self.arguments = function, arguments
+
+    def __repr__(self) -> str:
+        return f"self.{self.name}(...)"
+
+    def __bool__(self) -> bool:
+        raise self.replay.mistake(StepError(f"{self.name} is used as a bool; await it"))
+
+    def __await__(self) -> _Steps:
+        if self not in self.replay.unawaited:
+            raise self.replay.mistake(StepError(f"one {self.name} is awaited twice; call it again"))
+        self.replay.unawaited.remove(self)
+        return self.function(self.replay, *self.arguments)
+
+
+class Restart:
+    """What `Workflow.restart` returns. `arguments` is JSON."""
+
+    def __init__(self, arguments: str) -> None:
+        self.arguments = arguments
+
+
+class _NoLoop:
+    """Stands in for the event loop, so that a use of asyncio fails even if its error is caught."""
+
+    def __init__(self, replay: "Replay") -> None:
+        self._replay = replay
+
+    def __getattr__(self, name: str) -> NoReturn:
+        raise self._replay.mistake(StepError(_FOREIGN))
+
+
+@functools.cache
+def watch_coroutines() -> None:
+    """Makes an async helper fail its step if it is dropped unawaited. Python would only warn."""
+    warn = getattr(warnings, "_warn_unawaited_coroutine")
+
+    def dropped(coroutine: "types.CoroutineType[Any, Any, Any]") -> None:
+        for each in coroutine.cr_frame.f_locals.values():
+            if hasattr(type(each), "_ovid") and type(replay := getattr(each, "_ovid", 0)) is Replay:
+                cast(Replay, replay).mistake(StepError(_at(
+                    f"{coroutine.__name__} is never awaited; write `await` before it", _place())))
+                return
+        warn(coroutine)
+
+    setattr(warnings, "_warn_unawaited_coroutine", dropped)
+
+
+class Reading(Step):
+    """The step of a workflow's query or signal, or without an environment that of a check."""
+
+    __slots__ = ("journal", "start")
+
+    def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
+        super().__init__(step.key, step.environment, True, step.members)
+        self.log, self.journal, self.start = step.log, journal, start
+
+    def check(self, action: str, changes_state: bool = True) -> Environment:
+        environment = super().check(action, False)
+        if changes_state:
+            raise StepError(f"a query or a signal cannot use {action}; only {self.start.label} can")
+        return environment
+
+    def replay(self, action: str) -> "Replay":
+        """Returns this step if it is that of the function, and otherwise raises StepError."""
+        self.check(action)
+        return cast(Replay, self)
+
+
+class Replay(Reading):
+    """One run of the function from its top. It adds the effects of new entries to `step`.
+
+    An await that cannot go on yields this object. The fields are then copied, and the function is
+    unwound while the replay is muted: effects do nothing, and every await yields again.
+    """
+
+    __slots__ = ("unawaited", "is_muted", "is_abandoned", "_step", "_awaits", "_logged_awaits",
+                 "_known", "_unread", "_mistake", "_stop", "_restart")
+
+    def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
+        super().__init__(step, journal, start)
+        self.environment, self.read_only = self._ask, False
+        self.unawaited: list[_Awaitable] = []
+        self.is_muted = False
+        self.is_abandoned = False  # The function would not end, so this stays muted for ever.
+        self._step = step
+        self._awaits, self._logged_awaits = 0, journal.awaits
+        self._known = len(journal.entries)  # Entries from this position on are new.
+        self._unread: dict[int, tuple[str, _Place]] = {}  # by position
+        self._mistake: BaseException | None = None
+        self._stop: str | None = None  # what the function waits for; empty if that is not new
+        self._restart: tuple[weakref.ref[Restart], _Place] | None = None
+
+    def execute(self, coroutine: Coroutine[Any, Any, Any],
+                copy_fields: Callable[[], str]) -> tuple[str, Outcome | Restart | None]:
+        """Returns the fields, and how the function has ended, or None if it waits."""
+        asyncio: Any = sys.modules.get("asyncio.events")
+        if asyncio:
+            loop = asyncio._get_running_loop()
+            asyncio._set_running_loop(_NoLoop(self))
+        try:
+            end = self._advance(coroutine)
+            return copy_fields(), end
+        finally:
+            self._unwind(coroutine)
+            if asyncio:
+                asyncio._set_running_loop(loop)
+            if self.is_abandoned:
+                raise StepError(f"{self.start.label} catches the end of a replay in a loop; write "
+                                "`except ovid.Refused` in place of a bare `except` or `except "
+                                "BaseException`" + _at("", _place_of(coroutine)))
+
+    def _advance(self, coroutine: Coroutine[Any, Any, Any]) -> Outcome | Restart | None:
+        try:
+            if coroutine.send(None) is not self:
+                self.mistake(StepError(_at(_FOREIGN, _place_of(coroutine))))
+        except StopIteration as stop:
+            value = stop.value
+        except Refused as refusal:
+            self._check_end(refusal)
+            return outcome_of(refusal)
+        except Exception:
+            if self._mistake:  # The function may have turned it into another error.
+                raise self._mistake
+            raise
+        else:
+            self._check_stop()
+            if self.journal.passed < self._known:
+                raise self.journal.disagreement(_at("waits before it", _place_of(coroutine)))
+            self.journal.awaits = self._awaits
+            self._step.awaited = self._stop or None
+            return None
+        self._check_end(value)
+        return value if type(value) is Restart else {"result": self.start.stored_result(value)}
+
+    def _check_stop(self) -> None:
+        if self._mistake:
+            raise self._mistake
+        for each in self.unawaited:
+            raise StepError(_at(f"{each.name} is never awaited; write `await` before it",
+                                each.place))
+        if self._restart and not self._restart[0]():
+            raise StepError(_at("restart needs `return` before it", self._restart[1]))
+
+    def _check_end(self, value: object) -> None:
+        if self._stop is not None:
+            self._refuse_second_await()
+        self._check_stop()
+        if self._restart and self._restart[0]() is not value:
+            raise StepError(_at("restart needs `return` before it", self._restart[1]))
+        if self.journal.passed < self._known:
+            raise self.journal.disagreement(f"of {self.start.label} ends before it")
+        for name, place in self._unread.values():
+            how = ("restarts" if self._restart else
+                   f"ends with {value!r:.80}" if isinstance(value, Refused) else "ends")
+            raise StepError(f"{self.start.label} {how}, but has not read the outcome of "
+                            f"{_at(name, place)}; await its handle, or handle.succeeded()")
+
+    def _unwind(self, coroutine: Any) -> None:
+        """`close` would turn a muted await in a helper's `finally` into a RuntimeError."""
+        self.is_muted = True
+        for _ in range(_UNWINDINGS_MAX):
+            if coroutine.cr_frame is None:
+                self.environment, self.is_muted = None, False
+                self.unawaited.clear()
+                return
+            with contextlib.suppress(Exception, _Unwinding):
+                coroutine.throw(_Unwinding())
+        self.is_abandoned = True
+
+    def mistake(self, error: BaseException) -> BaseException:
+        """Returns the error, which fails the step even if the function catches it."""
+        self._mistake = self._mistake or error
+        return error
+
+    def _refuse_second_await(self) -> None:
+        self.mistake(StepError("a workflow has one await at a time; start tasks and calls, and "
+                               "pass their handles to self.gather or self.first"))
+
+    def check(self, action: str, changes_state: bool = True) -> Environment:
+        if self.environment is None:
+            raise StepError(self.reported(f"a workflow can use {action} only during its step"))
+        if self._stop is not None and not self.is_muted:
+            self._refuse_second_await()
+        return self.environment
+
+    def write_log(self, severity: int, text: str) -> None:
+        if self._awaits >= self._logged_awaits and not self.is_muted:
+            super().write_log(severity, text)
+
+    def _take(self, entry: Entry, arguments: Sequence[str] = ()) -> Entry:
+        try:
+            return self.journal.take(entry, arguments)
+        except StepError as error:
+            raise self.mistake(error)
+
+    def _ask(self, question: Question, count: int) -> int:
+        if self.is_muted:  # A constant could keep a loop from ending.
+            return _muted_random.randrange(count) if count else 0
+        new: Entry = {"kind": _KIND_OF_QUESTION[question]}
+        if is_draw := question == Question.CHOOSE:
+            new["name"] = str(count)
+        if (entry := self._take(new)) is new:
+            answer = self._step.check(new["kind"])(question, count)
+            new["outcome"] = {"result": answer if is_draw else answer / 1e9}
+        number: float = entry["outcome"]["result"]
+        return round(number if is_draw else number * 1e9)
+
+    def _handle(self, name: str, form: Form) -> Handle[Any]:
+        """Returns the handle of the latest entry."""
+        self._unread[self.journal.passed - 1] = name, _place()
+        return Handle(self, self.journal.passed - 1, name, form)
+
+    def run(self, task: TaskFunction[..., Any], values: Sequence[Any],
+            named: Mapping[str, Any]) -> Handle[Any]:
+        if self.is_muted:
+            return Handle(self, -1, "", self.start.returned)
+        try:
+            self.check_task(task)
+            new = {"kind": "task", "name": task.stored_name}
+            signature = task.signature
+            if self.journal.take(new, signature.canonical_forms(values, named)) is new:
+                reply = REPLY, to_json([self.journal.passed - 1, task.name])
+                self._step.tasks.append(TaskStart(task, signature.encode(values, named),
+                                                  reply, reply))
+        except Exception as error:
+            raise self.mistake(error)
+        return self._handle(f"the task {task.name}", signature.result)
+
+    def send(self, method: object, key: str, values: Sequence[Any],
+             named: Mapping[str, Any]) -> None:
+        self.check("send")
+        if not self.is_muted:
+            try:
+                self._send("send", self.target("send", method), key, values, named, "")
+            except Exception as error:
+                raise self.mistake(error)
+
+    def call(self, method: object, key: str, values: Sequence[Any],
+             named: Mapping[str, Any]) -> Handle[Any]:
+        if self.is_muted:
+            return Handle(self, -1, "", self.start.returned)
+        try:
+            handler = handler_of(method)
+            self.check_member(handler.owner, handler.owner.__name__)
+            form = handler.signature.result if handler.is_signal else handler.returned
+            label = f"{handler.owner.__name__}/{key!s:.100}/{handler.name}"
+            self._send("child" if handler.starts_workflow else "call", handler, key, values, named,
+                       label)
+        except Exception as error:
+            raise self.mistake(error)
+        return self._handle(label, form)
+
+    def _send(self, kind: str, handler: Handler, key: str, values: Sequence[Any],
+              named: Mapping[str, Any], label: str) -> None:
+        try:
+            forms = handler.signature.canonical_forms(values, named)
+        except MissingArgument as error:
+            raise TypeError(error.with_key(key)) from None
+        new = {"kind": kind, "name": f"{handler.type_name}.{handler.stored_name}",
+               "key": check_key(key)}
+        if self.journal.take(new, forms) is new:
+            self._step.sends.append((
+                handler, handler.type_name, new["key"], handler.signature.encode(values, named),
+                label and to_json([self.journal.passed - 1, label])))
+
+    def restart(self, values: Sequence[Any], named: Mapping[str, Any]) -> Restart:
+        try:
+            if self._restart and not self.is_muted:
+                raise StepError("restart needs `return` before it")
+            restart = Restart(self.start.signature.encode(values, named))
+        except Exception as error:
+            raise self.mistake(error)
+        self._restart = weakref.ref(restart), _place()
+        return restart
+
+    def awaitable(self, name: str, function: Callable[..., _Steps],
+                  *arguments: object) -> Coroutine[Any, Any, Any]:
+        """The type makes mypy report a forgotten await."""
+        self.check(name)
+        self.unawaited.append(made := _Awaitable(self, name, function, arguments))
+        return cast(Coroutine[Any, Any, Any], made)
+
+    # The other methods are the awaits. None is resumed after it has yielded.
+
+    def _begin(self, name: str, handles: Sequence[Handle[Any]] = ()) -> bool:
+        """Returns false if the await must yield at once."""
+        self.check(name)
+        if self.is_muted or self._mistake:
+            return False
+        for each in handles:
+            if type(each) is not Handle or each._replay is not self:
+                raise self.mistake(TypeError(
+                    f"{name} expects the handles that self.run and self.call have returned, not "
+                    f"{each!r:.80}; a branch of several steps is a child workflow"))
+        self._awaits += 1
+        return True
+
+    def _stop_at(self, describe: Callable[[], str]) -> "Replay":
+        is_new = self._awaits != self._logged_awaits or self.journal.passed > self._known
+        self._stop = _at(describe(), _place()) if is_new else ""
+        return self
+
+    def _settle(self, name: str, handles: Sequence[Handle[Any]]) -> _Steps:
+        """Waits for all handles, and reads them."""
+        if not self._begin(name, handles):
+            yield self
+        entries = self.journal.entries
+        if waiting := [each for each in handles if "outcome" not in entries[each._position]]:
+            yield self._stop_at(lambda: _listed(waiting, "and"))
+        self._read(handles)
+
+    def _read(self, handles: Sequence[Handle[Any]]) -> None:
+        for each in handles:
+            self._unread.pop(each._position, None)
+        for each in handles:
+            if "gave_up" in (outcome := self._outcome(each)):
+                raise GaveUp(f"{each._name} {outcome['gave_up']}")
+
+    def _outcome(self, handle: Handle[Any]) -> Outcome:
+        outcome: Outcome = self.journal.entries[handle._position]["outcome"]
+        return outcome
+
+    def _value(self, outcome: Outcome, form: Form) -> Any:
+        try:
+            return value_of(outcome, form)
+        except DecodeError as error:
+            raise self.mistake(error)
+
+    def result(self, handle: Handle[Any]) -> _Steps:
+        yield from self._settle("await", (handle,))
+        return self._value(self._outcome(handle), handle._form)
+
+    def succeeded(self, handle: Handle[Any]) -> _Steps:
+        yield from self._settle("succeeded", (handle,))
+        return "result" in self._outcome(handle)
+
+    def gather(self, handles: Sequence[Handle[Any]]) -> _Steps:
+        yield from self._settle("gather", handles)
+        return tuple([self._value(self._outcome(each), each._form) for each in handles])
+
+    def _wait(self, action: str, new: Entry, timeout: object, subject: Callable[[], str],
+              is_optional: bool = False) -> _Steps:
+        """Returns the outcome of a sleep, a receive or a first, unless that is an exception."""
+        entry = self._take(new)
+        if "outcome" not in entry:
+            delay = None
+            if not (is_optional and timeout is None):
+                try:
+                    delay = delay_ns(self._step, timeout, action)
+                except Exception as error:
+                    raise self.mistake(error)
+            # The label must not change with the code, since a timer's arguments identify it.
+            label = entry["name"] if entry["kind"] == "receive" else entry["kind"]
+            timer = to_json([self.journal.passed - 1, label])
+            if not (outcome := self.journal.resolution(entry)):
+                if entry is new and delay is not None:
+                    self._step.timers.append((TIMEOUT, timer, delay))
+                time = "" if delay is None else f"{delay / 1e9:.12g} s"
+                yield self._stop_at(lambda: " for ".join(filter(None, (subject(), time))))
+            entry["outcome"] = outcome
+            if entry is not new:
+                self._step.timers.append((TIMEOUT, timer, None))
+        if "timed_out" in entry["outcome"]:
+            raise TimedOut(f"timed out waiting for {subject()}")
+        if "cancelled" in entry["outcome"]:
+            raise Cancelled
+        return entry["outcome"]
+
+    def sleep(self, seconds: object) -> _Steps:
+        if not self._begin("sleep"):
+            yield self
+        yield from self._wait("sleep", {"kind": "sleep"}, seconds, str)
+
+    def receive(self, workflow: object, signal: object, timeout: object) -> _Steps:
+        if not self._begin("receive"):
+            yield self
+        handler = getattr(signal, "_ovid_handler", None)
+        if not (isinstance(handler, Handler) and handler.is_signal
+                and handler.owner is type(workflow)):
+            raise self.mistake(TypeError("receive expects a method of this workflow with "
+                                         f"@ovid.signal, not {signal!r:.80}"))
+        name = handler.name
+        outcome = yield from self._wait("receive", {"kind": "receive", "name": handler.stored_name},
+                                        timeout, lambda: f"the signal {name}")
+        return self._value(outcome, handler.returned)
+
+    def first(self, handles: Sequence[Handle[Any]], timeout: object, name: str = "first") -> _Steps:
+        if not self._begin(name, handles):
+            yield self
+        if not handles:
+            raise self.mistake(TypeError("first needs at least one handle"))
+        new = {"kind": "first", "name": ",".join([str(each._position) for each in handles])}
+        outcome = yield from self._wait(name, new, timeout, lambda: _listed(handles, "or"),
+                                        is_optional=name == "first")
+        return next(each for each in handles if each._position == outcome["result"])
+
+    def within(self, handle: Handle[Any], seconds: object) -> _Steps:
+        yield from self.first((handle,), seconds, "within")
+        self._read((handle,))
+        return self._value(self._outcome(handle), handle._form)
+
+
+def _place_of(coroutine: Any) -> _Place:
+    """Returns the innermost line of a suspended function that has the workflow as a variable."""
+    place = "", 0
+    while frame := getattr(coroutine, "cr_frame", None):
+        if not place[0] or any(hasattr(type(each), "_ovid") for each in frame.f_locals.values()):
+            place = frame.f_code.co_filename, frame.f_lineno
+        coroutine = coroutine.cr_await
+    return place

@@ -1,0 +1,250 @@
+"""Validates a workflow class, and runs its steps: each records an event, and may then replay."""
+import functools
+import sys
+from typing import Any
+
+from ._entity import Addressed, Entity, NotYet
+from ._entity_step import Handler, Step
+from ._entity_type import EntityType, freeze
+from ._journal import ENTRIES_MAX, RECORD, SIGNALS_MAX, Journal, Outcome
+from ._json_form import from_json, to_json
+from ._native import JSON_BYTES_MAX, Access, Question
+from ._replay import (CANCEL, FORGET, REPLY, TIMEOUT, Reading, Replay, Restart, value_of,
+                      watch_coroutines)
+from ._step import StepError, severity_of
+from ._table import TABLES_LEVEL, Read
+from ._task import Refused
+from ._workflow import Workflow, start_of, starts_in
+
+_RESTARTS_MAX = 100  # in one step
+_SIGNAL_LIFETIME_NS = 3600 * 10**9  # before the start
+_MANY_ENTRIES, _MANY_BYTES = 800, JSON_BYTES_MAX // 2
+_DRY_UNIX_TIME_NS = 1_800_000_000 * 10**9
+
+
+def _dry_environment(question: Question, _: int) -> int:
+    return {Question.LEVEL: TABLES_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
+
+
+def _is_near_limit(entries: int, state: str) -> bool:
+    return entries > _MANY_ENTRIES or (len(state) > _MANY_BYTES // 4
+                                       and len(state.encode()) > _MANY_BYTES)
+
+
+class WorkflowType(EntityType):
+    """`handlers` includes the hidden ones."""
+
+    is_workflow = True
+
+    def __init__(self, cls: type[Workflow]) -> None:
+        self.start = start_of(cls)
+        super().__init__(cls, Workflow)
+        if self.start.access == Access.QUERY:
+            raise TypeError(f"the query {self.start.label} cannot be async; use @ovid.public")
+        for each in self.handlers.values():
+            if not (each.starts_workflow or each.is_signal or each.access == Access.QUERY
+                    or each.name == "cancel"):
+                raise TypeError(f"{each.label} is a handler, which a workflow cannot have; declare "
+                                "it with @ovid.signal or @ovid.query, or begin its name with _")
+            each.returned  # It raises for an annotation that cannot be stored.
+        self.handlers |= {each.stored_name: each for each in (REPLY, TIMEOUT, CANCEL, FORGET)}
+        watch_coroutines()
+
+    def load(self, state: str | None, old_version: int | None) -> tuple[str, Journal]:
+        """Returns the fields as JSON, and the journal. It upgrades the fields of both."""
+        stored = from_json(state) if state else {}
+        journal = Journal(stored.pop(RECORD, None))
+        fields = to_json(stored)
+        if old_version is not None:
+            fields = self.encode(self.decode(Step(""), fields, old_version))
+            if journal.fields:
+                journal.fields = from_json(self.encode(
+                    self.decode(Step(""), to_json(journal.fields), old_version)))
+        return fields, journal
+
+    def view(self, key: str, state: str | None, old_version: int | None, read: Read,
+             version: int) -> Any:
+        fields, journal = self.load(state, old_version)
+        return self.decode(Reading(Step(key), journal, self.start), fields)
+
+    def verify(self, key: str, state: str, old_version: int | None, read: Read,
+               version: int) -> None:
+        """Also replays an open workflow, and discards the effects."""
+        super().verify(key, state, old_version, read, version)
+        step = _WorkflowStep(self, Step(key, _dry_environment), state, old_version, version)
+        if (end := step.journal.end) and "result" in end:
+            value_of(end, self.start.returned)
+        for each in step.journal.signals:
+            if handler := self.handlers.get(each["name"]):
+                value_of({"result": each["value"]}, handler.returned)
+        if step.journal.is_open:
+            step.replay()
+
+    def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
+            old_version: int | None, read: Read, version: int) -> tuple[str, str, str]:
+        try:
+            running = _WorkflowStep(self, step, state, old_version, version)
+            if handler.access == Access.QUERY:
+                return running.query(handler, values), state or "{}", ""
+            entries = len(running.journal.entries)
+            result = running.handle(handler, values)
+        finally:
+            step.environment = None
+        after = running.state()
+        if (running.journal.is_open and _is_near_limit(len(running.journal.entries), after)
+                and not _is_near_limit(entries, state or "")):
+            step.write_log(severity_of("warning"), (
+                f"the workflow has {len(running.journal.entries)} of at most {ENTRIES_MAX} journal "
+                f"entries, and {len(after.encode()) >> 10} of at most {JSON_BYTES_MAX >> 10} KiB "
+                "of state; empty the journal with `return self.restart(...)`"))
+        return result, after, ""
+
+
+class _WorkflowStep:
+    """`fields` is JSON. Results are JSON too."""
+
+    def __init__(self, kind: WorkflowType, step: Step, state: str | None, old_version: int | None,
+                 version: int) -> None:
+        self._kind, self._step, self._version = kind, step, version
+        self._fields, self.journal = kind.load(state, old_version)
+
+    def state(self) -> str:
+        comma = "" if self._fields == "{}" else ","
+        return f'{self._fields[:-1]}{comma}"{RECORD}":{to_json(self.journal.stored())}}}'
+
+    def query(self, handler: Handler, values: list[Any]) -> str:
+        if handler.name != "result":
+            return handler.reply(self._read(handler, values, "query"), self._step)
+        if not self.journal.end:  # Clients that wait ask often, so this decodes no fields.
+            raise NotYet
+        return handler.reply(value_of(self.journal.end, handler.returned), self._step)
+
+    def _read(self, handler: Handler, values: list[Any], role: str) -> Any:
+        """Runs a query or a signal, and returns what it has returned."""
+        kind, reading = self._kind, Reading(self._step, self.journal, self._kind.start)
+        workflow = kind.decode(reading, self._fields)
+        try:
+            result = handler.signature.apply(handler.function, workflow, values)
+        finally:
+            reading.environment = None
+        if (after := kind.encode(workflow)) != self._fields:
+            self._fields = kind.encode(kind.decode(reading, self._fields))
+            if name := kind.changed_field(self._fields, after):
+                raise StepError(f"the {role} {handler.label} has changed the field {name}; only "
+                                f"{kind.start.label} can")
+        return result
+
+    def handle(self, handler: Handler, values: list[Any]) -> str:
+        journal, result = self.journal, "null"
+        if handler is REPLY:
+            may_go_on = journal.reply(values[1], values[0])
+        elif handler is TIMEOUT:
+            may_go_on = journal.time_out(values[0])
+        elif handler is FORGET:
+            self._forget()
+            may_go_on = False
+        elif handler is CANCEL:
+            may_go_on = self._is_child_of(*values) and self._cancel()
+        elif handler.starts_workflow:
+            self._start(values)
+            may_go_on = True
+        elif handler.is_signal:
+            result = "false" if journal.end else "true"
+            may_go_on = not journal.end and self._signal(handler, values)
+        else:
+            result = "true" if journal.is_open else "false"
+            may_go_on = journal.is_open and self._cancel()
+        if may_go_on:
+            self.replay()
+        self._step.deletes |= not (journal.is_open or journal.end or journal.signals)
+        return result
+
+    def _start(self, values: list[Any]) -> None:
+        if self.journal.is_open or self.journal.end:
+            raise Refused(f"{self._kind.name}/{self._step.key} has already "
+                          + ("finished" if self.journal.end else "started"))
+        if self.journal.signals:
+            self._step.timers.append((FORGET, "[]", None))
+        self.journal.begin(from_json(self._kind.start.signature.encode(values, {})), self._version,
+                           self._step.reply_to and dict(sorted(self._step.reply_to.items())))
+
+    def _signal(self, handler: Handler, values: list[Any]) -> bool:
+        journal = self.journal
+        is_awaited = journal.receives(handler.stored_name)
+        value = handler.stored_result(self._read(handler, values, "signal"))
+        if len(journal.signals) >= SIGNALS_MAX and not is_awaited:
+            raise Refused(f"the workflow has {SIGNALS_MAX} signals that it has not received")
+        journal.signals.append({"name": handler.stored_name, "value": value})
+        if not journal.is_open:
+            self._step.timers.append((FORGET, "[]", _SIGNAL_LIFETIME_NS))
+        return is_awaited
+
+    def _is_child_of(self, type_name: str, key: str, position: int) -> bool:
+        parent = self.journal.parent
+        return parent is not None and (type_name, key, position) == (
+            parent["entity_type"], parent["entity_key"], from_json(parent["context"])[0])
+
+    def _cancel(self) -> bool:
+        if self.journal.is_cancelled:
+            return False
+        for position, child in self.journal.open_children():
+            self._step.sends.append((CANCEL, child["name"].partition(".")[0], child["key"],
+                                     to_json([self._kind.stored_name, self._step.key, position]),
+                                     ""))
+        return self.journal.cancel()
+
+    def _forget(self) -> None:
+        self._step.deletes = not self.journal.is_open
+        if self._step.deletes and self.journal.signals:
+            self._step.write_log(severity_of("warning"), (
+                f"dropped {len(self.journal.signals)} signal(s), because the workflow has not "
+                "started within an hour"))
+
+    def replay(self) -> None:
+        for _ in range(_RESTARTS_MAX + 1):
+            if not isinstance(end := self._run_function(), Restart):
+                if end:
+                    self._finish(end)
+                return
+            self.journal.begin(from_json(end.arguments), self._version, self.journal.parent)
+            self.journal.fields = from_json(self._fields)
+        raise StepError(f"{self._kind.start.label} restarts more than {_RESTARTS_MAX} times in one "
+                        "step; await something before each restart")
+
+    def _run_function(self) -> Outcome | Restart | None:
+        kind, start, journal = self._kind, self._kind.start, self.journal
+        replay = Replay(self._step, journal, start)
+        workflow = kind.decode(replay, to_json(journal.fields) if journal.fields else None)
+        references = sys.getrefcount(workflow)
+        values = start.signature.decode(to_json(journal.arguments))
+        self._fields, end = replay.execute(start.signature.apply(start.function, workflow, values),
+                                           functools.partial(kind.encode, workflow))
+        if sys.getrefcount(workflow) > references:  # A thread or a callback may still have it.
+            freeze(workflow, "code that outlives its step", "use a task or a signal")
+        return end
+
+    def _finish(self, end: Outcome) -> None:
+        if parent := self.journal.parent:
+            self._step.sends.append((REPLY, parent["entity_type"], parent["entity_key"],
+                                     to_json([end, *from_json(parent["context"])]), ""))
+        self.journal.finish(end)
+        self._step.timers.append((FORGET, "[]", self._kind.cls._ovid_retention_ns))
+        self._step.awaited = ""
+
+
+def is_served(cls: type) -> bool:
+    """Whether a class in an application's module has entities. A base of workflows has none."""
+    if issubclass(cls, Workflow):
+        return cls is not Workflow and bool(starts_in(cls) or not cls.__subclasses__())
+    return issubclass(cls, Entity) and cls is not Entity
+
+
+_types: dict[type, EntityType] = {}
+
+
+def entity_type(cls: type[Addressed]) -> EntityType:
+    """Raises TypeError with the reason why a class is invalid."""
+    if not (isinstance(cls, type) and issubclass(cls, (Entity, Workflow))) or cls is Entity:
+        raise TypeError(f"expected a subclass of ovid.Entity or ovid.Workflow, not {cls!r}")
+    return _types.get(cls) or _types.setdefault(
+        cls, WorkflowType(cls) if issubclass(cls, Workflow) else EntityType(cls, Entity))
