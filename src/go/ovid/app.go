@@ -12,7 +12,8 @@
 //
 // States, arguments and results are stored as by encoding/json, but whatever that would drop or
 // change is an error. A nil slice or map is stored as an empty one, and a time keeps its location.
-// A collection that grows belongs in a [Table].
+// A collection that grows belongs in a [Table]. Steps that wait for each other belong in a
+// [Workflow].
 package ovid
 
 import (
@@ -24,6 +25,7 @@ import (
 	"sort"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // An App declares an application. Its program calls [App.Main].
@@ -42,7 +44,7 @@ type App struct {
 	Constants []float64
 }
 
-// An Entity declares a type of entities.
+// An Entity declares a type of entities, or of workflows.
 type Entity struct {
 	Type any // a value of the struct, such as Order{}
 
@@ -71,12 +73,16 @@ type Entity struct {
 	// the table's keys. The value is decoded JSON as for Upgrade. The result may be any value that
 	// encoding/json can marshal.
 	UpgradeEntry func(table string, key, value any, version int) (any, error)
+
+	// Retention is how long a finished [Workflow] keeps its fields and its outcome; 0 means 24 hours.
+	Retention time.Duration
 }
 
 // None is the argument or result of a handler or task that needs none.
 type None struct{}
 
-// Refused is the error with which a public method, a query or a task declines on purpose.
+// Refused is the error with which a method, a task or a workflow declines on purpose. A refusal of
+// a send fails its step, because nobody would get it.
 type Refused string
 
 // Error returns the reason.
@@ -109,21 +115,25 @@ type entityType struct {
 	state    *codec
 	tables   []field
 	handlers map[string]*handler // by stored name
+	function *handler            // starts a workflow, and is nil for any other type
 }
 
 type handler struct {
-	owner                     *entityType
-	label, storedName, access string
-	function                  reflect.Value
-	parameters                []field
-	result                    *codec // nil if it returns only an error
+	owner              *entityType
+	role               role
+	label, name        string // as in "Order.PlaceOrder" and "place_order"
+	storedName, access string
+	function           reflect.Value
+	parameters         []field
+	result             *codec // nil if it returns only an error
 }
 
 func compile(app *App, seed int64) (*program, error) {
 	p := &program{App: *app, codecs: codecs{}, types: map[string]*entityType{},
 		handlers: map[uintptr]*handler{}, tasks: map[string]*task{}, fakes: map[string]fakeType{},
-		random:   rand.New(rand.NewSource(seed)),
-		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults, tablesFeature}}
+		random: rand.New(rand.NewSource(seed)),
+		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults, tablesFeature,
+			workflowsFeature}}
 	p.Version = orDefault(p.Version, 1)
 	for _, entity := range app.Entities {
 		if err := p.addEntity(entity); err != nil {
@@ -153,29 +163,61 @@ func (p *program) addEntity(entity Entity) (err error) {
 		return fmt.Errorf("%s%w", t.name, err)
 	}
 	t.tables = without(t.state.fields, func(f field) bool { return f.codec.table == nil })
-	access := map[uintptr]string{}
+	if t.isWorkflow() {
+		if err := t.listBuiltins(); err != nil {
+			return err
+		}
+	} else if t.Retention != 0 {
+		return fmt.Errorf("%s has a Retention, but is not a workflow", t.name)
+	}
+	methods, err := p.addMethods(t)
+	if err != nil {
+		return err
+	}
+	described := object{"name": t.name, "stored_name": t.StoredName, "methods": methods}
+	if t.isWorkflow() {
+		hidden, err := p.addHiddenHandlers(t)
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+		described["workflow"], described["methods"] = true, append(methods, hidden...)
+	}
+	p.describedTypes = append(p.describedTypes, withDescription(described, t.Description))
+	return nil
+}
+
+// addMethods adds the handlers of a type, and returns their descriptions.
+func (p *program) addMethods(t *entityType) (methods []object, err error) {
+	entity, typ, access := t.Entity, t.state.Type, map[uintptr]string{}
 	for kind, listed := range [][]any{entity.Public, entity.Queries} {
 		for _, method := range listed {
 			access[codeOf(method)] = []string{"public", "query"}[kind]
 		}
 	}
-	var methods []object
 	listed, renamed := 0, 0
 	for i, pointer := 0, reflect.PointerTo(typ); i < pointer.NumMethod(); i++ {
 		m := pointer.Method(i)
-		if m.Type.NumIn() < 2 || m.Type.In(1) != typeOf[*Context]() {
+		if m.Type.NumIn() < 2 {
 			continue
 		}
-		h := &handler{owner: t, label: t.name + "." + m.Name, function: m.Func,
+		role, isHandler := rolesByContext[m.Type.In(1)]
+		if !isHandler {
+			continue
+		}
+		h := &handler{owner: t, role: role, label: t.name + "." + m.Name, name: snakeCase(m.Name),
+			function:   m.Func,
 			storedName: orDefault(entity.StoredMethods[m.Name], snakeCase(m.Name)),
 			access:     orDefault(access[m.Func.Pointer()], "internal")}
 		if _, ok := typ.MethodByName(m.Name); ok {
-			return fmt.Errorf("%s needs a pointer receiver", h.label)
+			return nil, fmt.Errorf("%s needs a pointer receiver", h.label)
 		}
-		described := withDescription(object{"name": snakeCase(m.Name), "stored_name": h.storedName},
+		described := withDescription(object{"name": h.name, "stored_name": h.storedName},
 			entity.Descriptions[m.Name])
-		if err := p.addHandler(h, described); err != nil {
-			return fmt.Errorf("%s: %w", h.label, err)
+		if err = p.addHandler(h, described); err == nil {
+			err = h.checkRole(described)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", h.label, err)
 		}
 		methods = append(methods, described)
 		if h.access != "internal" {
@@ -186,17 +228,16 @@ func (p *program) addEntity(entity Entity) (err error) {
 		}
 	}
 	if listed != len(entity.Public)+len(entity.Queries) || renamed != len(entity.StoredMethods) {
-		return fmt.Errorf("%s: Public, Queries and StoredMethods may list only its exported "+
+		return nil, fmt.Errorf("%s: Public, Queries and StoredMethods may list only its exported "+
 			"methods that take an *ovid.Context, each once, as in (*%[1]s).Name", t.name)
 	}
 	for name := range entity.Descriptions {
 		if _, ok := reflect.PointerTo(typ).MethodByName(name); !ok {
-			return fmt.Errorf("%s: Descriptions has %q; expected a method's name in Go", t.name, name)
+			return nil, fmt.Errorf("%s: Descriptions has %q; expected a method's name in Go", t.name,
+				name)
 		}
 	}
-	p.describedTypes = append(p.describedTypes, withDescription(
-		object{"name": t.name, "stored_name": t.StoredName, "methods": methods}, entity.Description))
-	return nil
+	return methods, nil
 }
 
 // addHandler reads the signature of h, and completes its description.

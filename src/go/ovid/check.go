@@ -125,9 +125,17 @@ func Calls[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[
 	return invocations[A, None](w, "calls", method, false)
 }
 
-// Results is like [Calls], for a method with a result.
-func Results[E, A, R any](w *World, method func(*E, *Context, A) (R, error)) []Invocation[A, R] {
+// Results is like [Calls], for a method with a result. The start of a workflow has none, so its
+// Result is the zero value.
+func Results[E, A, R any, C *Context | *WorkflowContext](w *World,
+	method func(*E, C, A) (R, error)) []Invocation[A, R] {
 	return invocations[A, R](w, "calls", method, false)
+}
+
+// Signals is like [Calls], for a signal. The Result is false if its workflow had finished.
+func Signals[E, A, V any](w *World,
+	signal func(*E, *SignalContext, A) (V, error)) []Invocation[A, bool] {
+	return invocations[A, bool](w, "calls", signal, false)
 }
 
 // Refusals returns the refused calls of a public method, whose argument is of type A.
@@ -135,8 +143,14 @@ func Refusals[A any](w *World, method any) []Invocation[A, Refused] {
 	return invocations[A, Refused](w, "calls", method, true)
 }
 
-// Messages returns the undelivered sends to a method.
+// Messages returns the undelivered sends to a method, and such calls of workflows.
 func Messages[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[A, None] {
+	return invocations[A, None](w, "messages", method, false)
+}
+
+// Requests is like [Messages], for a method with a result, a signal or the function of a workflow.
+func Requests[E, A, R any, C *Context | *WorkflowContext | *SignalContext](w *World,
+	method func(*E, C, A) (R, error)) []Invocation[A, None] {
 	return invocations[A, None](w, "messages", method, false)
 }
 
@@ -147,7 +161,7 @@ func Timers[E, A any](w *World, method func(*E, *Context, A) error) []Invocation
 
 // Tasks returns the open runs of a task.
 func Tasks[A, R any](w *World, task *Task[A, R]) (found []Invocation[A, None]) {
-	t := w.program.taskOf(task.Name, task)
+	t := w.program.taskOf(task)
 	for _, each := range w.list("tasks") {
 		if each.Name == t.name {
 			args := must(decodeArguments(each.Arguments, t.parameters))[0].Interface().(A)
@@ -157,9 +171,10 @@ func Tasks[A, R any](w *World, task *Task[A, R]) (found []Invocation[A, None]) {
 	return found
 }
 
-// Pending counts the work of all methods and tasks.
+// Pending counts the work of all methods and tasks, without the replies and timers of workflows.
 func (w *World) Pending() (messages, timers, tasks int) {
-	return len(w.list("messages")), len(w.list("timers")), len(w.list("tasks"))
+	return len(without(w.list("messages"), isHidden)), len(without(w.list("timers"), isHidden)),
+		len(w.list("tasks"))
 }
 
 func invocations[A, R any](w *World, list string, method any, refused bool) []Invocation[A, R] {
@@ -210,7 +225,8 @@ func (h *handler) recordedArguments(text string) reflect.Value {
 	return args
 }
 
-// A Caller is a simulated client, in one round of App.Workload.
+// A Caller is a simulated client, in one round of App.Workload. It makes its calls with [Call],
+// [Ask] and [Signal].
 type Caller struct {
 	ID, Round int // Both count from 1.
 	Rand      *Rand
@@ -240,17 +256,7 @@ func (c *Caller) Unique() string {
 	return fmt.Sprintf("%d.%d.%d", c.ID, c.Round, c.round.words)
 }
 
-// Call adds a call of a public method to the round.
-func Call[E, A any](c *Caller, method func(*E, *Context, A) error, key string, args A) {
-	c.add(method, key, args)
-}
-
-// Ask is like [Call], for a query or a method with a result. The caller ignores the result.
-func Ask[E, A, R any](c *Caller, method func(*E, *Context, A) (R, error), key string, args A) {
-	c.add(method, key, args)
-}
-
-func (c *Caller) add(method any, key string, args any) {
+func (c *Caller) call(method any, key string, args any) *handle {
 	h := c.round.program.handlerOf(method)
 	if h.access == "internal" {
 		panic(h.label + " is neither in Public nor in Queries")
@@ -265,4 +271,5 @@ func (c *Caller) add(method any, key string, args any) {
 		call.IdempotencyKey = c.idempotencyKey
 	}
 	c.round.calls = append(c.round.calls, call)
+	return nil
 }

@@ -172,7 +172,7 @@ func (s *sourceScan) declare(file *sourceFile, node ast.Decl) {
 		} else if _, isFake := s.program.fakes[typeName(d.Recv.List[0].Type)]; !isFake {
 			s.methods[d.Name.Name] = append(s.methods[d.Name.Name], declared)
 			if first := d.Type.Params.List; len(first) > 0 &&
-				file.libraryType(first[0].Type) == "Context" {
+				strings.HasSuffix(file.libraryType(first[0].Type), "Context") {
 				s.roots = append(s.roots, declared)
 			}
 		}

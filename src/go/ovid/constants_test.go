@@ -27,6 +27,8 @@ var scannedModule = map[string]string{
 			return o.helper()
 		}
 		func (o *Order) helper() error { print(0x20); return o.helper() }
+		func (t *Trip) Book(ctx *ovid.WorkflowContext) { ctx.Sleep(2 * time.Hour) }
+		func (t *Trip) Approve(ctx *ovid.SignalContext) { print(13) }
 		func check(w *ovid.World) error { print(908) }`,
 	"main_test.go":   "package main\nconst tested = 909",
 	"broken.go":      "package main\nconst broken = 910 {",
@@ -51,7 +53,7 @@ func TestConstantsAreThoseOfHandlersAndWhatTheyReferTo(t *testing.T) {
 		t.Fatal("it has found the wrong module")
 	}
 	s.scan(root)
-	const want = "[-4 0 0.5 3 6 11 12 16 32 50 51 77 90 1000 2.592e+06]"
+	const want = "[-4 0 0.5 3 6 11 12 13 16 32 50 51 77 90 1000 7200 2.592e+06]"
 	if got := fmt.Sprint(s.sorted()); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -34,7 +34,7 @@ func (l *lease) during(f func() error) (err error) {
 		if l.failure != nil {
 			_, err = recover(), l.failure
 		}
-		if l.request.InTest || l.request.Type == "check" {
+		if l.failure == nil && (l.request.InTest || l.request.Type == "check") {
 			if stray := l.awaitGoroutines(goroutines); stray != nil {
 				err = stray
 			}
@@ -113,7 +113,10 @@ func (l *lease) isStray() bool {
 		return false
 	}
 	stack := make([]uintptr, depthMax)
-	frames := runtime.CallersFrames(stack[:runtime.Callers(0, stack)])
+	if stack = stack[:runtime.Callers(0, stack)]; isReplay(stack) {
+		return false
+	}
+	frames := runtime.CallersFrames(stack)
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
 		if strings.HasSuffix(frame.Function, "ovid.(*program).answer") {
 			return false

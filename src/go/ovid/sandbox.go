@@ -8,26 +8,30 @@ import (
 	"math"
 	"reflect"
 	"sort"
-	"strings"
 	"time"
 )
 
 // A Sandbox holds one entity for a unit test. It records sends and tasks, and runs neither.
 // A test ends a task with [Finish], [Sandbox.Refuse] or [Sandbox.GiveUp]. If the task has
 // Uses, [Sandbox.Attempt] runs its Func against fakes, which the sandbox holds.
+// For a [Workflow], it also has [Start], [Deliver], [Sandbox.Cancel] and [Sandbox.Answer].
 type Sandbox[E any] struct {
 	State E      // is that of a new entity after a deletion; a test may read and change its tables
 	World *World // has the entity's [Messages], [Timers] and [Tasks], and each [FakeState]
 	Log   []string
 
-	delayMin time.Duration // makes a timer that repeats without delay let time pass
-	owner    *entityType
-	tables   memoryTables
-	shown    *loadedEntity // has the tables that State was given
-	key      string
-	now      time.Duration // also the time since the Unix epoch
-	tasks    []*openTask   // oldest first
-	started  []*openTask   // likewise, with those that have ended
+	Exists  bool   // whether a step has stored the entity, and none has deleted it since
+	Awaited string // what a workflow waits for, as in "the task charge (trip.go:31)"
+
+	fired   map[string]time.Duration // when each timer has last fired, by its arguments; only in Advance
+	owner   *entityType
+	tables  memoryTables
+	shown   *loadedEntity // has the tables that State was given
+	state   string        // is the JSON from which State was made
+	key     string
+	now     time.Duration // also the time since the Unix epoch
+	tasks   []*openTask   // oldest first
+	started []*openTask   // likewise, with those that have ended
 }
 
 type openTask struct {
@@ -39,11 +43,14 @@ type openTask struct {
 }
 
 // NewSandbox returns a sandbox with a copy of this entity, and of the entries that its tables have.
-// It panics if the application or the entity is invalid.
+// It panics if the application or the entity is invalid. A workflow must be its zero value.
 func NewSandbox[E any](app *App, key string, state E) *Sandbox[E] {
 	p := must(compile(app, 1))
 	world := &World{lease: lease{program: p}, lists: map[string][]item{}, reply: new(reply)}
 	s := &Sandbox[E]{World: world, owner: p.entityTypeOf(typeOf[E]()), key: key}
+	if s.owner.function != nil && !reflect.ValueOf(state).IsZero() {
+		panic("a workflow begins with its zero value, and only its function writes the fields")
+	}
 	s.show("")
 	s.State = state
 	s.show(s.storeState())
@@ -59,11 +66,15 @@ func (s *Sandbox[E]) stored(state string) item {
 func (s *Sandbox[E]) show(state string) {
 	copied := s.tables
 	s.shown = must(s.World.program.load(s.stored(state), new(lease), copied.read))
-	s.State = *s.shown.Interface().(*E)
+	s.State, s.state = *s.shown.Interface().(*E), state
 }
 
-// storeState takes over what a test has done to State, and returns its JSON.
+// storeState takes over what a test has done to State, and returns its JSON. A test cannot change a
+// workflow.
 func (s *Sandbox[E]) storeState() string {
+	if s.owner.function != nil {
+		return s.state
+	}
 	s.shown.Elem().Set(reflect.ValueOf(s.State))
 	s.shown.adoptTables()
 	state, changes, err := s.shown.save()
@@ -72,26 +83,35 @@ func (s *Sandbox[E]) storeState() string {
 }
 
 // Step runs f, which calls a handler, as one step: if it returns an error, nothing has changed.
+// In a workflow, f can only call a query.
 func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
+	return s.commit(func(req *request, rep *reply) error {
+		return s.World.program.step(s.owner, req, rep, s.owner.function != nil,
+			func(entity reflect.Value, ctx *Context) error { return f(entity.Interface().(*E), ctx) })
+	})
+}
+
+// commit stores the effects of a step that succeeds.
+func (s *Sandbox[E]) commit(step func(*request, *reply) error) error {
 	p, lists, self := s.World.program, s.World.lists, s.stored(s.storeState())
 	defer func() { s.show(self.State) }()
 	copied := s.tables
 	copied.isLimited = true
 	req, rep := &request{item: self, Now: s.now.Seconds(), UnixTime: s.now.Seconds(),
 		readTable: copied.read}, &reply{}
-	err := p.step(s.owner, req, rep, false, func(entity reflect.Value, ctx *Context) error {
-		return f(entity.Interface().(*E), ctx)
-	})
+	err := step(req, rep)
 	for _, line := range rep.Log {
 		s.Log = append(s.Log, line.Text)
 	}
 	if err == nil {
 		err = checkWriteLimits(self, rep.TableChanges)
 	}
-	if err != nil {
+	if isQuery := rep.State == "" && !rep.Deletes; err != nil || isQuery {
 		return err
 	}
-	self.State = rep.State
+	if self.State, s.Exists = rep.State, !rep.Deletes; rep.Awaited != nil {
+		s.Awaited = *rep.Awaited
+	}
 	s.tables.apply(rep.TableChanges, p.Version)
 	for _, sent := range rep.Sends {
 		sent.SenderType, sent.SenderKey = self.EntityType, s.key
@@ -142,7 +162,12 @@ func (s *Sandbox[E]) setTimer(timer item) {
 	})
 	if timer.Delay != nil {
 		timer.EntityType, timer.EntityKey = s.owner.StoredName, s.key
-		*timer.Delay = s.now.Seconds() + math.Max(*timer.Delay, s.delayMin.Seconds())
+		// A timer that repeats without delay must let time pass. A workflow's can repeat only with
+		// the same arguments.
+		if at, ok := s.fired[timer.Arguments]; s.fired != nil && (!isHidden(timer) || ok && at == s.now) {
+			*timer.Delay = math.Max(*timer.Delay, time.Millisecond.Seconds())
+		}
+		*timer.Delay += s.now.Seconds()
 		timers = append(timers, timer)
 		sort.SliceStable(timers, func(i, j int) bool { return *timers[i].Delay < *timers[j].Delay })
 	}
@@ -156,8 +181,8 @@ func (s *Sandbox[E]) Advance(d time.Duration) (err error) {
 	if end < s.now {
 		return fmt.Errorf("cannot advance by %v", d)
 	}
-	s.delayMin = time.Millisecond
-	defer func() { s.delayMin = 0 }()
+	s.fired = map[string]time.Duration{}
+	defer func() { s.fired = nil }()
 	for err == nil {
 		timers, until := lists["timers"], end
 		expired := s.firstToExpire(end)
@@ -167,10 +192,11 @@ func (s *Sandbox[E]) Advance(d time.Duration) (err error) {
 		switch {
 		case len(timers) > 0 && duration(*timers[0].Delay) <= until:
 			s.now, lists["timers"] = duration(*timers[0].Delay), timers[1:]
+			s.fired[timers[0].Arguments] = s.now
 			err = s.call(timers[0].Method, timers[0].Arguments)
 		case expired != nil:
 			s.now = expired.deadline
-			err = s.refuse(expired, "gave up at its deadline")
+			err = s.refuse(expired, "gave_up", "gave up at its deadline")
 		default:
 			s.now = end
 			return nil
@@ -201,7 +227,7 @@ func Finish[E, A, R any](s *Sandbox[E], task *Task[A, R], index int, result R) e
 	if err != nil && open.Then != nil {
 		return err
 	}
-	return s.end(open, open.Then, text)
+	return s.end(open, open.Then, "result", text)
 }
 
 // Refuse is like [Finish] for a refusal, and runs the method of [Otherwise]. It returns an error if
@@ -211,7 +237,7 @@ func (s *Sandbox[E]) Refuse(task AnyTask, index int, reason string) error {
 	if err != nil {
 		return err
 	}
-	return s.refuse(open, reason)
+	return s.refuse(open, "refusal", reason)
 }
 
 // GiveUp is like [Sandbox.Refuse], with the reason that Ovid gives once the last attempt has failed
@@ -224,9 +250,10 @@ func (s *Sandbox[E]) GiveUp(task AnyTask, index int, lastError string) error {
 	case !t.mayGiveUp():
 		return fmt.Errorf("task %s has neither Attempts nor GiveUpAfter, so it never gives up", t.name)
 	case t.attempts > 1:
-		return s.refuse(open, fmt.Sprintf("gave up after %d failed attempts: %s", t.attempts, lastError))
+		return s.refuse(open, "gave_up",
+			fmt.Sprintf("gave up after %d failed attempts: %s", t.attempts, lastError))
 	}
-	return s.refuse(open, "gave up after 1 failed attempt: "+lastError)
+	return s.refuse(open, "gave_up", "gave up after 1 failed attempt: "+lastError)
 }
 
 // ErrAttemptFailed means that the Func of a task has failed in [Sandbox.Attempt].
@@ -244,7 +271,7 @@ func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
 	case err != nil:
 		return err
 	case rep.Refusal != nil:
-		return s.refuse(open, string(*rep.Refusal))
+		return s.refuse(open, "refusal", string(*rep.Refusal))
 	case !rep.hasReturned:
 		if open.failures++; open.failures == t.attempts {
 			if err := s.GiveUp(task, index, rep.Error); err != nil {
@@ -255,7 +282,7 @@ func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
 	case rep.Unstorable != "" && open.Then != nil:
 		return errors.New(rep.Unstorable)
 	default:
-		return s.end(open, open.Then, rep.Result)
+		return s.end(open, open.Then, "result", rep.Result)
 	}
 }
 
@@ -337,7 +364,7 @@ func (s *Sandbox[E]) find(declared AnyTask, index int) (*task, *openTask, error)
 
 func (s *Sandbox[E]) findAmong(all []*openTask, adjective string, declared AnyTask,
 	index int) (*task, *openTask, error) {
-	t := s.World.program.taskOf(declared.erased().name, declared)
+	t := s.World.program.taskOf(declared)
 	runs := without(all, func(each *openTask) bool { return each.Name != t.name })
 	if index < 0 || index >= len(runs) {
 		return nil, nil, fmt.Errorf("task %s has %d %s runs, so none has index %d",
@@ -346,8 +373,8 @@ func (s *Sandbox[E]) findAmong(all []*openTask, adjective string, declared AnyTa
 	return t, runs[index], nil
 }
 
-func (s *Sandbox[E]) refuse(open *openTask, reason string) error {
-	err := s.end(open, open.Otherwise, string(must(json.Marshal(reason))))
+func (s *Sandbox[E]) refuse(open *openTask, way, reason string) error {
+	err := s.end(open, open.Otherwise, way, string(must(json.Marshal(reason))))
 	if open.Then != nil && open.Otherwise == nil {
 		return fmt.Errorf("task %s has Then but no Otherwise, so its entity would wait for ever: %s",
 			open.Name, reason)
@@ -355,22 +382,33 @@ func (s *Sandbox[E]) refuse(open *openTask, reason string) error {
 	return err
 }
 
-// end removes a task, and passes a value, which is JSON, to the continuation if there is one.
-func (s *Sandbox[E]) end(open *openTask, next *continuation, value string) error {
+// end removes a task, and passes a value, which is JSON, to the continuation if there is one. A
+// workflow gets an outcome, in which the value has the name way.
+func (s *Sandbox[E]) end(open *openTask, next *continuation, way, value string) error {
 	s.setTasks(without(s.tasks, func(each *openTask) bool { return each == open }))
 	if next == nil {
 		return nil
 	}
-	if next.Context != "[]" {
-		value += ","
+	if next.Method == replyMethod {
+		value = `{"` + way + `":` + value + "}"
 	}
-	return s.call(next.Method, "["+value+strings.TrimPrefix(next.Context, "["))
+	return s.call(next.Method, withContext(value, next.Context))
 }
 
 func (s *Sandbox[E]) call(method, arguments string) error {
-	h := s.owner.handlers[method]
-	return s.Step(func(entity *E, ctx *Context) error {
-		_, err := h.call(reflect.ValueOf(entity), ctx, must(h.decode(arguments, false)))
+	_, err := s.deliver(item{Method: method, Arguments: arguments})
+	return err
+}
+
+// deliver runs a handler as a step, and returns its result as JSON.
+func (s *Sandbox[E]) deliver(event item) (result string, err error) {
+	err = s.commit(func(req *request, rep *reply) error {
+		req.Method, req.Arguments = event.Method, event.Arguments
+		err := s.World.program.handle(req, rep)
+		if result = rep.Result; rep.Traceback != "" {
+			return fmt.Errorf("%w\n%s", err, rep.Traceback)
+		}
 		return err
 	})
+	return result, err
 }

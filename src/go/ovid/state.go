@@ -29,11 +29,18 @@ func (p *program) load(stored item, l *lease, read tableReader) (*loadedEntity, 
 		*e.slot(i) = e.tables[i]
 	}
 	text := stored.State
+	var err error
+	if t.function != nil {
+		var r *record
+		if text, r, err = splitState(text); err != nil {
+			return nil, fmt.Errorf("cannot read the state of %s: %v", t.name, err)
+		}
+		r.owner, *recordOf(e.Value) = t, r
+	}
 	if text == "" {
 		t.state.makeMaps(e.Elem())
 		return e, nil
 	}
-	var err error
 	if t.Upgrade != nil && stored.StateVersion < p.Version {
 		text, err = e.upgraded(text, stored.StateVersion)
 	}

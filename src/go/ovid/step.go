@@ -20,6 +20,8 @@ type Context struct {
 	owner   *entityType
 	reply   *reply
 	effects effects
+
+	workflow *workflowStep // is nil in a query, and for an entity
 }
 
 // Key returns the entity's key.
@@ -32,7 +34,7 @@ func (c *Context) Key() string {
 func (c *Context) Now() time.Time {
 	defer c.enter("Context.Now").Unlock()
 	c.reply.UsedTime = true
-	return time.UnixMicro(int64(math.Round(c.request.UnixTime * 1e6))).UTC()
+	return unixTime(c.request.UnixTime)
 }
 
 // Elapsed returns the time that timers follow. Compare it only within one entity.
@@ -79,11 +81,13 @@ func (c *Context) Delete() {
 // sends to it:
 //
 //	ovid.Send(ctx, (*Stock).Reserve, "tea", ctx.Key())
-func Send[E, A any](ctx *Context, method func(*E, *Context, A) error, key string, args A) {
-	defer ctx.enter("ovid.Send").Unlock()
-	h := ctx.target(method)
-	sent := h.addressed(key, new(encoder).arguments(h.parameters, reflect.ValueOf(args)))
-	ctx.effects.Sends = append(ctx.effects.Sends, sent)
+func Send[E, A any](ctx AnyContext, method func(*E, *Context, A) error, key string, args A) {
+	ctx.send(method, key, args)
+}
+
+func (c *Context) send(method any, key string, args any) {
+	defer c.enter("ovid.Send").Unlock()
+	c.effects.Sends = append(c.effects.Sends, c.target(method).message(key, args))
 }
 
 // After sets a timer that calls a method of this entity. It replaces the timer with the same
@@ -122,7 +126,7 @@ func (c *Context) setTimer(method, args any, delay *float64) {
 func (c *Context) target(method any) *handler {
 	h := c.program.handlerOf(method)
 	if h.access == "query" {
-		panic(h.label + " is a query, which only clients can call")
+		panic(h.label + " is a query, which only clients and workflows can call")
 	}
 	return h
 }
@@ -133,6 +137,10 @@ func (c *Context) ownTarget(method any) *handler {
 		panic(fmt.Sprintf("expected a method of %s, not %s", c.owner.name, h.label))
 	}
 	return h
+}
+
+func (h *handler) message(key string, args any) item {
+	return h.addressed(key, new(encoder).arguments(h.parameters, reflect.ValueOf(args)))
 }
 
 func (h *handler) addressed(key, arguments string) item {
@@ -149,14 +157,19 @@ type Rand struct {
 	bounds   *[]uint32
 	fallback *rand.Rand
 	lease    *lease
+
+	workflow *WorkflowContext // If it is not nil, its journal has the numbers.
 }
 
 func (p *program) newRand(req *request, rep *reply) *Rand {
-	return &Rand{req.Choices, &rep.Choices, p.random, new(lease)}
+	return &Rand{decided: req.Choices, bounds: &rep.Choices, fallback: p.random, lease: new(lease)}
 }
 
 // Intn returns a number in [0, n). It panics unless 0 < n < 2³².
 func (r *Rand) Intn(n int) int {
+	if r.workflow != nil {
+		return r.workflow.draw(n)
+	}
 	defer r.lease.enter("Rand").Unlock()
 	if n <= 0 || int64(n) > math.MaxUint32 {
 		panic(fmt.Sprintf("Intn(%d): expected 1 to 2³² - 1", n))
@@ -192,7 +205,11 @@ func (p *program) handle(req *request, rep *reply) error {
 	var result string
 	isQuery := h.access == "query"
 	err = p.step(t, req, rep, isQuery, func(entity reflect.Value, ctx *Context) (err error) {
-		result, err = h.call(entity, ctx, args)
+		if t.function != nil && !isQuery {
+			result, err = h.stepWorkflow(entity, ctx, args)
+		} else {
+			result, err = h.call(entity, ctx, args)
+		}
 		return err
 	})
 	switch {
@@ -214,7 +231,11 @@ func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value)
 	if err := errorIn(out); err != nil || h.result == nil {
 		return "null", err
 	}
-	return h.result.encodeIn(clientForm, "the result of "+h.label, out[0])
+	form := clientForm
+	if ctx.request.ReplyTo != nil {
+		form = storedForm
+	}
+	return h.result.encodeIn(form, "the result of "+h.label, out[0])
 }
 
 // errorIn returns the last of a function's results. It replaces an error that cannot be examined.
@@ -278,15 +299,19 @@ func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 		return err
 	}
 	done := ctx.effects
-	if !done.Deletes {
+	if !done.Deletes && ctx.workflow == nil {
 		if done.State, done.TableChanges, err = entity.save(); err != nil {
 			return err
 		}
 	}
 	count := len(done.Sends) + len(done.Timers) + len(done.Tasks) + len(done.Cancellations)
 	if readOnly && (done.State != before || count > 0 || len(done.TableChanges) > 0) {
-		return fmt.Errorf("the query %s has changed the state, or has had another effect; list "+
-			"it in Public instead", t.handlers[req.Method].label)
+		advice := "list it in Public instead"
+		if t.function != nil {
+			advice = "in a workflow, only the function can do that"
+		}
+		return fmt.Errorf("the query %s has changed the state, or has had another effect; %s",
+			ctx.holder(), advice)
 	}
 	if len(done.Cancellations) > 0 && !p.supports(cancelTasks) {
 		return errors.New("ovid.CancelTask " + needsNewerBox)
@@ -318,6 +343,10 @@ func (done *effects) check() error {
 		}
 	}
 	return nil
+}
+
+func unixTime(seconds float64) time.Time {
+	return time.UnixMicro(int64(math.Round(seconds * 1e6))).UTC()
 }
 
 func duration(seconds float64) time.Duration { return time.Duration(math.Round(seconds * 1e9)) }

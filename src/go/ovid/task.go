@@ -77,7 +77,10 @@ func (e *retryError) Error() string {
 }
 
 // AnyTask is a pointer to a [Task] with any argument and result.
-type AnyTask interface{ erased() *task }
+type AnyTask interface {
+	erased() *task
+	storedName() string
+}
 
 // A task is a Task without type parameters.
 type task struct {
@@ -98,6 +101,8 @@ func (t *Task[A, R]) erased() *task {
 		attempts: t.Attempts, giveUpAfter: t.GiveUpAfter, uses: t.Uses,
 		function: reflect.ValueOf(t.Func), fake: reflect.ValueOf(t.Fake)}
 }
+
+func (t *Task[A, R]) storedName() string { return t.Name }
 
 func (t *task) mayGiveUp() bool { return t.attempts != 0 || t.giveUpAfter != 0 }
 
@@ -145,7 +150,8 @@ func (p *program) addTask(t *task) error {
 	return nil
 }
 
-func (p *program) taskOf(name string, declared AnyTask) *task {
+func (p *program) taskOf(declared AnyTask) *task {
+	name := declared.storedName()
 	t := p.tasks[name]
 	if t == nil || t.declared != declared {
 		panic(fmt.Sprintf("task %s is not in App.Tasks", name))
@@ -153,22 +159,32 @@ func (p *program) taskOf(name string, declared AnyTask) *task {
 	return t
 }
 
-// Started is a task that the current step starts, and that will have a result of type R.
-type Started[R any] struct {
-	ctx   *Context
-	start *taskStart
+// Started is the handle of a task or a call that will have a result of type R. An entity may pass
+// it to [Then]. A workflow must read its outcome before it ends, as with [Started.Await].
+type Started[R any] struct{ started }
+
+// A started has a handle in a workflow, and the other fields in an entity.
+type started struct {
+	ctx    *Context
+	start  *taskStart
+	handle *handle
 }
 
 // Run starts a task once the step has committed:
 //
-//	ovid.Then(ovid.Run(ctx, charge, payment), (*Order).Charged)
-func Run[A, R any](ctx *Context, task *Task[A, R], args A) Started[R] {
-	defer ctx.enter("ovid.Run").Unlock()
-	t := ctx.program.taskOf(task.Name, task)
+//	ovid.Then(ovid.Run(ctx, charge, payment), (*Order).Charged) // in an entity
+//	receipt, err := ovid.Run(ctx, charge, payment).Await(ctx)   // in a workflow
+func Run[A, R any](ctx AnyContext, task *Task[A, R], args A) Started[R] {
+	return Started[R]{ctx.run(task, args)}
+}
+
+func (c *Context) run(declared AnyTask, args any) started {
+	defer c.enter("ovid.Run").Unlock()
+	t := c.program.taskOf(declared)
 	arguments := new(encoder).arguments(t.parameters, reflect.ValueOf(args))
 	start := &taskStart{taskCall: taskCall{t.name, arguments}}
-	ctx.effects.Tasks = append(ctx.effects.Tasks, start)
-	return Started[R]{ctx, start}
+	c.effects.Tasks = append(c.effects.Tasks, start)
+	return started{ctx: c, start: start}
 }
 
 // CancelTask removes this entity's open runs of the task whose arguments have the same JSON, if
@@ -176,7 +192,7 @@ func Run[A, R any](ctx *Context, task *Task[A, R], args A) Started[R] {
 // ends. Their work may still happen. A later [Run] in the same step starts the task anew.
 func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 	defer ctx.enter("ovid.CancelTask").Unlock()
-	t, done := ctx.program.taskOf(task.Name, task), &ctx.effects
+	t, done := ctx.program.taskOf(task), &ctx.effects
 	for _, text := range identities(false, t.parameters, args) {
 		call := taskCall{t.name, text}
 		done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
@@ -186,27 +202,33 @@ func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 
 // Then passes the task's result to a method of this entity.
 func Then[E, R any](s Started[R], method func(*E, *Context, R) error) {
-	s.ctx.continueWith(&s.start.Then, method)
+	s.continueWith(true, method)
 }
 
 // ThenWith is like [Then], and also passes a value that tells open tasks apart.
 func ThenWith[E, R, V any](s Started[R], method func(*E, *Context, R, V) error, value V) {
-	s.ctx.continueWith(&s.start.Then, method, reflect.ValueOf(value))
+	s.continueWith(true, method, reflect.ValueOf(value))
 }
 
 // Otherwise passes the task's refusal, or its reason for giving up, to a method of this entity.
 func Otherwise[E, R any](s Started[R], method func(*E, *Context, Refused) error) {
-	s.ctx.continueWith(&s.start.Otherwise, method)
+	s.continueWith(false, method)
 }
 
 // OtherwiseWith is like [Otherwise], and also passes a value that tells open tasks apart.
 func OtherwiseWith[E, R, V any](s Started[R], method func(*E, *Context, Refused, V) error, value V) {
-	s.ctx.continueWith(&s.start.Otherwise, method, reflect.ValueOf(value))
+	s.continueWith(false, method, reflect.ValueOf(value))
 }
 
-func (c *Context) continueWith(next **continuation, method any, values ...reflect.Value) {
-	defer c.enter("ovid.Then or ovid.Otherwise").Unlock()
-	h := c.ownTarget(method)
+func (s started) continueWith(isResult bool, method any, values ...reflect.Value) {
+	if s.ctx == nil {
+		panic("ovid.Then and ovid.Otherwise take a task of an entity; a workflow calls Await")
+	}
+	defer s.ctx.enter("ovid.Then or ovid.Otherwise").Unlock()
+	h, next := s.ctx.ownTarget(method), &s.start.Otherwise
+	if isResult {
+		next = &s.start.Then
+	}
 	*next = &continuation{h.storedName, new(encoder).arguments(h.parameters[1:], values...)}
 }
 

@@ -38,6 +38,7 @@ const (
 	retryAfter        = "retry_after"
 	unstorableResults = "unstorable_results"
 	tablesFeature     = "tables"
+	workflowsFeature  = "workflows"
 
 	needsNewerBox = "needs Ovid 0.6.0 or later"
 )
@@ -50,6 +51,7 @@ type item struct {
 	Method       string   `json:"method,omitempty"`
 	Name         string   `json:"name,omitempty"`
 	Arguments    string   `json:"arguments,omitempty"`
+	Context      string   `json:"context,omitempty"` // makes a send a call
 	State        string   `json:"state,omitempty"`
 	StateVersion int      `json:"state_version,omitempty"`
 	Delay        *float64 `json:"delay,omitempty"`
@@ -72,7 +74,7 @@ type request struct {
 	Features []string          `json:"features"`
 	Repeats  bool              `json:"repeats"`
 	Cause    string            `json:"cause"`
-	Context  string            `json:"context"`
+	ReplyTo  *replyTo          `json:"reply_to"`
 	Now      float64           `json:"now"`
 	UnixTime float64           `json:"unix_time"`
 	Choices  []uint32          `json:"choices"`
@@ -128,6 +130,7 @@ type effects struct {
 	Tasks         []*taskStart  `json:"tasks,omitempty"`
 	Cancellations []taskCall    `json:"cancellations,omitempty"`
 	TableChanges  []tableChange `json:"table_changes,omitempty"`
+	Awaited       *string       `json:"awaited,omitempty"`
 }
 
 type taskCall struct {
@@ -365,6 +368,9 @@ func (p *program) hello(req *request) object {
 		if t := p.types[name]; len(t.tables) > 0 && !p.supports(tablesFeature) {
 			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
 				"%s.%s is a table, which %s", t.name, t.tables[0].goName, needsNewerBox)}
+		} else if t.function != nil && !p.supports(workflowsFeature) {
+			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
+				"%s is a workflow, which %s", t.name, needsNewerBox)}
 		}
 	}
 	var hash uint32
@@ -489,6 +495,9 @@ func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err e
 			entity, err := w.view(req.item)
 			for i := 0; err == nil && i < len(entity.tables); i++ {
 				entity.tables[i].items(Range{})
+			}
+			if err == nil && entity.owner.function != nil {
+				return p.dryRun(entity, req, rep)
 			}
 			return err
 		})

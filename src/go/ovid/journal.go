@@ -1,0 +1,317 @@
+package ovid
+
+// This file has the record that a workflow stores beside its fields. The record is a stored format,
+// which the libraries of all languages share.
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+const (
+	recordName   = "#workflow"
+	recordFormat = 1
+
+	entriesWarned = 800
+	entriesMax    = 1000
+	signalsMax    = 1000
+)
+
+// The kinds of entries.
+const (
+	taskEntry     = "task"
+	callEntry     = "call"
+	childEntry    = "child"
+	sendEntry     = "send"
+	sleepEntry    = "sleep"
+	receiveEntry  = "receive"
+	firstEntry    = "first"
+	elapsedEntry  = "now"
+	unixTimeEntry = "unix_time"
+	randomEntry   = "random"
+)
+
+type record struct {
+	Format    int             `json:"format"`
+	Arguments json.RawMessage `json:"arguments,omitempty"` // Only an open workflow has them.
+	Version   int             `json:"version,omitempty"`
+	Fields    json.RawMessage `json:"fields,omitempty"` // those of the latest restart
+	Parent    *replyTo        `json:"parent,omitempty"`
+	Journal   []*entry        `json:"journal,omitempty"`
+	Awaits    int             `json:"awaits,omitempty"` // how many had begun when the function stopped
+	Signals   []queuedSignal  `json:"signals,omitempty"`
+	Cancelled bool            `json:"cancelled,omitempty"`
+	End       *outcome        `json:"end,omitempty"`
+
+	owner *entityType `json:"-"`
+}
+
+// A replyTo names the workflow that awaits a call.
+type replyTo struct {
+	EntityType string `json:"entity_type"`
+	EntityKey  string `json:"entity_key"`
+	Context    string `json:"context"` // is a JSON array of the call's position and label
+}
+
+type entry struct {
+	Kind    string   `json:"kind"`
+	Name    string   `json:"name,omitempty"`
+	Key     string   `json:"key,omitempty"`
+	Sum     uint32   `json:"sum,omitempty"`
+	Outcome *outcome `json:"outcome,omitempty"`
+}
+
+type outcome struct {
+	Result    json.RawMessage `json:"result,omitempty"`
+	Refusal   *string         `json:"refusal,omitempty"`
+	GaveUp    *string         `json:"gave_up,omitempty"`
+	TimedOut  bool            `json:"timed_out,omitempty"`
+	Cancelled bool            `json:"cancelled,omitempty"`
+}
+
+type queuedSignal struct {
+	Name  string          `json:"name"`
+	Value json.RawMessage `json:"value"`
+}
+
+var (
+	recordCodec  = must(codecs{}.of(typeOf[record]()))
+	outcomeCodec = must(codecs{}.of(typeOf[outcome]()))
+)
+
+// splitState returns the JSON of a workflow's fields, and its record, which may be empty.
+func splitState(state string) (fields string, r *record, err error) {
+	r = &record{Format: recordFormat}
+	if state == "" {
+		return "", r, nil
+	}
+	if !json.Valid([]byte(state)) {
+		return "", nil, fmt.Errorf("%.100q is not JSON", state)
+	}
+	text, fields := cutMember(state, recordName)
+	if text == "" {
+		return fields, r, nil
+	}
+	if err = (&decoder{rest: text}).value(recordCodec, reflect.ValueOf(r).Elem(), 0); err != nil {
+		format, _ := cutMember(text, "format") // A later format may have members that this one lacks.
+		r.Format, _ = strconv.Atoi(format)
+	}
+	if r.Format > recordFormat {
+		err = fmt.Errorf("its journal has the format %d, but this library reads only the format %d; "+
+			"renew it with ovid new --update", r.Format, recordFormat)
+	}
+	return fields, r, err
+}
+
+// cutMember returns one member of a valid JSON object, and the object without that member.
+func cutMember(text, name string) (value, rest string) {
+	d := decoder{rest: text}
+	if !d.takes('{') {
+		return "", text
+	}
+	var others []string
+	for !d.takes('}') {
+		if key, raw := d.raw(), d.raw(); unquoted(key) == name {
+			value = raw
+		} else {
+			others = append(others, key+":"+raw)
+		}
+	}
+	return value, "{" + strings.Join(others, ",") + "}"
+}
+
+// joinedWith returns the state that has this record and these fields.
+func (r *record) joinedWith(fields string) (string, error) {
+	text, err := recordCodec.encode("the journal", reflect.ValueOf(r).Elem())
+	if fields != "{}" {
+		text += ","
+	}
+	return `{"` + recordName + `":` + text + fields[1:], err
+}
+
+func (r *record) isOpen() bool     { return r != nil && len(r.Arguments) > 0 }
+func (r *record) hasStarted() bool { return r.isOpen() || r.End != nil }
+
+// begin starts a run with an empty journal.
+func (r *record) begin(arguments, fields string, version int) {
+	r.Arguments, r.Fields, r.Version = json.RawMessage(arguments), json.RawMessage(fields), version
+	r.Journal, r.Awaits = nil, 0
+}
+
+func (r *record) finish(end *outcome) { *r = record{Format: recordFormat, End: end, owner: r.owner} }
+
+// follow returns the entry at this position, which must agree with what the code does now. At the
+// end of the journal, it adds the entry.
+func (r *record) follow(position int, wanted entry) (found *entry, isNew bool, err error) {
+	if position == len(r.Journal) {
+		if position == entriesMax {
+			return nil, false, fmt.Errorf("a journal has at most %d entries; %s", entriesMax,
+				restartAdvice)
+		}
+		r.Journal = append(r.Journal, &wanted)
+		return &wanted, true, nil
+	}
+	found = r.Journal[position]
+	switch {
+	case found.Kind != wanted.Kind || found.Name != wanted.Name || found.Key != wanted.Key:
+		err = r.disagreement(position, "has "+wanted.String())
+	case found.Sum != wanted.Sum:
+		err = r.disagreement(position, "passes other arguments")
+	}
+	return found, false, err
+}
+
+const restartAdvice = "restart the workflow with ovid.Restart, which empties its journal"
+
+func (r *record) disagreement(position int, action string) error {
+	return fmt.Errorf("the code disagrees with the journal, whose entry %d is %s, but the code now "+
+		"%s; the function must be deterministic, and a change needs a guard on the version, such "+
+		"as `if ctx.Version() > %d`", position, r.Journal[position], action, r.Version)
+}
+
+// checkPassed returns an error unless a replay that stops or ends here has passed all entries.
+func (r *record) checkPassed(position int, action string) error {
+	if position < len(r.Journal) {
+		return r.disagreement(position, action)
+	}
+	return nil
+}
+
+// settle records an outcome, and returns false unless an open entry of these kinds is there.
+func (r *record) settle(position int, end *outcome, kinds ...string) bool {
+	if position < 0 || position >= len(r.Journal) {
+		return false
+	}
+	e := r.Journal[position]
+	if e.Outcome != nil || !contains(kinds, e.Kind) {
+		return false
+	}
+	e.Outcome = end
+	return true
+}
+
+func (r *record) awaitsSignal(name string) bool {
+	return len(r.Journal) > 0 && *r.Journal[len(r.Journal)-1] == entry{Kind: receiveEntry, Name: name}
+}
+
+// queueSignal always takes the awaited signal, which a queue full of others would keep out.
+func (r *record) queueSignal(name, value string) error {
+	if len(r.Signals) >= signalsMax && !r.awaitsSignal(name) {
+		return Refused(fmt.Sprintf("the workflow has %d signals that it has not received", signalsMax))
+	}
+	r.Signals = append(r.Signals, queuedSignal{name, json.RawMessage(value)})
+	return nil
+}
+
+// takeSignal removes the oldest signal of this name. It returns nil if there is none.
+func (r *record) takeSignal(name string) *outcome {
+	for i, each := range r.Signals {
+		if each.Name == name {
+			r.Signals = append(r.Signals[:i], r.Signals[i+1:]...)
+			return &outcome{Result: each.Value}
+		}
+	}
+	return nil
+}
+
+// isChildOf returns whether the entry at this position of that workflow has started this one.
+func (r *record) isChildOf(entityType, key string, position int) bool {
+	return r.Parent != nil && r.Parent.EntityType == entityType && r.Parent.EntityKey == key &&
+		positionIn(r.Parent.Context) == position
+}
+
+// hiddenArguments returns the arguments by which a hidden handler knows an entry.
+func hiddenArguments(values ...any) string {
+	var e encoder
+	_ = e.marshal(values) // They are numbers and strings.
+	return e.String()
+}
+
+func positionIn(context string) (position int) {
+	if json.Unmarshal([]byte(context), &[]any{&position}) != nil {
+		return -1
+	}
+	return position
+}
+
+// withContext returns a JSON array with this first item, followed by those of the context.
+func withContext(first, context string) string {
+	if context != "[]" {
+		first += ","
+	}
+	return "[" + first + strings.TrimPrefix(context, "[")
+}
+
+// checksum leaves out the fields that have their zero values, so that a struct may gain a field.
+func checksum(parameters []field, args any) uint32 {
+	sparse := encoder{sparse: true}
+	return crc32.ChecksumIEEE([]byte(sparse.arguments(parameters, reflect.ValueOf(args))))
+}
+
+func (e *entry) String() string {
+	switch e.Kind {
+	case taskEntry:
+		return "the task " + e.Name
+	case callEntry, childEntry, sendEntry:
+		return fmt.Sprintf("the %s %s with the key %.100q", e.Kind, e.Name, e.Key)
+	case receiveEntry:
+		return "a receive of the signal " + e.Name
+	case firstEntry:
+		return "a First or Within of the entries " + e.Name
+	case elapsedEntry:
+		return "ctx.Elapsed()"
+	case unixTimeEntry:
+		return "ctx.Now()"
+	case randomEntry:
+		return "a random number below " + e.Name
+	}
+	return "a " + e.Kind
+}
+
+func numberOutcome(number any) *outcome { return &outcome{Result: must(json.Marshal(number))} }
+
+func (o *outcome) number() float64 { return must(strconv.ParseFloat(string(o.Result), 64)) }
+
+func (o *outcome) text() string { return must(outcomeCodec.encode("", reflect.ValueOf(*o))) }
+
+// refusalOutcome returns nil unless the error is a refusal. One that also wraps a GaveUp is none.
+func refusalOutcome(err error) *outcome {
+	var refusal Refused
+	if errors.As(err, new(GaveUp)) || !errors.As(err, &refusal) {
+		return nil
+	}
+	reason := truncated(strings.ToValidUTF8(string(refusal), "\ufffd"), textBytesMax)
+	return &outcome{Refusal: &reason, Cancelled: errors.Is(err, ErrCancelled)}
+}
+
+// err returns nil for a result.
+func (o *outcome) err() error {
+	switch {
+	case o.Cancelled:
+		return ErrCancelled
+	case o.TimedOut:
+		return ErrTimedOut
+	case o.GaveUp != nil:
+		return GaveUp(*o.GaveUp)
+	case o.Refusal != nil:
+		return Refused(*o.Refusal)
+	}
+	return nil
+}
+
+// into returns the outcome's error, or else decodes its result for a pointer to a zero value. It
+// panics if the result does not fit. Without a codec, it ignores the result.
+func (o *outcome) into(target any, c *codec, source string) error {
+	if err := o.err(); err != nil || c == nil {
+		return err
+	}
+	if err := c.decode(string(o.Result), reflect.ValueOf(target).Elem()); err != nil {
+		panic(fmt.Errorf("cannot read the stored result of %s: %v", source, err))
+	}
+	return nil
+}

@@ -1,0 +1,411 @@
+package ovid
+
+// This file runs a workflow's function in a goroutine, up to the first await that cannot go on.
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"path"
+	"reflect"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A WorkflowContext belongs to one replay of a workflow's function, and only that function's
+// goroutine may use it. An await that cannot go on saves the fields, and ends the goroutine with
+// runtime.Goexit. Deferred functions then run, but change nothing. A misuse fails the step, and
+// recover cannot prevent that.
+type WorkflowContext struct {
+	lease
+	step    *workflowStep
+	record  *record
+	entity  *loadedEntity
+	version int
+
+	position   int  // counts the entries that the function has passed
+	awaits     int  // counts those that it has begun
+	hasEntered bool // whether it has added an entry
+	handles    []*handle
+	restart    *restart
+	timedOut   func() string // describes what the latest timeout has waited for
+	stack      []uintptr     // is that of the current use
+
+	results     []reflect.Value // are the function's, if it has returned
+	hasStopped  bool            // After a suspension or a failure, all uses are muted.
+	isPanicking bool            // whether the function has stopped within a panic
+	mutedUses   int
+}
+
+// A handle is the entry of a task, a call or a child in one replay.
+type handle struct {
+	replay   *WorkflowContext
+	entry    *entry
+	position int
+	label    string
+	result   *codec // is nil for a method without a result
+	site     site
+	isRead   bool
+}
+
+type restart struct {
+	arguments string
+	site      site
+}
+
+func (r *restart) notReturned() error {
+	return fmt.Errorf("the result of ovid.Restart (%s) was not returned; write `return "+
+		"ovid.Restart(...)`", r.site)
+}
+
+// A tracedError is a failure of the function, with the stack that it had then.
+type tracedError struct{ text, traceback string }
+
+func (e *tracedError) Error() string { return e.text }
+
+const (
+	mutedUsesMax = 10_000 // ends a loop that ignores errStopped
+	pollInterval = 20 * time.Millisecond
+	blockingMax  = time.Second
+)
+
+// errStopped is the error of an await that must let its goroutine go on after a failure.
+var errStopped = errors.New("the step has failed")
+
+// replay returns once the function has ended, has stopped or blocks, and then ends the lease.
+func (c *WorkflowContext) replay(args reflect.Value) error {
+	name, done := make(chan string, 1), make(chan None)
+	go c.runFunction(args, name, done)
+	blocked := watch(<-name, done)
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.hasEnded = true; c.failure == nil {
+		return blocked
+	}
+	return c.failure
+}
+
+func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, done chan<- None) {
+	defer close(done)
+	defer func() { _ = recover() }() // The value of a panic may panic when it is described.
+	var results []reflect.Value
+	defer func() {
+		value := recover()
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		if c.results = results; results == nil && (!c.hasStopped || c.isPanicking && value != nil) {
+			failure := &tracedError{fmt.Sprintf("panic: a value of type %T", value), traceback()}
+			described := reply{Error: failure.text}
+			c.failure = failure
+			described.describePanic(value)
+			failure.text = described.Error
+		}
+	}()
+	name <- goroutineName()
+	results = c.step.owner.function.function.Call(
+		[]reflect.Value{c.entity.Value, reflect.ValueOf(c), args})
+}
+
+// goroutineName returns the text with which a dump of the current goroutine begins.
+func goroutineName() string {
+	dump := make([]byte, 40)
+	name, _, _ := strings.Cut(string(dump[:runtime.Stack(dump, false)]), "[")
+	return name + "["
+}
+
+var (
+	blockedState = regexp.MustCompile(`^(sleep|chan |select|IO wait|semacquire|sync\.)`)
+	dumpedFrame  = regexp.MustCompile(`(?m)^(\S+)\(.*\n\t(.+:\d+)`)
+	waitingCode  = regexp.MustCompile(`^(runtime|time|sync|internal)[./]`)
+)
+
+// watch waits for a goroutine. It returns an error if that sleeps or stays blocked, because all
+// handlers of the application would wait too. Nothing can end such a goroutine.
+func watch(name string, done <-chan None) error {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for blocked := time.Duration(0); ; {
+		select {
+		case <-done:
+			return nil
+		case <-ticker.C:
+		}
+		dump := dumpOf(name)
+		if blocked += pollInterval; !blockedState.MatchString(dump) {
+			blocked = 0
+		} else if blocked >= blockingMax || strings.HasPrefix(dump, "sleep") {
+			return blockingError(dump)
+		}
+	}
+}
+
+// dumpOf returns the state and the stack of a goroutine, and is empty if that has ended.
+func dumpOf(name string) string {
+	for size := 64 << 10; ; size *= 4 {
+		all := make([]byte, size)
+		if used := runtime.Stack(all, true); used < size {
+			_, dump, _ := strings.Cut("\n"+string(all[:used]), "\n"+name)
+			dump, _, _ = strings.Cut(dump, "\n\n")
+			return dump
+		}
+	}
+}
+
+func blockingError(dump string) error {
+	place := "unknown"
+	for _, frame := range dumpedFrame.FindAllStringSubmatch(dump, -1) {
+		if !waitingCode.MatchString(frame[1]) {
+			place = path.Base(frame[2])
+			break
+		}
+	}
+	return fmt.Errorf("the function blocks or sleeps (%s); a workflow can only await its handles, "+
+		"ctx.Sleep and ovid.Receive, so move other waiting to a task", place)
+}
+
+// do runs one use of the context, unless the replay has stopped. It returns whether the use comes
+// from the function's goroutine. A panic of the use fails the step, and ends that goroutine.
+func (c *WorkflowContext) do(what string, use func()) (isOwn bool) {
+	defer c.enter(what).Unlock()
+	c.stack = callers(c.stack)
+	isOwn = isReplay(c.stack)
+	switch {
+	case !isOwn && c.failure == nil:
+		c.stop(fmt.Errorf("%s was used in another goroutine (%s), but a workflow has one thread of "+
+			"control; start all the work, and then use ovid.Gather or ovid.First", what, c.site()))
+	case c.hasStopped:
+		if c.mutedUses++; c.mutedUses > mutedUsesMax {
+			runtime.Goexit()
+		}
+	default:
+		defer func() {
+			if value := recover(); value != nil {
+				c.stop(&tracedError{fmt.Sprintf("%v (%s)", value, c.site()), traceback()})
+				runtime.Goexit()
+			}
+		}()
+		use()
+	}
+	return isOwn
+}
+
+// await is like do, for a use that may call suspend. After a stop, it ends the function. Another
+// goroutine goes on, because the function may be waiting for it, and so does a panic.
+func (c *WorkflowContext) await(what string, use func() error) error {
+	err, isLive := errStopped, false
+	isOwn := c.do(what, func() {
+		c.awaits++
+		err, isLive = use(), true
+	})
+	if !isLive && isOwn && !c.isPanicking {
+		runtime.Goexit()
+	}
+	return err
+}
+
+func (c *WorkflowContext) stop(failure error) { c.hasStopped, c.failure = true, failure }
+
+// suspend saves the fields, and ends the function. It returns only within a panic, which
+// runtime.Goexit would swallow.
+func (c *WorkflowContext) suspend(describe func() string) error {
+	if isPanicking(c.stack) {
+		c.isPanicking = true
+		c.stop(fmt.Errorf("a deferred function awaits after a panic (%s); a panic is a bug, so let "+
+			"it fail the step, and compensate only for an error", c.site()))
+		return errStopped
+	}
+	if c.restart != nil {
+		panic(c.restart.notReturned())
+	}
+	if err := c.record.checkPassed(c.position, "waits before it"); err != nil {
+		panic(err)
+	}
+	fields, _, err := c.entity.save()
+	c.step.fields = must(fields, err)
+	if c.awaits > c.record.Awaits || c.hasEntered {
+		awaited := fmt.Sprintf("%s (%s)", describe(), c.site())
+		c.step.effects.Awaited = &awaited
+	}
+	c.record.Awaits = c.awaits
+	c.stop(nil)
+	runtime.Goexit()
+	return nil
+}
+
+// pass returns the journal's next entry, and whether the caller must carry out its effect.
+func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
+	found, isNew, err := c.record.follow(c.position, wanted)
+	if err != nil {
+		panic(err)
+	}
+	if c.position++; isNew && c.position == entriesWarned+1 {
+		c.step.warn("has over %d of at most %d entries in its journal; %s", entriesWarned, entriesMax,
+			restartAdvice)
+	}
+	c.hasEntered = c.hasEntered || isNew
+	return found, isNew
+}
+
+// wait passes an entry that the workflow's timer can end, and returns its outcome with the error of
+// that. The function poll returns nil unless the wait ends now in another way. A sleep has no
+// subject.
+func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subject func() string,
+	poll func() *outcome) (*outcome, error) {
+	e, isNew := c.pass(wanted)
+	if e.Outcome != nil {
+		if e.Outcome.TimedOut {
+			c.timedOut = subject
+		}
+		return e.Outcome, e.Outcome.err()
+	}
+	label := e.Kind // It is part of the timer's identity, so it depends only on the entry.
+	if e.Kind == receiveEntry {
+		label = e.Name
+	}
+	timer := hiddenArguments(c.position-1, label)
+	if e.Outcome = poll(); e.Outcome != nil {
+		if !isNew {
+			c.step.cancelHiddenTimer(timeoutMethod, timer)
+		}
+		return e.Outcome, e.Outcome.err()
+	}
+	var parts []string
+	if subject != nil {
+		parts = append(parts, subject())
+	}
+	if delay := timeout(); delay != NoTimeout || e.Kind != firstEntry {
+		if delay > delayMax {
+			panic("a sleep or a timeout must end within 100 years")
+		}
+		seconds := math.Max(0, delay.Seconds())
+		if parts = append(parts, strconv.FormatFloat(seconds, 'f', -1, 64)+" s"); isNew {
+			c.step.setHiddenTimer(timeoutMethod, timer, seconds)
+		}
+	}
+	return nil, c.suspend(func() string { return strings.Join(parts, " for ") })
+}
+
+// newHandle returns the handle of the entry that the function has just passed.
+func (c *WorkflowContext) newHandle(e *entry, label string, result *codec) *handle {
+	h := &handle{replay: c, entry: e, position: c.position - 1, label: label, result: result,
+		site: c.site()}
+	c.handles = append(c.handles, h)
+	return h
+}
+
+func (c *WorkflowContext) own(given ...AnyStarted) []*handle {
+	handles := make([]*handle, len(given))
+	for i, each := range given {
+		if each == nil || each.awaitable() == nil || each.awaitable().replay != c {
+			panic("this ovid.Started is a zero value, or comes from another step or workflow")
+		}
+		handles[i] = each.awaitable()
+	}
+	return handles
+}
+
+func (h *handle) hasEnded() bool { return h.entry.Outcome != nil }
+
+// read returns the error of a handle that has ended. A target that is not nil gets the result.
+func (h *handle) read(target any) error {
+	if h.isRead = true; target == nil {
+		return h.entry.Outcome.err()
+	}
+	return h.entry.Outcome.into(target, h.result, h.label)
+}
+
+func labelsOf(handles []*handle, conjunction string) string {
+	const shownMax = 4
+	var labels []string
+	for i := 0; i < len(handles) && i < shownMax; i++ {
+		labels = append(labels, handles[i].label)
+	}
+	if len(handles) > shownMax {
+		labels = append(labels, fmt.Sprintf("%d more", len(handles)-shownMax))
+	}
+	last := len(labels) - 1
+	if last == 0 {
+		return labels[0]
+	}
+	return strings.Join(labels[:last], ", ") + " " + conjunction + " " + labels[last]
+}
+
+// checkEnd returns an error if the function, which has returned, may not end or restart here.
+func (c *WorkflowContext) checkEnd(isRestart bool) error {
+	if !isRestart && c.restart != nil {
+		return c.restart.notReturned()
+	}
+	if err := c.record.checkPassed(c.position, "returns before it"); err != nil {
+		return err
+	}
+	for _, h := range c.handles {
+		if !h.isRead {
+			return fmt.Errorf("the outcome of %s (%s) would be lost, because the function returns "+
+				"without it; await it with Await, Succeeded or Gather, also after a timeout or "+
+				"First, or use ovid.Send for a method whose outcome does not matter", h.label, h.site)
+		}
+	}
+	return nil
+}
+
+// A site has the innermost frames of a use. Finding its line is slow, and so is left for later.
+type site [10]uintptr
+
+func (c *WorkflowContext) site() (s site) {
+	copy(s[:], c.stack)
+	return s
+}
+
+var libraryDirectory = func() string {
+	_, file, _, _ := runtime.Caller(0)
+	return path.Dir(file)
+}()
+
+func isOwnSource(file string) bool {
+	return strings.HasSuffix(file, "_test.go") ||
+		strings.HasSuffix(file, ".go") && path.Dir(file) != libraryDirectory
+}
+
+// String returns the application's file and line, such as "trip.go:31".
+func (s site) String() string {
+	frames := runtime.CallersFrames(s[:])
+	for {
+		frame, more := frames.Next()
+		if isOwnSource(frame.File) || !more {
+			return fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)
+		}
+	}
+}
+
+// callers returns the whole stack of its caller, in the buffer if that is large enough.
+func callers(buffer []uintptr) []uintptr {
+	for buffer = buffer[:cap(buffer)]; ; buffer = make([]uintptr, 2*len(buffer)+32) {
+		if count := runtime.Callers(2, buffer); count < len(buffer) {
+			return buffer[:count]
+		}
+	}
+}
+
+// isReplay returns whether runFunction is at the bottom of the stack.
+func isReplay(stack []uintptr) bool {
+	const framesBelowMax = 3
+	wanted := codeOf((*WorkflowContext).runFunction)
+	for i := len(stack) - 1; i >= 0 && i >= len(stack)-1-framesBelowMax; i-- {
+		if f := runtime.FuncForPC(stack[i] - 1); f != nil && f.Entry() == wanted {
+			return true
+		}
+	}
+	return false
+}
+
+func isPanicking(stack []uintptr) bool {
+	for _, each := range stack {
+		if runtime.FuncForPC(each-1).Name() == "runtime.gopanic" {
+			return true
+		}
+	}
+	return false
+}
