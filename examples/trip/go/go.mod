@@ -1,0 +1,3 @@
+module example.com/trip
+
+go 1.19
