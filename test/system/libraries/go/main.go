@@ -372,7 +372,7 @@ func run(ctx *ovid.Context, name, word string, continuations []string) {
 var app = &ovid.App{
 	Entities: []ovid.Entity{{Type: Subject{},
 		Public:  []any{(*Subject).Act, (*Subject).Add, (*Subject).Pay},
-		Queries: []any{(*Subject).Peek, (*Subject).Deadline}}, shelves},
+		Queries: []any{(*Subject).Peek, (*Subject).Deadline}}, shelves, flows, desks},
 	Tasks: []ovid.AnyTask{perform, produce, pack,
 		tasks["charge"], tasks["mail"], tasks["hold"], tasks["ship"], tasks["post"]},
 }

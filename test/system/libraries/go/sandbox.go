@@ -7,22 +7,56 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"example.com/subject/ovid"
 )
 
 type request struct {
-	ID, Index, Calls int
-	Type, Task, Text string
-	Script           Script
-	Notes            []string
-	Words            map[string][]string
-	Seconds          float64
+	ID, Index, Calls      int
+	Type, Task, Text, Key string
+	Workflow              bool
+	Script                Script
+	Notes                 []string
+	Words                 map[string][]string
+	Seconds               float64
 }
 
 type sandbox = ovid.Sandbox[Subject]
 
 var shelf *ovid.Sandbox[Shelf]
+
+// flow is nil unless the case is about the workflow.
+var flow *ovid.Sandbox[Flow]
+
+func obeyFlow(s *ovid.Sandbox[Flow], req request) (result any, err error) {
+	switch req.Type {
+	case "call":
+		return nil, ovid.Start(s, (*Flow).Act, req.Script)
+	case "query":
+		err = s.Step(func(f *Flow, ctx *ovid.Context) (err error) {
+			result, err = f.Peek(ctx, Scripted{})
+			return err
+		})
+		return result, err
+	case "tell":
+		return ovid.Deliver(s, (*Flow).Tell, req.Text)
+	case "cancel":
+		return s.Cancel()
+	case "result":
+		return s.State.Outcome()
+	case "answer", "deny":
+		var method, answer any = (*Desk).Serve, req.Text
+		if strings.Contains(fmt.Sprint(s.OpenCalls()), "Flow/"+req.Key+"/") {
+			method = (*Flow).Act
+		}
+		if req.Type == "deny" {
+			answer = ovid.Refused(req.Text)
+		}
+		return nil, s.Answer(method, req.Key, answer)
+	}
+	return nil, obeyAny(s, req)
+}
 
 func obey(s *sandbox, req request) (result any, err error) {
 	defer func() {
@@ -30,6 +64,9 @@ func obey(s *sandbox, req request) (result any, err error) {
 			err = fmt.Errorf("panic: %v", value)
 		}
 	}()
+	if flow != nil {
+		return obeyFlow(flow, req)
+	}
 	switch req.Type {
 	case "call", "query":
 		method := map[string]func(*Subject, *ovid.Context, Scripted) (string, error){
@@ -43,6 +80,14 @@ func obey(s *sandbox, req request) (result any, err error) {
 			result, err = entity.Act(ctx, Scripted{req.Script})
 			return err
 		})
+	default:
+		err = obeyAny(s, req)
+	}
+	return result, err
+}
+
+func obeyAny[E any](s *ovid.Sandbox[E], req request) (err error) {
+	switch req.Type {
 	case "advance":
 		err = s.Advance(seconds(req.Seconds))
 	case "finish":
@@ -60,7 +105,7 @@ func obey(s *sandbox, req request) (result any, err error) {
 	case "cut_off":
 		err = s.CutOffAttempt(tasks["post"], 0, req.Calls)
 	}
-	return result, err
+	return err
 }
 
 // pairs appends each item's name, or else its key, and its argument.
@@ -75,7 +120,27 @@ func pairs[A any](to [][2]any, name string, items []ovid.Invocation[A, ovid.None
 	return to
 }
 
-func view(s *sandbox) map[string]any {
+// flowView counts all timers as the author's, because a workflow must show none.
+func flowView(s *ovid.Sandbox[Flow]) map[string]any {
+	seen, keys, sends := view(s, s.State.Notes), []string{}, [][2]any{}
+	open := map[string]int{}
+	for _, call := range s.OpenCalls() {
+		keys = append(keys, strings.Split(call, "/")[1])
+		open[call]++
+	}
+	for _, each := range ovid.Requests(s.World, (*Desk).Serve) {
+		call := "Desk/" + each.Key + "/serve"
+		if open[call]--; open[call] < 0 {
+			sends = append(sends, [2]any{each.Key, each.Args})
+		}
+	}
+	_, timers, _ := s.World.Pending()
+	seen["calls"], seen["sends"], seen["timers"] = keys, sends, make([][2]string, timers)
+	seen["exists"], seen["awaited"] = s.Exists, s.Awaited
+	return seen
+}
+
+func view[E any](s *ovid.Sandbox[E], notes []string) map[string]any {
 	none := [][2]any{}
 	timers, open := none, pairs(none, "pack", ovid.Tasks(s.World, pack))
 	for _, name := range []string{"ring", "chime"} {
@@ -85,7 +150,7 @@ func view(s *sandbox) map[string]any {
 		open = pairs(open, name, ovid.Tasks(s.World, task))
 	}
 	return map[string]any{"timers": timers, "tasks": open,
-		"notes": append([]string{}, s.State.Notes...), "log": append([]string{}, s.Log...),
+		"notes": append([]string{}, notes...), "log": append([]string{}, s.Log...),
 		"entries": append([]string{}, ovid.FakeState[FakeLedger](s.World).Entries...),
 		"words":   listed(shelf.State.Words.Items(ovid.Range{})),
 		"sends":   pairs(none, "", ovid.Messages(s.World, (*Subject).Ring))}
@@ -107,9 +172,15 @@ func serveSandbox() {
 				given.Words.Put(key, value)
 			}
 			shelf = ovid.NewSandbox(app, "k", given)
+			if flow = nil; req.Workflow {
+				flow = ovid.NewSandbox(app, "k", Flow{})
+			}
 		}
 		result, err := obey(s, req)
-		reply := view(s)
+		reply := view(s, s.State.Notes)
+		if flow != nil {
+			reply = flowView(flow)
+		}
 		reply["id"] = req.ID
 		var refusal ovid.Refused
 		switch {
