@@ -289,15 +289,13 @@ func refusalOutcome(err error) *outcome {
 	return &outcome{Refusal: &reason, Cancelled: errors.Is(err, ErrCancelled)}
 }
 
-// err returns nil for a result.
+// err returns the refusal, if the outcome is one.
 func (o *outcome) err() error {
 	switch {
 	case o.Cancelled:
 		return ErrCancelled
 	case o.TimedOut:
 		return ErrTimedOut
-	case o.GaveUp != nil:
-		return GaveUp(*o.GaveUp)
 	case o.Refusal != nil:
 		return Refused(*o.Refusal)
 	}
@@ -305,9 +303,12 @@ func (o *outcome) err() error {
 }
 
 // into returns the outcome's error, or else decodes its result for a pointer to a zero value. It
-// panics if the result does not fit. Without a codec, it ignores the result.
+// panics if the result does not fit. Without a target or a codec, it ignores the result.
 func (o *outcome) into(target any, c *codec, source string) error {
-	if err := o.err(); err != nil || c == nil {
+	if o.GaveUp != nil {
+		return GaveUp(source + " " + *o.GaveUp)
+	}
+	if err := o.err(); err != nil || c == nil || target == nil {
 		return err
 	}
 	if err := c.decode(string(o.Result), reflect.ValueOf(target).Elem()); err != nil {

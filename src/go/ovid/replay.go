@@ -225,7 +225,7 @@ func (c *WorkflowContext) suspend(describe func() string) error {
 	}
 	fields, _, err := c.entity.save()
 	c.step.fields = must(fields, err)
-	if c.awaits > c.record.Awaits || c.hasEntered {
+	if c.awaits != c.record.Awaits || c.hasEntered {
 		awaited := fmt.Sprintf("%s (%s)", describe(), c.site())
 		c.step.effects.Awaited = &awaited
 	}
@@ -311,9 +311,7 @@ func (h *handle) hasEnded() bool { return h.entry.Outcome != nil }
 
 // read returns the error of a handle that has ended. A target that is not nil gets the result.
 func (h *handle) read(target any) error {
-	if h.isRead = true; target == nil {
-		return h.entry.Outcome.err()
-	}
+	h.isRead = true
 	return h.entry.Outcome.into(target, h.result, h.label)
 }
 

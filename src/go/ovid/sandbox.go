@@ -23,7 +23,7 @@ type Sandbox[E any] struct {
 	Exists  bool   // whether a step has stored the entity, and none has deleted it since
 	Awaited string // what a workflow waits for, as in "the task charge (trip.go:31)"
 
-	fired   map[string]time.Duration // when each timer has last fired, by its arguments; only in Advance
+	fired   map[string]time.Duration // when each timer has last fired in this Advance
 	owner   *entityType
 	tables  memoryTables
 	shown   *loadedEntity // has the tables that State was given
@@ -164,7 +164,8 @@ func (s *Sandbox[E]) setTimer(timer item) {
 		timer.EntityType, timer.EntityKey = s.owner.StoredName, s.key
 		// A timer that repeats without delay must let time pass. A workflow's can repeat only with
 		// the same arguments.
-		if at, ok := s.fired[timer.Arguments]; s.fired != nil && (!isHidden(timer) || ok && at == s.now) {
+		at, hasFired := s.fired[timer.Arguments]
+		if s.fired != nil && (!isHidden(timer) || hasFired && at == s.now) {
 			*timer.Delay = math.Max(*timer.Delay, time.Millisecond.Seconds())
 		}
 		*timer.Delay += s.now.Seconds()

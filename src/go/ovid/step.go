@@ -306,12 +306,12 @@ func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 	}
 	count := len(done.Sends) + len(done.Timers) + len(done.Tasks) + len(done.Cancellations)
 	if readOnly && (done.State != before || count > 0 || len(done.TableChanges) > 0) {
-		advice := "list it in Public instead"
 		if t.function != nil {
-			advice = "in a workflow, only the function can do that"
+			return fmt.Errorf("a query of %s has changed a field, or has had another effect; only %s "+
+				"can do that", t.name, t.function.label)
 		}
-		return fmt.Errorf("the query %s has changed the state, or has had another effect; %s",
-			ctx.holder(), advice)
+		return fmt.Errorf("the query %s has changed the state, or has had another effect; list "+
+			"it in Public instead", t.handlers[req.Method].label)
 	}
 	if len(done.Cancellations) > 0 && !p.supports(cancelTasks) {
 		return errors.New("ovid.CancelTask " + needsNewerBox)

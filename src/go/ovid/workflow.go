@@ -72,7 +72,7 @@ var (
 // [Refused], because the work may have happened. A function that returns it fails the step.
 type GaveUp string
 
-// Error returns the reason, which has the last error of the task.
+// Error returns the reason, which has the name and the last error of the task.
 func (g GaveUp) Error() string { return string(g) }
 
 // IsRefused returns whether the error is or wraps a [Refused], as [ErrTimedOut] and [ErrCancelled]

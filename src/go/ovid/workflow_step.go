@@ -361,8 +361,8 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	returned := errorIn(c.results)
 	end, hasRestarted := refusalOutcome(returned), errors.Is(returned, errRestart) && c.restart != nil
 	if errors.As(returned, new(GaveUp)) {
-		return false, fmt.Errorf("a task %v; its work may have happened, so handle ovid.GaveUp in "+
-			"the function", returned)
+		return false, fmt.Errorf("%v; its work may have happened, so handle ovid.GaveUp in the "+
+			"function", returned)
 	} else if returned != nil && end == nil && !hasRestarted {
 		return false, errors.New(returned.Error())
 	}

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -20,10 +21,13 @@ type Job struct {
 	Status string `json:"status"`
 }
 
-var body func(*Job, *WorkflowContext) error
+var body atomic.Value // A goroutine that was left blocked has read it without a later handover.
 
-func (j *Job) Work(ctx *WorkflowContext, _ addArgs) (string, error) { return "done", body(j, ctx) }
-func (j *Job) Nudge(_ *SignalContext, args addArgs) (int, error)    { return args.Count, nil }
+func (j *Job) Work(ctx *WorkflowContext, _ addArgs) (string, error) {
+	return "done", body.Load().(func(*Job, *WorkflowContext) error)(j, ctx)
+}
+
+func (j *Job) Nudge(_ *SignalContext, args addArgs) (int, error) { return args.Count, nil }
 
 type Clock struct{}
 
@@ -47,7 +51,7 @@ var jobs = &App{
 }
 
 func startJob(f func(*Job, *WorkflowContext) error) (*Sandbox[Job], error) {
-	body = f
+	body.Store(f)
 	s := NewSandbox(jobs, "k", Job{})
 	return s, Start(s, (*Job).Work, addArgs{})
 }
@@ -237,8 +241,17 @@ func TestTheErrorsOfAwaitsMayBeWrapped(t *testing.T) {
 	})
 	succeed(t, err, s.GiveUp(shaky, 0, "down"), s.Advance(time.Second))
 	if _, err := s.State.Outcome(); !errors.Is(err, Refused("timed out waiting for the signal nudge")) ||
-		!strings.HasSuffix(s.State.Status, ": down") {
+		s.State.Status != "the task shaky gave up after 1 failed attempt: down" {
 		t.Error(err, s.State.Status)
+	}
+}
+
+func TestATestCannotChangeAWorkflowsFields(t *testing.T) {
+	s, err := startJob(func(_ *Job, ctx *WorkflowContext) error { return ctx.Sleep(time.Second) })
+	succeed(t, err, s.Step(func(*Job, *Context) error { return nil }))
+	err = s.Step(func(j *Job, _ *Context) error { j.Status = "changed"; return nil })
+	if expect(t, "a step", fmt.Sprint(err), "a query of Job has changed"); !s.State.IsOpen() {
+		t.Error("it has lost its journal")
 	}
 }
 
@@ -258,7 +271,7 @@ func TestAChecksumSurvivesANewFieldAndTheOrderOfAMap(t *testing.T) {
 }
 
 func TestUpgradeAlsoEditsTheFieldsOfARestart(t *testing.T) {
-	body = func(j *Job, ctx *WorkflowContext) error { j.Status += "+"; return ctx.Sleep(1) }
+	body.Store(func(j *Job, ctx *WorkflowContext) error { j.Status += "+"; return ctx.Sleep(1) })
 	p := must(compile(&App{Version: 2, Entities: []Entity{{Type: Job{},
 		Upgrade: func(state map[string]any, _ int) error {
 			state["status"] = state["phase"]
