@@ -11,7 +11,7 @@ if python_package.length() > 0
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
       'outside', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables', 'task_worker',
       'time', 'trace', 'tutorial', 'values',
-      'transfers', 'versions', 'workers'] + (
+      'transfers', 'trips', 'versions', 'workers'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     suite = 'system'
     if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'pydantic', 'tables']
@@ -28,7 +28,7 @@ if python_package.length() > 0
         suite: nightly_system, kwargs: settings)
     endif
   endforeach
-  foreach name : ['examples', 'http', 'pip', 'transfers']
+  foreach name : ['examples', 'http', 'pip', 'transfers', 'trips']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
       depends: [python_package, ovid, libovid], suite: name == 'http' ? long_nightly : 'long',
