@@ -30,6 +30,12 @@ std::string reply_words(std::string_view outcome, const std::string& label) {
   return fmt::format("the refusal of {}: {}", label, member_text(outcome, "refusal"));
 }
 
+/// The label is the name of a signal, or else the kind of the journal's entry.
+std::string timeout_words(const std::string& label) {
+  if (label == "sleep") return "the sleep ends";
+  return fmt::format("the wait for {} times out", label == "first" ? "a task or a call" : label);
+}
+
 }  // namespace
 
 std::string hidden_invocation_text(std::string_view method, std::string_view arguments) {
@@ -39,7 +45,7 @@ std::string hidden_invocation_text(std::string_view method, std::string_view arg
     return parts.size() < 3 ? "the outcome of a task or a call"
                             : reply_words(parts[0].value, text_at(2));
   if (method == kTimeoutMethod)
-    return parts.size() < 2 ? "a wait times out" : "the wait for " + text_at(1) + " times out";
+    return parts.size() < 2 ? "a wait times out" : timeout_words(text_at(1));
   if (method == kCancelMethod)
     return parts.size() < 2 ? "a cancellation by the parent"
                             : "a cancellation by " + text_of(EntityId{text_at(0), text_at(1)});
