@@ -446,8 +446,8 @@ void EntityChecker::run_aftermath(Checked& application, const std::string& agent
                             tasks_.fakes_of(agent), run_.world().now(), run_.seed, watcher);
   run_.coverage.usage.steps += 4 * aftermath.handler_runs;
   if (aftermath.recurring)
-    run_.coverage.skipped[fmt::format("where timers kept recurring: the later states of {}",
-                                      schema.shown(aftermath.recurring->entity).type)] = 1;
+    run_.coverage.skipped[fmt::format("where work kept recurring: the later states of {}",
+                                      schema.shown(*aftermath.recurring).type)] = 1;
 }
 
 std::string EntityChecker::describe() const {

@@ -20,11 +20,11 @@
 namespace ovid::harness {
 namespace {
 
-/// These limit the timers in a row after a run: at first, and while the final checks fail.
-constexpr std::uint32_t kShortTimerChainMax = 64;
-constexpr std::uint32_t kLongTimerChainMax = 1000;
-/// Timers may also multiply, so only this many fire besides those that the run has left.
-constexpr std::size_t kFurtherTimersMax = 10'000;
+/// These limit the timers and tasks in a row after a run: at first, and if the final checks fail.
+constexpr std::uint32_t kShortChainMax = 64;
+constexpr std::uint32_t kLongChainMax = 1000;
+/// They may also multiply, so only this many are taken besides the work that the run has left.
+constexpr std::size_t kFurtherLinksMax = 10'000;
 /// A task with limits gives up after so many attempts, and any other counts as endless after more.
 constexpr std::uint32_t kLimitedAttemptsMax = 20;
 constexpr std::uint32_t kForecastAttemptsMax = 100;
@@ -75,10 +75,10 @@ class Forecaster final : private entities::Environment {
   }
 
   Aftermath fire_timers() {
-    timers_left_ = timers_.size() + kFurtherTimersMax;
-    take_all(kShortTimerChainMax);
-    if (!timers_.empty() && !watcher_->is_content()) take_all(kLongTimerChainMax);
-    return {timers_.empty() ? std::nullopt : std::optional(timers_.begin()->first),
+    links_left_ = others_.size() + kFurtherLinksMax;
+    take_all(kShortChainMax);
+    if (!others_.empty() && !watcher_->is_content()) take_all(kLongChainMax);
+    return {others_.empty() ? std::nullopt : std::optional(others_.begin()->second.message.from),
             forecast_.handler_runs};
   }
 
@@ -90,7 +90,7 @@ class Forecaster final : private entities::Environment {
   struct Work {
     Message message{};
     std::uint32_t attempt = 0;
-    std::uint32_t timers = 0;  // in its chain of causes, and itself
+    std::uint32_t links = 0;  // the timers and tasks in its chain of causes, and itself
   };
   struct Task {
     entities::Task started;
@@ -135,30 +135,32 @@ class Forecaster final : private entities::Environment {
   void add_task(const entities::EntityId& entity, entities::Task task, std::uint64_t sequence,
                 std::string id) {
     tasks_[entity].emplace(sequence, Task{std::move(task), std::move(id)});
-    others_.emplace(passed_, Work{{{}, entity, sequence}, 1, chain_});
+    others_.emplace(passed_, Work{{{}, entity, sequence}, 1, chain_ + 1});
   }
 
-  /// Takes work until only those timers are left that have a longer chain of timers.
+  /// Takes work until only those timers and tasks are left that end a longer chain.
   void take_all(std::uint32_t chain_max) {
     std::multimap<base::Duration, Work> postponed;
     for (std::uint64_t weight = 0; !others_.empty();) {
       auto next = others_.extract(others_.begin());
-      const Event& event = next.mapped().message.event;
-      if (event.cause == Event::Cause::Timer) {
-        if (!is_set(event, next.key())) continue;
-        if (next.mapped().timers > chain_max || timers_left_ == 0) {
+      const Work& work = next.mapped();
+      const Event& event = work.message.event;
+      const bool is_timer = event.cause == Event::Cause::Timer;
+      if (is_timer && !is_set(event, next.key())) continue;
+      if (is_timer || work.attempt == 1) {
+        if (work.links > chain_max || links_left_ == 0) {
           postponed.insert(std::move(next));
           continue;
         }
-        --timers_left_;
+        --links_left_;
         weight = 0;
-        watcher_->on_timer(std::max(passed_, next.key()));
       }
-      if ((weight += weight_of(event)) > kCausedMessagesMax && next.mapped().attempt == 0)
+      if (is_timer) watcher_->on_timer(std::max(passed_, next.key()));
+      if (work.attempt == 0 && (weight += weight_of(event)) > kCausedMessagesMax)
         throw EntityModel::Violation(endless_messages_text(application_.schema(), event));
       // A loop of messages may be waiting for a timer, so each step takes some time.
       passed_ = std::max(passed_, next.key()) + std::chrono::milliseconds(1);
-      take(next.mapped());
+      take(work);
     }
     others_ = std::move(postponed);
   }
@@ -170,7 +172,7 @@ class Forecaster final : private entities::Environment {
 
   /// Returns false if the work was cancelled.
   bool take(const Work& work) {
-    chain_ = work.timers;
+    chain_ = work.links;
     if (work.attempt > 0) return attempt(work);
     if (work.message.event.cause == Event::Cause::Timer) {
       if (!is_set(work.message.event, passed_)) return false;
@@ -289,8 +291,8 @@ class Forecaster final : private entities::Environment {
   entities::FakeStates fakes_;
   base::Duration passed_{};       // since the start
   base::Duration entity_time_{};  // of the running handler, at the start
-  std::uint32_t chain_ = 0;       // Work::timers of the running step
-  std::size_t timers_left_ = 0;
+  std::uint32_t chain_ = 0;       // Work::links of the running step
+  std::size_t links_left_ = 0;
   std::uint64_t sequence_ = std::uint64_t{1} << 62;  // No host has come so far.
   std::deque<Message> followed_;
   std::multimap<base::Duration, Work> others_;  // by when they are due

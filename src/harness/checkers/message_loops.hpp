@@ -43,18 +43,18 @@ struct AftermathWatcher {
   std::function<void(const entities::TaskAttempt& attempt, const entities::AttemptRun& done,
                      const entities::FakeStates& before)>
       on_attempt{};
-  /// Returns whether it may stop, although some timers keep recurring.
+  /// Returns whether it may stop, although some timers or tasks keep recurring.
   std::function<bool()> is_content{};
 };
 
 struct Aftermath {
-  std::optional<entities::Event> recurring{};  ///< a timer that is left
+  std::optional<entities::EntityId> recurring{};  ///< an entity with a timer or a task left
   std::uint64_t handler_runs = 0;
 };
 
-/// Takes all work that the model has left, in the order of time. It fires at most 64 timers in a
-/// row, or 1,000 if the watcher is then not content. Throws an EntityModel::Violation if messages
-/// or a task never end.
+/// Takes all work that the model has left, in the order of time. It takes at most 64 timers and
+/// tasks in a row, or 1,000 if the watcher is then not content. Throws an EntityModel::Violation if
+/// messages or the attempts of a task never end.
 Aftermath fire_remaining_timers(entities::Application& application, const EntityModel& model,
                                 entities::FakeStates fakes, base::Time now, std::uint64_t seed,
                                 const AftermathWatcher& watcher);
