@@ -1,11 +1,13 @@
 #include "entities/trace.hpp"
 
+#include <chrono>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "entities/table_messages.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -44,6 +46,38 @@ TEST(TraceOfTables, AStepShowsItsFirstChangesAndNoMarker) {
 
 TEST(TraceOfWorkflows, AStepThatKeepsItsStateChangesNoField) {
   EXPECT_EQ(traced_effects({.keeps_state = true}, R"({"count":1})"), "");
+  EXPECT_EQ(traced_effects({.text = R"("no")", .keeps_state = true}, R"({"count":1})"),
+            "refuses:: \"no\"\n");
+}
+
+TEST(TraceOfWorkflows, AStepShowsItsWaitOrItsEndAndNeitherItsRecordNorItsTimer) {
+  Outcome outcome{.state = R"({"count":1,"#workflow":{"arguments":[]}})",
+                  .timers = {{kTimeoutMethod, R"([0,"sleep"])", std::chrono::seconds(60)}},
+                  .awaited = "60 s (trip.py:4)"};
+  EXPECT_EQ(traced_effects(outcome, ""), "count: 1\nwaits for: 60 s (trip.py:4)\n");
+  const std::string open = outcome.state;
+  outcome.state = R"({"count":1,"#workflow":{"end":{"result":[7]}}})";
+  outcome.awaited = "";
+  EXPECT_EQ(traced_effects(outcome, open), "ends with: the result [7]\n");
+  EXPECT_TRUE(is_open_workflow(open));
+  EXPECT_FALSE(is_open_workflow(outcome.state));
+  EXPECT_EQ(without_record(open), R"({"count":1})");
+}
+
+TEST(TraceOfWorkflows, AHiddenHandlerIsWordedWhateverItsArguments) {
+  EXPECT_EQ(invocation_text(kReplyMethod, R"([{"result":null},0,"Seats/\u00e9/reserve"])"),
+            "the result of Seats/\u00e9/reserve: null");
+  EXPECT_EQ(invocation_text(kReplyMethod, R"([{"refusal":"no"},0,"charge"])"),
+            R"(the refusal of charge: "no")");
+  EXPECT_EQ(invocation_text(kReplyMethod, R"([{"gave_up":"down"},0,"charge"])"),
+            R"(no result of charge: "down")");
+  EXPECT_EQ(invocation_text(kTimeoutMethod, R"([2,"sleep"])"), "the sleep ends");
+  EXPECT_EQ(invocation_text(kCancelMethod, R"(["Trip","a",3])"), "a cancellation by Trip/a");
+  EXPECT_EQ(step_text({}, {Event::Cause::Timer, {"Trip", "a"}, kTimeoutMethod, R"([2,"approve"])"}),
+            "Trip/a, when the wait for approve times out,");
+  for (const char* method : {kReplyMethod, kTimeoutMethod, kCancelMethod, kForgetMethod})
+    for (const char* arguments : {"", "[]", R"([1,",3])", "[1,2,3]"})
+      EXPECT_EQ(invocation_text(method, arguments).find(kHiddenMark), std::string::npos);
 }
 
 }  // namespace

@@ -91,8 +91,10 @@ class CountersChecker final : public agent::Promises, public entities::Observer 
     at_end_ = nullptr;
     return {"at_end"};
   }
+  bool wants_remaining_timers() const override { return true; }
+  bool passes_final_checks() override { return !at_end_ || at_end_(view()); }
   void finish() override {
-    if (at_end_ && !at_end_(view())) broken("the final check fails");
+    if (!passes_final_checks()) broken("the final check fails");
   }
 
   CountersView view() const {
@@ -228,6 +230,58 @@ TEST_F(ApplicationRunTest, FinalChecksWaitForAChainOfTimersButNotForARecurringOn
   EXPECT_EQ(violation(1), "");
   last = 0;
   EXPECT_EQ(violation(1), "");
+}
+
+TEST_F(ApplicationRunTest, TimersThatOutlastTheRunFireBeforeTheFinalChecks) {
+  call_once();
+  int last = 3;
+  code_->body = [](const Attempt&, const std::string& bank) { return calling(bank, "$"); };
+  code_->handler = [&](const Event& event, int& count, Outcome& outcome) {
+    if (event.cause == Event::Cause::Timer)
+      outcome.sends = {{event.entity, "next", "[]"}};
+    else if (event.cause == Event::Cause::Send)
+      outcome.tasks = {{"work", "[]", entities::Continuation{"next", "[]"}}};
+    else if (event.cause == Event::Cause::Call || ++count != last)
+      outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
+  };
+  at_end_ = [&](const CountersView& seen) {
+    return seen.sum == last && std::ssize(seen.bank) == last && seen.tasks == 0;
+  };
+  for (const int length : {3, 200}) {
+    last = length;
+    const sim::Verdict verdict = run(1);
+    EXPECT_EQ(verdict.violation, std::nullopt);
+    EXPECT_TRUE(verdict.coverage.skipped.empty());
+  }
+  last = 0;
+  EXPECT_EQ(violation(1), "the final check fails");
+  at_end_ = nullptr;
+  EXPECT_TRUE(
+      run(1).coverage.skipped.contains("where work kept recurring: the later states of Counter"));
+  after_fakes_ = [](const CountersView& seen) { return seen.bank.size() < 5; };
+  EXPECT_EQ(violation(1), "app: the invariant fails");
+}
+
+TEST_F(ApplicationRunTest, WhatFollowsALongTimerMayFailOrNeverEnd) {
+  call_once();
+  Outcome later;
+  code_->body = [](const Attempt&, const std::string&) {
+    return entities::AttemptRun{{entities::TaskResult::End::Failed, "down"}};
+  };
+  code_->handler = [&](const Event& event, int&, Outcome& outcome) {
+    if (event.cause != Event::Cause::Call)
+      outcome = later;
+    else
+      outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
+  };
+  later = {Outcome::End::Failed, "boom"};
+  EXPECT_EQ(violation(1), "app: Counter/a next() would be parked: boom");
+  later = {.text = "null", .sends = {{{"Counter", "a"}, "next", "[]"}}};
+  EXPECT_EQ(violation(1),
+            "app: the messages never end: the send Counter/a next() keeps causing further ones");
+  later = {.text = "null", .tasks = {{"work", "[]"}}};
+  EXPECT_EQ(violation(1),
+            "app: a task never ends: work() of Counter/a has failed 100 times in a row: down");
 }
 
 TEST_F(ApplicationRunTest, EndlessMessagesAreAViolationAndALongChainIsNot) {

@@ -55,6 +55,20 @@ TEST(EntityDeterminism, OnlyLogsAndTheTextsOfErrorsMayDiffer) {
   EXPECT_EQ(difference_of({}, {.timers = {{}}}), "different timers");
   EXPECT_EQ(difference_of({}, {.tasks = {{}}}), "different tasks");
   EXPECT_EQ(difference_of({}, {.cancellations = {{}}}), "different cancellations of tasks");
+  EXPECT_EQ(difference_of({.state = R"({"#workflow":1})"}, {.state = R"({"#workflow":2})"}),
+            "different journals, signals or results");
+}
+
+TEST(EntityDeterminism, TwoAttemptsDifferByTheirResultsAndByWhatTheyDoToFakes) {
+  const AttemptRun run{{.text = "1"}, {{"Bank", "pay(0x10)", "null", "7"}}};
+  AttemptRun other = run;
+  other.calls[0].request = "pay(0x20)";
+  EXPECT_EQ(difference_of(run, other), "");
+  EXPECT_NE(difference_of(run, other, RequestTexts::Compared), "");
+  other.calls[0].state = "8";
+  EXPECT_EQ(difference_of(run, other), "Bank.pay(0x10) has left 7 in one run, and 8 in another");
+  EXPECT_NE(difference_of(run, {run.result}), "");
+  EXPECT_NE(difference_of(run, {{.text = "2"}, run.calls}), "");
 }
 
 }  // namespace
