@@ -45,7 +45,9 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
   TaskResult end = refusal(reason);
   end.has_given_up = true;
   // The deletion removes its timer and its parked results, and detaches its tasks.
-  Outcome deletion{.deletes = true, .log = {{base::Severity::Warning, base::on_one_line(reason)}}};
+  Outcome deletion{
+      .deletes = true,
+      .log = {{base::Severity::Warning, "it has been terminated: " + base::on_one_line(reason)}}};
   if (record && record->parent) deletion.sends = {reply_to_caller(*record->parent, end)};
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
   // The fields keep their version, because they may still need an upgrade.

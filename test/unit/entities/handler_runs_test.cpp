@@ -150,6 +150,28 @@ TEST_F(EntityRunner, TheHandlersOfOtherEntitiesStartAheadOfTheirSteps) {
   EXPECT_EQ(runner->kept(), 0U);
 }
 
+TEST_F(EntityRunner, TheResultsOfTasksStartAheadOfTheirSteps) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.tasks = {{"work", "[]", Continuation{"take", "[]"}}};
+  });
+  shard.request("Box/{x}1/act");
+  shard.request("Box/{x}2/act");
+  Names reports;
+  for (const Item& task : shard.visit(Visit::Subject::Tasks))
+    reports.push_back(text_of(Request(Finish{
+        partition_of("{x}"), task.sequence, {TaskResult::End::Returned, "1"}, task.task_id, 1})));
+  runner->started.clear();
+  runner->ahead_max = 8;
+  make_slow("none");
+  const std::vector<std::string_view> rest{reports.at(1)};
+  shard.upcoming = rest;
+  shard.request(std::string_view(reports.at(0)));
+  EXPECT_EQ(runner->started, (Names{"{x}1/take", "{x}2/take"}));
+  serve_batch(rest);
+  EXPECT_EQ(runner->started.size(), 2U);
+  EXPECT_EQ(shard.state("{x}2"), "act;take[1];");
+}
+
 TEST_F(EntityRunner, AHostThatEndsAbandonsItsRuns) {
   runner->ahead_max = 8;
   make_slow("act");

@@ -14,5 +14,6 @@ unit_entities = files(
   'tables_test.cpp',
   'tasks_test.cpp',
   'trace_test.cpp',
+  'workflow_steps_test.cpp',
   'workload_test.cpp',
 )

@@ -24,6 +24,13 @@ const entities::Schema kShopSchema{
                 {"since", "since", Visibility::Query,
                  R"({"properties":{"time":{"type":"string","format":"date-time"}}})", "{}"}}},
               {"Hidden", "Hidden", {{"run", "run"}}}}};
+const entities::Schema kTripSchema{.types = {{"Trip",
+                                              "Trip",
+                                              {{"#forget", "#forget"},
+                                               {"result", "result", Visibility::Query, "{}", "{}"},
+                                               {"state", "state", Visibility::Query, "{}", "{}"}},
+                                              "",
+                                              true}}};
 
 std::string http_get(const std::string& target, const std::string& headers = {}) {
   return "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n";
@@ -360,6 +367,20 @@ TEST_F(HttpSession, AWaitingQueryIsReadAgainAtItsNoticeAndAfterAGap) {
   pass(seconds(10));
   EXPECT_EQ(reply("ok 1"), 200);
   EXPECT_EQ(server.waiting_queries(), 0U);
+}
+
+TEST(HttpWorkflows, TheResultWaitsOnlyForTheEndAndHiddenHandlersAreNotFound) {
+  const auto route = [](const std::string& target) {
+    Request request;
+    request.method = "GET";
+    request.target = target;
+    return invocation_of(request, {&kTripSchema, 1}, entities::kWorkflowLevel);
+  };
+  EXPECT_EQ(std::get<Invocation>(route("/Trip/a/result?wait=1")).notice,
+            entities::end_notice_of({"Trip", "a"}));
+  EXPECT_EQ(std::get<Invocation>(route("/Trip/a/state?wait=1")).notice,
+            entities::notice_of({"Trip", "a"}));
+  EXPECT_EQ(std::get<Response>(route("/Trip/a/%23forget")).status, 404);
 }
 
 TEST_F(HttpSession, AWaitEndsAtItsDeadlineOrWithItsBox) {
