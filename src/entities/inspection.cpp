@@ -253,7 +253,8 @@ class Visitor {
   }
 
   bool matches(const Item& item) const {
-    if (is_indexed() && !item.wait) return false;
+    // New code may have made a plain entity of a workflow, whose wait then remains.
+    if (is_indexed() && !(item.wait && is_open_workflow(item.json))) return false;
     if (visit_.subject == Subject::Tasks && !item.is_parked &&
         (visit_.only_parked || visit_.action == Action::Retry))
       return false;

@@ -41,18 +41,17 @@ void refuse_dropped_call(ShardStep& step, const Message& call) {
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason) {
   const std::string key = prefix_of(Space::Entity, workflow);
   StoredState state = step.records.get<StoredState>(key).value();
-  const std::optional<WorkflowRecord> record = take_workflow_record(state.json);
+  const std::optional<ReplyAddress> parent = take_workflow_record(state.json).value().parent;
   TaskResult end = refusal(reason);
   end.has_given_up = true;
   // The deletion removes its timer and its parked results, and detaches its tasks.
   Outcome deletion{
       .deletes = true,
       .log = {{base::Severity::Warning, "it has been terminated: " + base::on_one_line(reason)}}};
-  if (record && record->parent) deletion.sends = {reply_to_caller(*record->parent, end)};
+  if (parent) deletion.sends = {reply_to_caller(*parent, end)};
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
   // The fields keep their version, because they may still need an upgrade.
-  step.records.put(key, StoredState{state.version,
-                                    refused_workflow_state(record ? state.json : "{}", end.text)});
+  step.records.put(key, StoredState{state.version, refused_workflow_state(state.json, end.text)});
   step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
   step.effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(workflow))});
   release_parked_events(step, workflow);
