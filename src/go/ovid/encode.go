@@ -59,6 +59,9 @@ type encoder struct {
 	sparse  bool // whether all fields count as omitempty
 	limited bool // whether it stops after jsonBytesMax
 	pending int  // a lower bound on the bytes that it has yet to write
+
+	// isIdentity is for a new timer or task, which a time that has only its offset must find again.
+	isIdentity bool
 }
 
 func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
@@ -220,8 +223,8 @@ func (e *encoder) arguments(parameters []field, values ...reflect.Value) string 
 
 // identities returns the arguments of a timer or a task, and then any other text by which an
 // earlier copy of the library would have stored them.
-func identities(sparse bool, parameters []field, args any) []string {
-	stored, former := encoder{sparse: sparse}, encoder{sparse: sparse, form: formerForm}
+func identities(stored encoder, parameters []field, args any) []string {
+	former := encoder{sparse: stored.sparse, form: formerForm}
 	texts := []string{stored.arguments(parameters, reflect.ValueOf(args))}
 	if text := former.arguments(parameters, reflect.ValueOf(args)); text != texts[0] {
 		texts = append(texts, text)

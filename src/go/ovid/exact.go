@@ -98,6 +98,10 @@ func (e *encoder) time(t time.Time) error {
 	if e.form == storedForm {
 		name = locationName(t)
 	}
+	if name != "" && e.isIdentity {
+		return fmt.Errorf(": the time %v has a location, which the arguments of a timer or a task "+
+			"cannot keep; pass its UTC(), and keep the time itself in a field", t)
+	}
 	_, offset := t.Zone()
 	if offset%60 != 0 { // RFC 3339 would cut the offset, and so move the time.
 		written = t.UTC()

@@ -70,6 +70,15 @@ func (e *loadedEntity) tableNamed(name string) *table {
 	return nil
 }
 
+func (e *loadedEntity) hasOrdinaryField(name string) bool {
+	for _, f := range e.owner.state.fields {
+		if f.name == name {
+			return f.codec.table == nil
+		}
+	}
+	return false
+}
+
 // upgraded calls Upgrade, and clears each table whose marker that has removed.
 func (e *loadedEntity) upgraded(text string, version int) (string, error) {
 	var state object
@@ -77,12 +86,23 @@ func (e *loadedEntity) upgraded(text string, version int) (string, error) {
 		return "", err
 	}
 	marker, before := any(unquoted(tableMarker)), merged(state, nil)
+	// Each marker gets its name, so that a move shows. An ordinary field may have such a text.
+	owners := map[string]string{}
+	for name, value := range before {
+		if value == marker && len(e.tables) > 0 && !e.hasOrdinaryField(name) {
+			named := "<table " + name + ">"
+			state[name], owners[named] = named, name
+		}
+	}
 	if err := e.owner.Upgrade(state, version); err != nil {
 		return "", err
 	}
-	for _, t := range e.tables {
-		if state[t.name] == marker && before[t.name] != marker {
-			return "", fmt.Errorf("Upgrade has moved a table to %q; %s", t.name, renamingAdvice)
+	for _, name := range sortedKeys(state) {
+		text, _ := state[name].(string)
+		if owner, isNamed := owners[text]; isNamed && owner == name {
+			state[name] = marker
+		} else if isNamed || text == marker && e.tableNamed(name) != nil {
+			return "", fmt.Errorf("Upgrade has moved a table to %q; %s", name, renamingAdvice)
 		}
 	}
 	for _, name := range sortedKeys(before) {
@@ -134,6 +154,9 @@ func (e *loadedEntity) loadTable(f field, name, raw string) error {
 		}
 		if err != nil {
 			return fmt.Errorf("key %.40q: %w", name, err)
+		}
+		if t.get(key).IsValid() {
+			return fmt.Errorf("it has the key %.40q twice", name)
 		}
 		t.set(key, value)
 	}

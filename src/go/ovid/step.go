@@ -116,7 +116,8 @@ func (c *Context) setTimer(method, args any, delay *float64) {
 		c.fail(fmt.Errorf("the timer %s is set after delete, and so would never fire", h.label))
 	}
 	// The text is sparse, so that a timer keeps its identity when its struct gains a field.
-	for _, text := range identities(true, h.parameters, args) {
+	stored := encoder{sparse: true, isIdentity: delay != nil}
+	for _, text := range identities(stored, h.parameters, args) {
 		c.effects.Timers = append(c.effects.Timers,
 			item{Method: h.storedName, Arguments: text, Delay: delay})
 		delay = nil

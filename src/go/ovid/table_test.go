@@ -171,6 +171,7 @@ func TestStatesThatHadNoTable(t *testing.T) {
 		`{"Notes":{"7":[1]}}`:           `"table_changes":[["notes"],["notes",7,"[1]"]]`,
 		`{"ranks":{"[-1,\"a\"]":2}}`:    `"table_changes":[["ranks"],["ranks",[-1,"a"],"2"]]`,
 		`{"notes":{"-7":[1]}}`:          `field notes: key "-7": the key -7 does not fit the type uint64`,
+		`{"notes":{"1":[],"1":[2]}}`:    `has the key "1" twice`,
 		`{"Notes":"<table>"}`:           `unknown table "Notes"; to rename a table`,
 		`{"notes":"\u003ctable\u003e"}`: `"notes":"<table>","ranks":"<table>"}","result"`,
 	} {

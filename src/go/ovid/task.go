@@ -181,7 +181,7 @@ func Run[A, R any](ctx AnyContext, task *Task[A, R], args A) Started[R] {
 func (c *Context) run(declared AnyTask, args any) started {
 	defer c.enter("ovid.Run").Unlock()
 	t := c.program.taskOf(declared)
-	arguments := new(encoder).arguments(t.parameters, reflect.ValueOf(args))
+	arguments := (&encoder{isIdentity: true}).arguments(t.parameters, reflect.ValueOf(args))
 	start := &taskStart{taskCall: taskCall{t.name, arguments}}
 	c.effects.Tasks = append(c.effects.Tasks, start)
 	return started{ctx: c, start: start}
@@ -193,7 +193,7 @@ func (c *Context) run(declared AnyTask, args any) started {
 func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 	defer ctx.enter("ovid.CancelTask").Unlock()
 	t, done := ctx.program.taskOf(task), &ctx.effects
-	for _, text := range identities(false, t.parameters, args) {
+	for _, text := range identities(encoder{}, t.parameters, args) {
 		call := taskCall{t.name, text}
 		done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
 		done.Cancellations = append(done.Cancellations, call)

@@ -291,11 +291,25 @@ func TestATimerOrATaskOfAnEarlierLibraryStillMatches(t *testing.T) {
 	p, rep, nine := must(compile(webs, 1)), new(reply), time.Date(2031, 3, 29, 9, 0, 0, 0, berlin)
 	must(0, p.step(p.types["Web"], &request{item: item{EntityType: "Web"}}, rep, false,
 		func(_ reflect.Value, ctx *Context) error {
-			After(ctx, time.Second, (*Web).Wake, nine)
+			After(ctx, time.Second, (*Web).Wake, nine.In(time.FixedZone("", 3600)))
+			Cancel(ctx, (*Web).Wake, nine)
 			CancelTask(ctx, wait, nine)
 			return nil
 		}))
 	const former = `"arguments":"["2031-03-29T09:00:00+01:00"]"}]`
-	expect(t, "timers", rep.Timers, `[Europe/Berlin]"]","delay":1}`, former)
+	expect(t, "timers", rep.Timers, `+01:00"]","delay":1}`, former)
 	expect(t, "tasks", rep.Cancellations, `[Europe/Berlin]"]"}`, former)
+}
+
+func TestANewTimerOrTaskTakesNoLocation(t *testing.T) {
+	nine := time.Date(2031, 3, 29, 9, 0, 0, 0, berlin)
+	for _, start := range []func(*Context){
+		func(ctx *Context) { After(ctx, time.Second, (*Web).Wake, nine) },
+		func(ctx *Context) { Run(ctx, wait, nine) },
+	} {
+		func() {
+			defer func() { expect(t, "the panic", fmt.Sprint(recover()), "has a location") }()
+			NewSandbox(webs, "k", Web{}).Step(func(_ *Web, ctx *Context) error { start(ctx); return nil })
+		}()
+	}
 }

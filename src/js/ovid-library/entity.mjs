@@ -481,18 +481,26 @@ export class StoredType {
 
   #upgraded(old, version, session) {
     const { Class } = this;
-    const markersOf = (state) => Object.keys(state).filter((name) => state[name] === TABLE_MARKER);
-    const before = markersOf(old);
+    const before = Object.keys(old).filter((name) => old[name] === TABLE_MARKER);
+    // Each marker gets its name, so that a move shows. An ordinary field may have such a text.
+    const hasTables = this.fields.some((field) => field.isTable);
+    const isPlain = (name) => this.storedFields.has(name) && !this.storedFields.get(name).isTable;
+    const named = hasTables ? before.filter((name) => !isPlain(name)) : [];
+    const owners = new Map(named.map((name) => [`<table ${name}>`, name]));
+    for (const [marker, name] of owners) old[name] = marker;
     const unset = Object.keys(old).filter((name) => old[name] === undefined);
     const state = Class.upgradeState(old, version);
     if (!isRecord(state)) fail(`${Class.name}.upgradeState must return the state`);
-    const after = markersOf(state);
-    const moved = after.find(
-      (name) => !before.includes(name) && this.storedFields.get(name)?.isTable,
-    );
-    if (moved) fail(`upgradeState cannot move a table to ${Class.name}.${moved}; use storedNames`);
-    session.dropped = before.filter((name) => !after.includes(name));
     const copy = copyOf(state, Class.name);
+    for (const [name, value] of Object.entries(copy)) {
+      const isUnnamed = value === TABLE_MARKER && this.storedFields.get(name)?.isTable;
+      if (owners.get(value) === name) {
+        copy[name] = TABLE_MARKER;
+      } else if (owners.has(value) || isUnnamed) {
+        fail(`upgradeState cannot move a table to ${Class.name}.${name}; use storedNames`);
+      }
+    }
+    session.dropped = before.filter((name) => copy[name] !== TABLE_MARKER);
     // The copy lacks these fields, which would otherwise return to their defaults.
     for (const name of unset) {
       if (this.storedFields.has(name) && Object.hasOwn(state, name)) copy[name] ??= state[name];

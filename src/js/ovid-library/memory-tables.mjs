@@ -43,8 +43,9 @@ function selection(rows, { key, start = key, before, prefix }) {
   const ends = [before === undefined ? rows.length : rankOf(rows, before)];
   if (key !== undefined) ends.push(countLeading(rows, (each) => compareKeys(each, key) <= 0));
   if (prefix !== undefined) {
-    const head = (each) => (typeof each === "number" ? each : each.slice(0, prefix.length));
-    ends.push(countLeading(rows, (each) => compareKeys(head(each), prefix) <= 0));
+    const hasPrefix = (each) =>
+      typeof each === typeof prefix && compareKeys(each.slice(0, prefix.length), prefix) === 0;
+    ends.push(countLeading(rows, (each) => compareKeys(each, prefix) < 0 || hasPrefix(each)));
   }
   const first = Math.max(...starts);
   return [first, Math.max(first, Math.min(...ends))];

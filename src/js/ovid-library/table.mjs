@@ -14,7 +14,8 @@ const isKeyPart = (part) =>
 
 /** Returns a copy of a key or a bound, which the application cannot change any more. */
 function tableKeyOf(key, label) {
-  const parts = Array.isArray(key) ? Array.from(key) : [key];
+  const withoutMinusZero = (part) => (part === 0 ? 0 : part);
+  const parts = Array.from(Array.isArray(key) ? key : [key], withoutMinusZero);
   if (!parts.every(isKeyPart)) {
     const expected = "expected a well-formed string, a safe integer, or an array of those";
     fail(`invalid key ${show(key)} of ${label}; ${expected}`);
@@ -22,7 +23,7 @@ function tableKeyOf(key, label) {
   if (keyBytes(parts) > TABLE_KEY_BYTES_MAX) {
     fail(`the key ${show(key)} of ${label} has over 1,024 bytes`, RangeError);
   }
-  return Array.isArray(key) ? parts : key;
+  return Array.isArray(key) ? parts : parts[0];
 }
 
 export const keyBytes = (parts) =>
@@ -37,12 +38,19 @@ export class TableSession {
   isReadOnly = true;
   failure; // A read that has failed fails the step, whatever the handler catches.
   tables = new Map(); // This has each OpenTable by the name of its field.
-  unsent = []; // These are the changes since the previous read.
+  unsent = new Map(); // This has the last change of each key since the previous read, in order.
   dropped = []; // These are the stored names of former tables, which `upgradeState` has removed.
 
   /** `read` takes a `table_read`, and returns Ovid's answer. */
   constructor(Class, { read, codeVersion, level }) {
     Object.assign(this, { Class, read, codeVersion, level });
+  }
+
+  /** Makes the next read carry a change. */
+  queue(change) {
+    const id = JSON.stringify(change.slice(0, 2));
+    this.unsent.delete(id);
+    this.unsent.set(id, change);
   }
 
   /** Returns the result of `action`, and remembers its failure. */
@@ -102,6 +110,9 @@ export class OpenTable {
     }
     this.clear();
     for (const [key, value] of hasPairs ? former : this.#entriesOfObject(former)) {
+      if (this.find(key).exists) {
+        fail(`${this.label} was stored with the key ${show(key)} twice; use upgradeState`);
+      }
       this.set(key, value).text = encode(value, pathOf(this.label, key));
     }
   }
@@ -123,19 +134,19 @@ export class OpenTable {
   set(given, value) {
     const entry = { key: this.#keyOf(given), exists: true, isChanged: true, value };
     this.#entries.set(JSON.stringify(entry.key), entry);
-    this.#session.unsent.push([this.#name, entry.key, "null"]);
+    this.#session.queue([this.#name, entry.key, "null"]);
     return entry;
   }
 
   remove({ key }) {
     this.#entries.set(JSON.stringify(key), { key, exists: false, isChanged: true });
-    this.#session.unsent.push([this.#name, key]);
+    this.#session.queue([this.#name, key]);
   }
 
   clear() {
     this.#entries.clear();
     this.#isCleared = true;
-    this.#session.unsent.push([this.#name]);
+    this.#session.queue([this.#name]);
   }
 
   range(range = {}) {
@@ -199,7 +210,8 @@ export class OpenTable {
 
   #read(request) {
     const session = this.#session;
-    const changes = unlessEmpty(session.unsent.splice(0));
+    const changes = unlessEmpty([...session.unsent.values()]);
+    session.unsent.clear();
     return session.guarded(() => {
       const answer = session.read({ table: this.#name, ...request, changes });
       if (answer.error !== undefined) fail(`${this.label}: ${answer.error}`, RangeError);

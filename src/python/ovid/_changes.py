@@ -104,7 +104,8 @@ def _time_changes(time: datetime, copy: datetime, path: str) -> Iterator[Change]
         if storage().level() >= ZONES_LEVEL:
             reason = "use a zoneinfo.ZoneInfo of the time zone database"
         else:
-            reason = f"zones are kept from level {ZONES_LEVEL} on, and never in a client's call"
+            reason = (f"fields keep zones from level {ZONES_LEVEL} on, but the arguments of a "
+                      "timer, a task or a client's call never do, so keep the time in a field")
         yield Change(path, f"loses its time zone or fold, and keeps its offset; {reason}", True,
                      LOST_ZONE)
 
@@ -113,10 +114,10 @@ def changes(value: Any, copy: Any, path: str = "") -> Iterator[Change]:
     """Yields how `copy`, which was read from the JSON of `value`, differs from it."""
     cls = type(value)
     if cls is not type(copy):
-        advice = ("write a float, such as 0.0" if cls is int and type(copy) is float
-                  else "convert it, or annotate its exact type")
-        yield Change(path, f"has the type {cls.__name__}, and comes back as "
-                     f"{type(copy).__name__}; {advice}", value == copy)
+        if not (cls is int and type(copy) is float and value == copy):  # as in `x: float = 0`
+            yield Change(path, f"has the type {cls.__name__}, and comes back as "
+                         f"{type(copy).__name__}; convert it, or annotate its exact type",
+                         value == copy)
     elif cls is datetime:
         yield from _time_changes(value, copy, path)
     elif (members := _members(value)) or dataclasses.is_dataclass(cls):

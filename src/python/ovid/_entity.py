@@ -255,7 +255,7 @@ class Entity(Addressed):
 
         Arguments are compared as JSON, without those at the end that equal their defaults. So
         later code finds a timer again after adding a parameter, but not after adding a field to a
-        dataclass among the arguments.
+        dataclass among the arguments. A time among them keeps only its offset, as it does in `run`.
         """
         delay = delay_ns(self._ovid, seconds, "after")
         if self._ovid.deletes:
@@ -287,7 +287,7 @@ class Entity(Addressed):
         Meanwhile the entity handles other events.
         """
         self._ovid.check_task(task)
-        start = TaskStart(task, task.signature.canonical_forms(args, kwargs, sorts=False)[0])
+        start = TaskStart(task, task.signature.task_form(args, kwargs))
         self._ovid.tasks.append(start)
         return Started(self, start)
 

@@ -216,9 +216,8 @@ class Step:
     def set_timer(self, handler: Handler, values: Sequence[Any], named: Mapping[str, Any],
                   delay_ns: int | None) -> None:
         """Without a delay, it only removes the timer."""
-        arguments, *replaced = handler.signature.timer_forms(values, named)
-        self.timers += [*((handler, each, None) for each in replaced),
-                        (handler, arguments, delay_ns)]
+        arguments = handler.signature.timer_form(values, named, warns=delay_ns is not None)
+        self.timers.append((handler, arguments, delay_ns))
 
     def cancel_task(self, task: TaskFunction[..., Any], values: Sequence[Any],
                     named: Mapping[str, Any]) -> None:

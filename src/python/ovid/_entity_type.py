@@ -155,15 +155,22 @@ class Record:
     def _upgrade(self, stored: dict[str, Any], old_version: int) -> list[str]:
         """Returns the stored names whose markers the hook has removed, apart from its tables'."""
         marked = [name for name, each in stored.items() if each == MARKER]
+        # Each marker gets its name, so that a move shows. An ordinary field may have such a text.
+        owners = {f"<table {name}>": name for name in marked
+                  if self.tables and name not in self.fields}
+        stored.update((name, marker) for marker, name in owners.items())
         hook: Any = self.cls.upgrade_state
         if (returned := hook(stored, old_version)) is not None and returned is not stored:
             raise TypeError(f"{self.name}.upgrade_state must change its argument in place")
-        for name, table in self.tables.items():
-            if name in marked:
-                stored.setdefault(name, {})  # An empty dict clears the table.
-            elif stored.get(name) == MARKER:
-                raise DecodeError(f"upgrade_state cannot move a table's entries to {table.label}; "
+        for name, each in stored.items():
+            owner = owners.get(each) if type(each) is str else None
+            if owner == name:
+                stored[name] = MARKER
+            elif owner or each == MARKER and name in self.tables:
+                raise DecodeError(f"upgrade_state cannot move a table to {self.name}.{name}; "
                                   "rename a table with Annotated[TYPE, ovid.stored_as(...)]")
+        for name in self.tables.keys() & marked:
+            stored.setdefault(name, {})  # An empty dict clears the table.
         return [name for name in marked if stored.get(name) != MARKER and name not in self.tables]
 
     def decode(self, step: Step, state: str | None, old_version: int | None = None,

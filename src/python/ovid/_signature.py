@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._call_errors import CallError
-from ._changes import warn_of_sharing, without_zones
+from ._changes import Storage, storage, warn_of_sharing, without_zones
 from ._json_form import MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema, to_json
 from ._native import JSON_BYTES_MAX
 
@@ -69,7 +69,6 @@ class Signature:
             raise TypeError(f"cannot evaluate the annotations of {label}: {error}") from None
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
-        self._has_times = any(each.form.has_times for each in self.parameters)
         self._has_decimals = any(each.form.has_decimals for each in self.parameters)
         self._has_objects = not all(each.form.exact for each in self.parameters)
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
@@ -152,26 +151,25 @@ class Signature:
                          else each.form.canonical(given[each.name], sorts))
                  for each in self.parameters]
         forms = [f"[{','.join(texts)}]"]
-        while texts and texts.pop() == self.parameters[len(texts)].stored_default():
-            forms.append(f"[{','.join(texts)}]")
+        with Storage(storage().level):  # A default that is only compared deserves no warning.
+            while texts and texts.pop() == self.parameters[len(texts)].stored_default():
+                forms.append(f"[{','.join(texts)}]")
         return forms
 
-    def _also_without_zones(self, forms: Callable[[], list[str]]) -> list[str]:
-        """Work that is pending may have been stored below the level that keeps zones."""
-        found = forms()
-        if self._has_times:
-            with without_zones():
-                found += forms()
-        return found
+    def timer_form(self, values: Sequence[Any], named: Mapping[str, Any], warns: bool) -> str:
+        """Returns the arguments of a timer.
 
-    def timer_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
-        """Returns the arguments of a new timer, and then those of any earlier one that it replaces.
-
-        A box compares their bytes. So they stay in ASCII, as from Ovid 0.5.0, while that fits.
+        A box compares their bytes. So they stay in ASCII, as from Ovid 0.5.0, while that fits. They
+        have no zones, because a time that has only its offset must find the timer too.
         """
-        return list(dict.fromkeys(
-            old if len(old := escaped(each)) <= _TIMER_BYTES_MAX else each
-            for each in self._also_without_zones(lambda: self.canonical_forms(values, named)[-1:])))
+        with without_zones(storage().warn if warns else None):
+            text = self.canonical_forms(values, named)[-1]
+        return old if len(old := escaped(text)) <= _TIMER_BYTES_MAX else text
+
+    def task_form(self, values: Sequence[Any], named: Mapping[str, Any]) -> str:
+        """Returns the arguments of an entity's new task, which like a timer's have no zones."""
+        with without_zones(storage().warn):
+            return self.canonical_forms(values, named, sorts=False)[0]
 
     def task_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
         """Returns each text that an open task with these arguments may have.
@@ -179,9 +177,9 @@ class Signature:
         Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as a
         list of pairs. Ovid 0.5.0 has stored 1 for the float 1.0, and has escaped all but ASCII.
         """
-        forms = self._also_without_zones(lambda: [
-            *self.canonical_forms(values, named), *self.canonical_forms(values, named, sorts=False),
-            self.encode(values, named)])
+        with without_zones():
+            forms = [*self.canonical_forms(values, named),
+                     *self.canonical_forms(values, named, sorts=False), self.encode(values, named)]
         return list(dict.fromkeys(
             forms + [each for each in map(escaped, forms) if len(each) <= JSON_BYTES_MAX]))
 

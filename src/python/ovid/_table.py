@@ -221,6 +221,10 @@ class Table(MutableMapping[K, V]):
         self._is_cleared = self._is_clear_unsent = True
         for plain_key, plain in pairs:
             key, text = field.decode_key(plain_key), to_json(plain)
+            if key in self._entries:
+                raise DecodeError(f"cannot decode the stored field {field.label}: it has the key "
+                                  f"{key!r:.40} twice; raise code_version, and remove one in "
+                                  "upgrade_state")
             self._entries[key] = _Entry(field.decode(key, text, None), text)
         self._unsent = dict.fromkeys(self._entries)
         if not self._owner.step.read_only:

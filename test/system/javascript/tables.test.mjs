@@ -5,6 +5,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import * as ovid from "../../../src/js/ovid.mjs";
+import { OpenTable, TableSession } from "../../../src/js/ovid-library/table.mjs";
 import { seeded } from "./seeded.mjs";
 import { start } from "./worker.mjs";
 
@@ -98,6 +99,24 @@ test("a key is copied, so changing it changes no entry", () => {
   assert.deepEqual([...sandbox.state.table], [[[1, "a"], 1]]);
 });
 
+test("a key has no negative zero", () => {
+  sandboxWithTable()[1]((table) => {
+    table.set(-0, 1).set([-0, "a"], 2);
+    assert.deepEqual(table.keys(), [0, [0, "a"]]);
+  });
+});
+
+test("a read carries only the last change of each key", () => {
+  const reads = [];
+  const session = new TableSession(Object, { read: (read) => ({ count: reads.push(read) }) });
+  const table = new OpenTable(session, { name: "t", storedName: "t" });
+  table.set("a", 1);
+  table.clear();
+  for (const value of [2, 3]) table.set("a", value);
+  table.count();
+  assert.deepEqual(reads[0].changes, [["t"], ["t", "a", "null"]]);
+});
+
 test("a worker with tables", async (t) => {
   const worker = await start(t, "handlers", ROOM, ["tables"]);
   const room = { entity_type: "Room", entity_key: "a", state: "{}", state_version: 2, level: 5 };
@@ -110,6 +129,8 @@ test("a worker with tables", async (t) => {
     assert.deepEqual((await handle("touch", { state })).table_changes, changes);
     const { error } = await handle("touch", { state: '{"names":{"7":1}}' });
     assert.match(error, /Room\.names .*new ovid\.Table\(ovid\.integer\)/);
+    const twice = await handle("touch", { state: '{"names":[[1,2],[1,3]]}' });
+    assert.match(twice.error, /Room\.names .*key 1 twice/);
   });
 
   await t.test("tells a former table from a string that resembles its marker", async () => {

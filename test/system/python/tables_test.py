@@ -366,6 +366,7 @@ def test_a_dict_that_was_stored_as_pairs_becomes_a_table(later):
     ("<table>", [["t", [1, "a"], '{"count":2.5}']], r"stored entry A.t\[\(1, 'a'\)\]"),
     ("<table>", [["t", "a", '{"count":2}']], "stored key: invalid key 'a' for A.t"),
     ([[[1, "a"], "x"]], [], "stored entry"), ({"a": 1}, [], "stored key"),
+    ([[[1, "a"], 1], [[1, "a"], 2]], [], r"A.t: it has the key \(1, 'a'\) twice"),
     ([1], [], "expected a table or a dict"), (None, [], "expected a table or a dict")])
 def test_a_dry_run_decodes_entries_and_keys(later, state, changes, error):
     assert re.search(error, later.decoding_error("A", "k", json.dumps({"t": state}), 1,

@@ -120,7 +120,7 @@ def exactly(value):
 # For each annotation, the values that must come back exactly, and others that resemble them.
 KEYS = {
     int: ([0, -2**70], [True, Size.SMALL, subclass(int)(3), 1.0]),
-    float: ([0.1, -0.0, 1e300], [1, 2**53 + 1, subclass(float)(2), float("inf")]),
+    float: ([0.1, -0.0, 1e300], [2**53 + 1, subclass(float)(2), float("inf")]),
     str: (["", "жук🐝", "\ud800", "\0\x7f\"", "2031-03-29T09:00[UTC]"], [Word.YES, "\ud83d\udc1d"]),
     bytes: ([b"", b"\xff"], [subclass(bytes)(b"a")]),
     datetime: ([NINE, REPEATED, REPEATED.replace(fold=0), NINE.replace(tzinfo=None, fold=1),
@@ -141,14 +141,14 @@ LEAVES = KEYS | {
     Any: ([None, 1.5, {"a": [True]}],
           [(1,), {1: 2}, {1}, [Size.SMALL], collections.Counter("a"), {"a": NINE}, Point()]),
     Point: ([Point(1.5, ["ж"])],
-            [Point(1), subclass(Point)(), with_attribute(Point()), {"x": 1.0}]),
+            [Point(2**53 + 1), subclass(Point)(), with_attribute(Point()), {"x": 1.0}]),
     Doubling: ([Doubling(0)], [Doubling(1)]),
     Address: ([{"city": "Ulm"}, {"at": Point(), "city": "", "since": NINE}],
               [{}, {"city": "Ulm", "street": ""}, collections.OrderedDict(city="Ulm")]),
     Circle | Event: ([{"kind": "circle"}, {"kind": "event", "when": NINE}], [{"kind": "event"}]),
-    Point | Doubling | list[datetime]: ([Point(), [NINE]], [(), Point(2)]),
+    Point | Doubling | list[datetime]: ([Point(), [NINE]], [(), Point(2**53 + 1)]),
     str | Literal["a"] | Word: (["a", "b"], [Word.YES]),
-    list[float] | set[str] | list[int]: ([[1.5], {"a"}], [[1], set()]),
+    list[float] | set[str] | list[int]: ([[1.5], {"a"}], [[2**53 + 1], set()]),
 }
 
 
@@ -200,7 +200,7 @@ def test_a_generated_value_comes_back_or_is_reported(level):
 
 
 @pytest.mark.parametrize("hint, value, warning", [
-    (dict[str, list[Point]], {"a": [Point(1), Point(2)]}, "A.x[*][*].x has the type int, and"),
+    (dict[str, list[Point]], {"a": [Point(Size.SMALL)] * 2}, "A.x[*][*].x has the type Size, and"),
     (dict[str, int], collections.defaultdict(int), "A.x has the type defaultdict"),
     (Any, {"a": [Size.SMALL]}, "A.x[*][*] has the type Size, and comes back as int"),
     (Point, with_attribute(Point()), "A.x.note is not a field"),
@@ -210,6 +210,11 @@ def test_a_generated_value_comes_back_or_is_reported(level):
 def test_a_warning_names_the_path(hint, value, warning):
     [text] = round_trip(hint, value)[1]
     assert text.startswith(warning)
+
+
+def test_an_int_that_a_float_holds_is_no_loss():
+    assert round_trip(float, 0) == (0.0, [])
+    assert round_trip(list[Point], [Point(2**53)]) == ([Point(2.0**53)], [])
 
 
 def test_a_cached_property_is_no_loss():
@@ -308,18 +313,28 @@ def effects(action, level):
         return step, kind.encode(entity), warned
 
 
-def test_a_zone_survives_sends_timers_and_tasks():
+def test_a_zone_survives_sends_and_the_results_of_tasks():
     def action(self):
         self.send(Diary.ring, "other", REPEATED)
-        self.after(1, self.ring, REPEATED)
-        self.run(book, "me").then(self.ring)
+        self.run(book, "me", NINE.astimezone(UTC)).then(self.ring)
 
     diary = run(ovid.Sandbox(Diary, "k"), action)
-    assert exactly([diary.sends[0][2], diary.tasks[0][2]]) == exactly([REPEATED, NINE])
-    diary.advance(1)
+    assert exactly(diary.sends[0][2]) == exactly(REPEATED)
+    diary.finish(book, REPEATED)
     assert exactly(diary.state.due) == exactly(REPEATED)
-    diary.finish(book, NINE)
-    assert exactly(diary.state.due) == exactly(NINE)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_timer_or_a_task_is_cancelled_with_or_without_its_zone(order):
+    first, second = [NINE, datetime.fromisoformat(NINE.isoformat())][::order]
+    diary = ovid.Sandbox(Diary, "k")
+    with pytest.warns(RuntimeWarning, match="argument when loses its time zone.* in a field"):
+        run(diary, lambda self: (self.after(1, self.ring, first), self.run(book, "me", first)))
+        run(diary, lambda self: self.after(2, self.ring, second))
+    assert (len(diary.timers), len(diary.tasks)) == (1, 1)
+    with warnings.catch_warnings(action="error"):
+        run(diary, lambda self: (self.cancel(self.ring, first), self.cancel(book, "me", second)))
+    assert (diary.timers, diary.tasks) == ([], [])
 
 
 def test_no_zone_is_stored_below_its_level():
@@ -330,7 +345,7 @@ def test_no_zone_is_stored_below_its_level():
         assert returned(book, NINE).text == '"2031-03-29T09:00:00+01:00"'
 
     step, state, warned = effects(action, level=4)
-    stored = [state, step.sends[0][2], step.tasks[0].arguments, *(each[1] for each in step.timers)]
+    stored = [state, step.sends[0][3], step.tasks[0].arguments, *(each[1] for each in step.timers)]
     assert len(stored) == 4 and all("+01:00\"" in each for each in stored)
     assert {each.partition(" loses its time zone")[0] for each in warned} == {
         "Diary.due", "Diary.ring: the argument when", "task book: the argument when",
@@ -353,11 +368,10 @@ def test_the_timers_and_tasks_of_the_last_release_are_replaced_and_cancelled():
         self.cancel(book, "ж")
 
     step, _, _ = effects(action, level=5)
-    plain, zoned = '"2031-03-29T09:00:00+01:00"', '"2031-03-29T09:00:00+01:00[Europe/Berlin]"'
+    plain = '"2031-03-29T09:00:00+01:00"'
     assert [each[1:] for each in step.timers] == [
-        (f'[{plain},"\\ud83d\\udc1d\\u007f"]', None), (f'[{zoned},"\\ud83d\\udc1d\\u007f"]', 10**9),
-        (f"[{plain}]", None), (f"[{zoned}]", None)]
-    assert {f'["\\u0436",{plain}]', f'["ж",{zoned}]'} <= {each for _, each in step.cancellations}
+        (f'[{plain},"\\ud83d\\udc1d\\u007f"]', 10**9), (f"[{plain}]", None)]
+    assert {f'["\\u0436",{plain}]', f'["ж",{plain}]'} <= {each for _, each in step.cancellations}
 
 
 def test_text_counts_with_its_bytes():
@@ -409,7 +423,7 @@ class League(ovid.Entity):
     best: Point | None = None
 
     def fill(self) -> None:
-        self.best = self.points["a"] = Point(1)
+        self.best = self.points["a"] = Point(Size.SMALL)
         self.dates["a"] = REPEATED
 
 
@@ -419,7 +433,7 @@ def test_the_entries_of_tables_keep_zones_and_get_warnings():
         league.call(League.fill)
     assert exactly(league.state.dates["a"]) == exactly(REPEATED)
     assert {str(each.message).partition(", and")[0] for each in warned} == {
-        "League.best.x has the type int", "League.points[*].x has the type int",
+        "League.best.x has the type Size", "League.points[*].x has the type Size",
         "League.best and League.points[*] are one Point"}
 
 
