@@ -195,7 +195,7 @@ class Application:
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(owner, target, to.stored_name, encoded, context)
-                   for to, owner, target, encoded, context in step.sends],
+                   for to, target, encoded, context, owner in step.sends],
             timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],

@@ -45,7 +45,7 @@ def query(method: _Method, /) -> _Method:
     """Like `public`, for a method that only reads, and may raise `NotYet`.
 
     It fails if it changes a field, or uses anything but `key`, `now`, `unix_time` and `log`. Only
-    clients can call it.
+    clients and `Workflow.call` can call it.
     """
     return _with_access(method, Access.QUERY)
 

@@ -138,7 +138,7 @@ class Step:
         self.deletes = False
         self.reply_to = reply_to
         self.awaited: str | None = None
-        # These have the stored type, the key, the arguments, and the context of a call or nothing.
+        # These have the key, the arguments, the context of a call or nothing, and the stored type.
         self.sends: list[tuple[Handler, str, str, str, str]] = []
         self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds
         self.tasks: list[TaskStart] = []
@@ -181,7 +181,7 @@ class Step:
             arguments = handler.signature.encode(values, named)
         except MissingArgument as error:
             raise TypeError(error.with_key(key)) from None
-        self.sends.append((handler, handler.type_name, check_key(key), arguments, ""))
+        self.sends.append((handler, check_key(key), arguments, "", handler.type_name))
 
     def target(self, action: str, method: object) -> Handler:
         """Returns the handler that a send, timer or result is for."""

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._application import Application, Outcome
+from ._codec import _to_json
 from ._entity_step import Environment
 from ._errors import handler_stack, write
 from ._features import Features
@@ -28,26 +29,35 @@ def _continuation(given: tuple[str, str] | None) -> dict[str, str] | None:
 
 
 def _fields(outcome: Outcome) -> dict[str, Any]:
-    text = outcome.text
-    return {
-        _FIELD_OF_END[outcome.end]: text if isinstance(text, str) else text.decode(),
-        "state": outcome.state,
-        "deletes": outcome.deletes,
-        "sends": [{"entity_type": kind, "entity_key": key, "method": method, "arguments": arguments,
-                   **({"context": context} if context else {})}
-                  for kind, key, method, arguments, context in outcome.sends],
-        "timers": [{"method": method, "arguments": arguments,
-                    "delay": None if delay is None else delay / 1e9}
-                   for method, arguments, delay in outcome.timers],
-        "tasks": [{"name": name, "arguments": arguments, "then": _continuation(then),
-                   "otherwise": _continuation(otherwise)}
-                  for name, arguments, then, otherwise in outcome.tasks],
-        "cancellations": [{"name": name, "arguments": arguments}
-                          for name, arguments in outcome.cancellations],
-        "log": [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
-                for severity, line in outcome.log],
-        "table_changes": json.loads(outcome.table_changes or "[]"),
-        "awaited": outcome.awaited}
+    """Leaves out what is empty, which the box would have to parse."""
+    end, text, state, deletes, sends, timers, tasks, cancellations, log, changes, awaited = outcome
+    fields: dict[str, Any] = {_FIELD_OF_END[end]: text if isinstance(text, str) else text.decode(),
+                              "state": state}
+    if deletes:
+        fields["deletes"] = True
+    if sends:
+        fields["sends"] = [{"entity_type": kind, "entity_key": key, "method": method,
+                            "arguments": arguments, **({"context": context} if context else {})}
+                           for kind, key, method, arguments, context in sends]
+    if timers:
+        fields["timers"] = [{"method": method, "arguments": arguments,
+                             "delay": None if delay is None else delay / 1e9}
+                            for method, arguments, delay in timers]
+    if tasks:
+        fields["tasks"] = [{"name": name, "arguments": arguments, "then": _continuation(then),
+                            "otherwise": _continuation(otherwise)}
+                           for name, arguments, then, otherwise in tasks]
+    if cancellations:
+        fields["cancellations"] = [{"name": name, "arguments": arguments}
+                                   for name, arguments in cancellations]
+    if log:
+        fields["log"] = [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
+                         for severity, line in log]
+    if changes:
+        fields["table_changes"] = json.loads(changes)
+    if awaited is not None:
+        fields["awaited"] = awaited
+    return fields
 
 
 class HandlerWorker:
@@ -92,7 +102,7 @@ class HandlerWorker:
             line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
                     f'{more}}}')
         else:
-            line = json.dumps({"id": request["id"], **self.end(), **_fields(outcome)})
+            line = _to_json({"id": request["id"], **self.end(), **_fields(outcome)})
         if len(line) > _LINE_BYTES_MAX:
             line = json.dumps({"id": request["id"], "used_time": self._used_time, "error": (
                 f"its state, result, effects and log have {len(line)} bytes, far over the limits")})

@@ -16,10 +16,6 @@ _HANDLES = ("task", "call", "child")
 _WAITS = ("sleep", "receive", "first")
 
 
-def _checksum(arguments: str) -> int:
-    return zlib.crc32(arguments.encode())
-
-
 def _shown(entry: Entry) -> str:
     name = f" {entry['name']:.40}" if "name" in entry else ""
     key = f" to {entry['key']!r:.24}" if "key" in entry else ""
@@ -151,7 +147,7 @@ class Journal:
             if (known["kind"] != entry["kind"] or known.get("name") != entry.get("name")
                     or known.get("key") != entry.get("key")):
                 raise self.disagreement(f"has `{_shown(entry)}`")
-            if arguments and all(known.get("sum") != _checksum(each) for each in arguments[::-1]):
+            if arguments and known["sum"] not in [*map(zlib.crc32, map(str.encode, arguments))]:
                 raise self.disagreement("passes other arguments")
             entry = known
         elif self.passed >= ENTRIES_MAX:
@@ -159,7 +155,7 @@ class Journal:
                             "`return self.restart(...)`")
         else:
             if arguments:
-                entry["sum"] = _checksum(arguments[-1])
+                entry["sum"] = zlib.crc32(arguments[-1].encode())
             self.entries.append(entry)
         self.passed += 1
         return entry

@@ -1,5 +1,4 @@
 """Runs the function of a workflow against its journal, and turns new entries into effects."""
-import contextlib
 import functools
 import os
 import random
@@ -100,16 +99,16 @@ def value_of(outcome: Outcome, form: Form) -> Any:
                           ) from None
 
 
-def _place() -> _Place:
-    """Returns where the author's code has called into this package."""
-    frame = sys._getframe(2)
+def _place(depth: int = 2) -> _Place:
+    """Returns where the author's code has called into this package, at least so many frames up."""
+    frame = sys._getframe(depth)
     while frame.f_back and frame.f_code.co_filename.startswith(_PACKAGE):
         frame = frame.f_back
     return frame.f_code.co_filename, frame.f_lineno
 
 
 def _at(text: str, place: _Place) -> str:
-    return f"{text} ({os.path.basename(place[0])}:{place[1]})"
+    return f"{text} ({place[0].rpartition(os.sep)[2]}:{place[1]})"
 
 
 def _listed(handles: Sequence["Handle[Any]"], word: str) -> str:
@@ -158,7 +157,7 @@ class _Awaitable:
 
     def __init__(self, replay: "Replay", name: str, function: Callable[..., _Steps],
                  arguments: Sequence[object]) -> None:
-        self.replay, self.name, self.place = replay, name, _place()
+        self.replay, self.name, self.place = replay, name, _place(4)
         self.function, self.arguments = function, arguments
 
     def __repr__(self) -> str:
@@ -325,8 +324,10 @@ class Replay(Reading):
                 self.environment, self.is_muted = None, False
                 self.unawaited.clear()
                 return
-            with contextlib.suppress(Exception, _Unwinding):
-                coroutine.throw(_Unwinding())
+            try:
+                coroutine.throw(_Unwinding)
+            except (Exception, _Unwinding):
+                pass
         self.is_abandoned = True
 
     def mistake(self, error: BaseException) -> BaseException:
@@ -369,7 +370,7 @@ class Replay(Reading):
 
     def _handle(self, name: str, form: Form) -> Handle[Any]:
         """Returns the handle of the latest entry."""
-        self._unread[self.journal.passed - 1] = name, _place()
+        self._unread[self.journal.passed - 1] = name, _place(4)
         return Handle(self, self.journal.passed - 1, name, form)
 
     def run(self, task: TaskFunction[..., Any], values: Sequence[Any],
@@ -380,7 +381,7 @@ class Replay(Reading):
             self.check_task(task)
             new = {"kind": "task", "name": task.stored_name}
             signature = task.signature
-            if self.journal.take(new, signature.canonical_forms(values, named)) is new:
+            if self.journal.take(new, signature.journal_forms(values, named)) is new:
                 reply = REPLY, to_json([self.journal.passed - 1, task.name])
                 self._step.tasks.append(TaskStart(task, signature.encode(values, named),
                                                   reply, reply))
@@ -415,15 +416,15 @@ class Replay(Reading):
     def _send(self, kind: str, handler: Handler, key: str, values: Sequence[Any],
               named: Mapping[str, Any], label: str) -> None:
         try:
-            forms = handler.signature.canonical_forms(values, named)
+            forms = handler.signature.journal_forms(values, named)
         except MissingArgument as error:
             raise TypeError(error.with_key(key)) from None
         new = {"kind": kind, "name": f"{handler.type_name}.{handler.stored_name}",
                "key": check_key(key)}
         if self.journal.take(new, forms) is new:
             self._step.sends.append((
-                handler, handler.type_name, new["key"], handler.signature.encode(values, named),
-                label and to_json([self.journal.passed - 1, label])))
+                handler, new["key"], handler.signature.encode(values, named),
+                label and to_json([self.journal.passed - 1, label]), handler.type_name))
 
     def restart(self, values: Sequence[Any], named: Mapping[str, Any]) -> Restart:
         try:
@@ -472,11 +473,13 @@ class Replay(Reading):
         self._read(handles)
 
     def _read(self, handles: Sequence[Handle[Any]]) -> None:
+        reason = None
         for each in handles:
             self._unread.pop(each._position, None)
-        for each in handles:
-            if "gave_up" in (outcome := self._outcome(each)):
-                raise GaveUp(f"{each._name} {outcome['gave_up']}")
+            if not reason and "gave_up" in (outcome := self._outcome(each)):
+                reason = f"{each._name} {outcome['gave_up']}"
+        if reason:
+            raise GaveUp(reason)
 
     def _outcome(self, handle: Handle[Any]) -> Outcome:
         outcome: Outcome = self.journal.entries[handle._position]["outcome"]
@@ -489,8 +492,13 @@ class Replay(Reading):
             raise self.mistake(error)
 
     def result(self, handle: Handle[Any]) -> _Steps:
-        yield from self._settle("await", (handle,))
-        return self._value(self._outcome(handle), handle._form)
+        """This is `_settle` for one handle, since a replay spends most of its time here."""
+        if not self._begin("await"):
+            yield self
+        if "outcome" not in (entry := self.journal.entries[handle._position]):
+            yield self._stop_at(lambda: handle._name)
+        self._read((handle,))
+        return self._value(entry["outcome"], handle._form)
 
     def succeeded(self, handle: Handle[Any]) -> _Steps:
         yield from self._settle("succeeded", (handle,))

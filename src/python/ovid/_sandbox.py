@@ -340,7 +340,7 @@ class Sandbox(Generic[E]):
             self.log += [line for _, line in step.log]
         if changes:
             self._change(changes)
-        for to, _, key, encoded, context in step.sends:
+        for to, key, encoded, context, _ in step.sends:
             if context:
                 self._calls.append((to, key, encoded, context))
             elif not to.name.startswith("#"):

@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 
 from ._call_errors import CallError
 from ._changes import Storage, storage, warn_of_sharing, without_zones
-from ._json_form import MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema, to_json
+from ._json_form import (MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema,
+                         to_json, without_defaults)
 from ._native import JSON_BYTES_MAX
 
 _TIMER_BYTES_MAX = 2**16
@@ -70,6 +71,9 @@ class Signature:
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
         self._has_decimals = any(each.form.has_decimals for each in self.parameters)
+        self._has_dataclasses = any(each.form.has_dataclasses for each in self.parameters)
+        self._exact_types = [each.form.exact for each in self.parameters]
+        self._has_defaults = any(each.default for each in self.parameters)
         self._has_objects = not all(each.form.exact for each in self.parameters)
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
         result = hints.get("return", Any) if has_result else Any
@@ -98,6 +102,10 @@ class Signature:
                        for each in self.parameters}
         return object_schema(members,
                              [each.name for each in self.parameters if each.default is None])
+
+    def are_plain(self, values: Sequence[Any]) -> bool:
+        """Whether these are all the arguments, and are scalars that need no conversion."""
+        return list(map(type, values)) == self._exact_types
 
     def _bind(self, values: Sequence[Any], named: Mapping[str, Any], skip: int) -> dict[str, Any]:
         """Returns the given arguments by name, for the parameters from position `skip` on."""
@@ -134,6 +142,8 @@ class Signature:
 
     def encode(self, values: Sequence[Any], named: Mapping[str, Any], skip: int = 0) -> str:
         """Returns the arguments as a JSON array. Raises TypeError if they do not fit."""
+        if not (named or skip) and self.are_plain(values):
+            return to_json(values)
         given = self.by_name(values, named, skip)
         return to_json([given[each.name] if each.name in given else from_json(each.stored_default())
                         for each in self.parameters[skip:]])
@@ -155,6 +165,16 @@ class Signature:
             while texts and texts.pop() == self.parameters[len(texts)].stored_default():
                 forms.append(f"[{','.join(texts)}]")
         return forms
+
+    def journal_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
+        """Like `canonical_forms`, but they also stay the same when a dataclass gains a field."""
+        if not (named or self._has_defaults) and self.are_plain(values):
+            return [to_json(values)]
+        forms = self.canonical_forms(values, named)
+        if not self._has_dataclasses:
+            return forms
+        plain = list(map(without_defaults, self.decode(forms[0]), from_json(forms[0])))
+        return [to_json(plain[:len(plain) - count]) for count in range(len(forms))]
 
     def timer_form(self, values: Sequence[Any], named: Mapping[str, Any], warns: bool) -> str:
         """Returns the arguments of a timer.

@@ -35,7 +35,8 @@ class Refused(Exception):
 
     From a public method or a query, it discards the step, and the caller gets the reason. From a
     task, it ends the task, and the method of `otherwise` gets the reason. A send, timer or result
-    has no caller, so there it counts as a failure, like any other exception.
+    has no caller, so there it counts as a failure, like any other exception. A `Workflow` gets the
+    refusal of a task or a call from its await, and ends with one that it does not catch.
     """
 
     @property

@@ -3,8 +3,8 @@ import functools
 import inspect
 from collections.abc import Callable, Coroutine
 from datetime import timedelta
-from typing import (TYPE_CHECKING, Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec,
-                    TypeVar, cast, overload)
+from typing import (TYPE_CHECKING, Any, ClassVar, Concatenate, Generic, ParamSpec, TypeVar, cast,
+                    overload)
 
 from ._entity import Addressed, E, NotYet, declare_handlers, public, query, reserved_names
 from ._entity_step import Handler, handler_of
@@ -234,10 +234,10 @@ class Workflow(Addressed):
         return self._ovid.replay("receive").awaitable("receive", Replay.receive, self, signal,
                                                       timeout)
 
-    def restart(self, *args: object, **kwargs: object) -> NoReturn:
+    def restart(self, *args: object, **kwargs: object) -> _A | _B:
         """Runs the function again with an empty journal: ``return self.restart(count + 1)``.
 
         The fields, the queued signals and a cancellation stay. The ``return`` is required.
         """
-        # NoReturn is the only type that every function may return.
-        return self._ovid.replay("restart").restart(args, kwargs)  # type: ignore[misc]
+        # mypy infers a union of variables from the caller's result type, even if that is None.
+        return cast(_A, self._ovid.replay("restart").restart(args, kwargs))

@@ -54,7 +54,7 @@ class WorkflowType(EntityType):
         """Returns the fields as JSON, and the journal. It upgrades the fields of both."""
         stored = from_json(state) if state else {}
         journal = Journal(stored.pop(RECORD, None))
-        fields = to_json(stored)
+        fields = to_json(stored) if stored else "{}"
         if old_version is not None:
             fields = self.encode(self.decode(Step(""), fields, old_version))
             if journal.fields:
@@ -188,9 +188,9 @@ class _WorkflowStep:
         if self.journal.is_cancelled:
             return False
         for position, child in self.journal.open_children():
-            self._step.sends.append((CANCEL, child["name"].partition(".")[0], child["key"],
-                                     to_json([self._kind.stored_name, self._step.key, position]),
-                                     ""))
+            arguments = to_json([self._kind.stored_name, self._step.key, position])
+            self._step.sends.append((CANCEL, child["key"], arguments, "",
+                                     child["name"].partition(".")[0]))
         return self.journal.cancel()
 
     def _forget(self) -> None:
@@ -216,7 +216,8 @@ class _WorkflowStep:
         replay = Replay(self._step, journal, start)
         workflow = kind.decode(replay, to_json(journal.fields) if journal.fields else None)
         references = sys.getrefcount(workflow)
-        values = start.signature.decode(to_json(journal.arguments))
+        if not start.signature.are_plain(values := journal.arguments):
+            values = start.signature.decode(to_json(values))
         self._fields, end = replay.execute(start.signature.apply(start.function, workflow, values),
                                            functools.partial(kind.encode, workflow))
         if sys.getrefcount(workflow) > references:  # A thread or a callback may still have it.
@@ -225,8 +226,9 @@ class _WorkflowStep:
 
     def _finish(self, end: Outcome) -> None:
         if parent := self.journal.parent:
-            self._step.sends.append((REPLY, parent["entity_type"], parent["entity_key"],
-                                     to_json([end, *from_json(parent["context"])]), ""))
+            arguments = to_json([end, *from_json(parent["context"])])
+            self._step.sends.append((REPLY, parent["entity_key"], arguments, "",
+                                     parent["entity_type"]))
         self.journal.finish(end)
         self._step.timers.append((FORGET, "[]", self._kind.cls._ovid_retention_ns))
         self._step.awaited = ""

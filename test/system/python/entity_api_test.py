@@ -430,13 +430,13 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     _, _, state, _, [send], [timer], [task], *_ = handle(load(OLD), "begin")
     assert task == ("mail", '["me"]', None, ("begin_again", "[]"))
     new = load(NEW)
-    end, result, upgraded, _, [answer], [cancelled], _, removed, *_ = handle(new, *send[2:], state)
+    end, result, upgraded, _, [answer], [cancelled], _, removed, *_ = handle(new, *send[2:4], state)
     assert (end, result, upgraded) == (End.RETURNED, "25", '{"cents":25,"added":true}')
     assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
     assert task[:2] in removed
     assert new.fake(*task[:2], "id", "k", 1, lambda *_: 0)[:2] == (0, '"id k me none"')
-    [(name, stored_name, [method], _)], tasks = new.schema()
+    [(name, stored_name, [method], *_)], tasks = new.schema()
     assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
     assert tasks == [("notify", "mail", 10**9, 256, 2, 3 * 10**9)]
     assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
@@ -498,7 +498,7 @@ OTHER = "class Other(ovid.Entity):\n    def f(self): ..."
 def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, end, text):
     outcome = handle(load(ENDS, app_other=OTHER), method, arguments)
     assert outcome[0] == end and text in outcome[1]
-    assert any(b"app.py" in line for _, line in outcome[-2]) == (end == End.FAILED)  # the traceback
+    assert any(b"app.py" in line for _, line in outcome[8]) == (end == End.FAILED)  # the traceback
 
 
 FORMATS = """
@@ -533,7 +533,7 @@ def test_an_error_names_the_path_to_a_value_and_its_format(load):
 
 
 def test_public_methods_have_json_schemas(load):
-    [(_, _, [get, stray], _)], _ = load(ENDS, app_other=OTHER).schema()
+    [(_, _, [get, stray], *_)], _ = load(ENDS, app_other=OTHER).schema()
     line = {"type": "object", "required": ["item"], "additionalProperties": False,
             "x-ovid-type": {"name": "Line", "description": "", "id": ANY},
             "properties": {"item": {"enum": ["tea"]}, "count": {"type": "integer"}}}
@@ -541,7 +541,7 @@ def test_public_methods_have_json_schemas(load):
         "type": "object", "required": ["x"], "additionalProperties": False, "properties": {
             "x": {"type": "number"}, "line": {"anyOf": [line, {"type": "null"}], "default": None}}}
     assert json.loads(get[4]) == {"type": "array", "items": {"type": "string"}}
-    assert stray == ("stray", "stray", 0, "", "", "")
+    assert stray == ("stray", "stray", 0, "", "", "", False)
 
 
 ASYNC_FAKES = """
