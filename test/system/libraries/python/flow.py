@@ -107,6 +107,13 @@ class Flow(ovid.Workflow, retention=600):
                 self.send(Desk.serve, "dice", str(self.random.randrange(int(bound))))
             case ["version"]:
                 note(f"version {self.version}")
+            case _:
+                await self._control(action, handles)
+
+    async def _control(self, action: list[str], handles: list[ovid.Handle[str]]) -> None:
+        """Performs an action that contains another, or that is a mistake."""
+        note = self.notes.append
+        match action:
             case ["repeat", count, *inner]:
                 for _ in range(int(count)):
                     await self._perform(inner, handles)
