@@ -128,7 +128,7 @@ class Workflow(Addressed):
             cls._ovid_retention_ns = round(10**9 * checked_seconds(
                 f"the retention of {cls.__name__}", retention, 0, DELAY_SECONDS_MAX, "100 years"))
         for name, declare in ("result", query), ("cancel", public):
-            if {name, f"{name}_"} & {*vars(cls), *inspect.get_annotations(cls)}:
+            if name in vars(cls) or f"{name}_" in vars(cls):
                 raise TypeError(f"every workflow has the method {name}, so {cls.__name__} cannot "
                                 "define it; choose another name")
             setattr(cls, name, declare(_own_copy(cls, getattr(Workflow, name))))
