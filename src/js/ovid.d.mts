@@ -5,6 +5,7 @@ declare const inputType: unique symbol;
 declare const inputsType: unique symbol;
 declare const signatureType: unique symbol;
 declare const outsideType: unique symbol;
+declare const workflowType: unique symbol;
 
 // This merges with the full declaration, if the project has the types of Node.js or of the DOM.
 declare global {
@@ -117,6 +118,20 @@ export function query<P extends Parameter[]>(
   ...parameters: P
 ): Signature<"query", Values<P>, unknown, Inputs<P>>;
 
+/** How a signal is declared. It has no `returns`, because its caller gets true or false. */
+export interface SignalSignature<Args extends unknown[], Given = Args>
+  extends Omit<Signature<"signal", Args, unknown, Given>, "returns" | "describe"> {
+  describe(text: string): this;
+}
+
+/**
+ * Declares a signal of a workflow, for clients and entities. Its method may read the fields and
+ * throw `Refused`. It returns the value that `receive` gets.
+ */
+export function signal<P extends Parameter[]>(
+  ...parameters: P
+): SignalSignature<Values<P>, Inputs<P>>;
+
 declare const unstorable: unique symbol;
 
 /** No value has this type. It marks the part of a type that cannot be stored. */
@@ -198,6 +213,15 @@ export class Table<K extends TableKey = any, V = any> {
 
 /** Declines a call or ends a task on purpose. The message is the reason. */
 export class Refused extends Error {}
+
+/** The timeout of a workflow's `receive`, `within` or `first` has passed. */
+export class TimedOut extends Refused {}
+
+/** The `sleep` and `receive` of a cancelled workflow throw this, and so does a cancelled child. */
+export class Cancelled extends Refused {}
+
+/** A workflow's task has given up. This is no `Refused`, because the work may have happened. */
+export class GaveUp extends Error {}
 
 /** A query has no answer yet. A caller that waits asks again. */
 export class NotYet extends Error {}
@@ -346,9 +370,14 @@ export interface Started<Result> {
 }
 
 export interface EntityClass {
-  new (): Entity;
-  /** The public methods and the queries. All other methods are internal. */
-  readonly api?: Record<string, Signature<"public" | "query", any, unknown, unknown>>;
+  new (): Entity | { [workflowType]: true };
+  /** The public methods, the queries and the signals. All other methods are internal. */
+  readonly api?: Record<
+    string,
+    Signature<"public" | "query", any, unknown, unknown> | SignalSignature<any, unknown>
+  >;
+  /** The seconds for which a finished workflow is kept; 24 hours by default. */
+  readonly retention?: number;
   /** Describes the class in the OpenAPI document. Subclasses do not inherit it. */
   readonly description?: string;
   /** The earlier name of a renamed class. */
@@ -361,11 +390,27 @@ export interface EntityClass {
   upgradeEntry?(table: string, key: any, value: any, version: number): unknown;
 }
 
-type Members<C extends EntityClass> = Omit<InstanceType<C>, keyof Entity>;
+type IfWorkflow<C extends EntityClass, Yes, No = never> =
+  InstanceType<C> extends { [workflowType]: true } ? Yes : No;
+type OwnMembers<C extends EntityClass> = Omit<
+  InstanceType<C>,
+  IfWorkflow<C, keyof Workflow, keyof Entity>
+>;
+/** The handlers that every workflow has. */
+interface BuiltIn<W> {
+  /** Returns whether the workflow was open. */
+  cancel(): boolean;
+  /** Throws `NotYet` until the workflow has ended, and repeats its refusal. */
+  result(): ResultOf<W>;
+}
+type Members<C extends EntityClass> = OwnMembers<C> &
+  IfWorkflow<C, BuiltIn<InstanceType<C>>, unknown>;
 type KeysOf<T, V> = { [K in keyof T]-?: T[K] extends V ? K : never }[keyof T];
 type Fields<C extends EntityClass> = Omit<Members<C>, KeysOf<Members<C>, Handler>>;
 type Handlers<C extends EntityClass> = Exclude<KeysOf<Members<C>, Handler>, `_${string}`>;
-type Declared<C extends EntityClass, Access> = KeysOf<C["api"], { access: Access }>;
+type Declared<C extends EntityClass, Access> =
+  | KeysOf<C["api"], { access: Access | (Access extends "public" ? "signal" : never) }>
+  | IfWorkflow<C, Access extends "public" ? "cancel" : "result">;
 type Receivers<C extends EntityClass> = Exclude<Handlers<C>, Declared<C, "query">>;
 type MethodOf<C extends EntityClass, K> = Extract<Members<C>[K & keyof Members<C>], Handler>;
 /** Adds the shorter lists of arguments that leave out optional ones. */
@@ -374,7 +419,10 @@ type Shortened<Args> = Args extends [...infer Head, infer Last]
   : Args;
 /** What a caller passes. It differs from the method's parameters if a schema transforms them. */
 type ArgumentsOf<C extends EntityClass, K> = C["api"] extends {
-  [Name in K & string]: Signature<unknown, infer Args, unknown, infer Given>;
+  [Name in K & string]: {
+    [signatureType]: (...args: infer Args) => unknown;
+    [inputsType]: infer Given;
+  };
 }
   ? [Args, Given] extends [Given, Args]
     ? Parameters<MethodOf<C, K>>
@@ -383,6 +431,17 @@ type ArgumentsOf<C extends EntityClass, K> = C["api"] extends {
 type Stub<C extends EntityClass, Names extends PropertyKey> = {
   [K in Names]: (...args: ArgumentsOf<C, K>) => void;
 };
+/** What a method gives a workflow that calls it. */
+type ReplyOf<C extends EntityClass, K> =
+  K extends KeysOf<C["api"], { access: "signal" }>
+    ? boolean
+    : Delivered<Awaited<ReturnType<MethodOf<C, K>>>>;
+/** What a method gives a client. The start of a workflow gives null at once. */
+type AnswerOf<C extends EntityClass, K> = IfWorkflow<
+  C,
+  ReturnType<MethodOf<C, K>> extends Promise<unknown> ? null : ReplyOf<C, K>,
+  ReturnType<MethodOf<C, K>>
+>;
 
 /**
  * An object for each key, whose fields Ovid stores. Each field needs a default, or is optional.
@@ -419,6 +478,96 @@ export abstract class Entity {
   delete(): void;
 }
 
+/** A result that is undefined arrives as null. */
+type Delivered<T> = unknown extends T ? T : T extends undefined ? null : T;
+
+type AsyncResults<W, K extends keyof W> = K extends keyof Workflow | `_${string}`
+  ? never
+  : W[K] extends (...args: any[]) => Promise<infer Result>
+    ? Delivered<Result>
+    : never;
+/** The result of a workflow's async method. */
+type ResultOf<W> = keyof W extends keyof Workflow ? unknown : AsyncResults<W, keyof W>;
+
+/**
+ * Only `await` can use this, also after `return`. Passing it to `Promise.all` or `Promise.race`,
+ * or calling its `then`, fails the step.
+ */
+export interface Awaitable<T> extends PromiseLike<T> {}
+
+/**
+ * A task, a call or a child that a workflow has started. Each await gives its result, or throws its
+ * `Refused` or `GaveUp`. A workflow must read the outcome before it ends or restarts.
+ */
+export interface Handle<T = unknown> extends Awaitable<T> {
+  /** Gives false in place of throwing `Refused`. It still throws `GaveUp`. */
+  succeeded(): Awaitable<boolean>;
+  /** Throws `TimedOut` after these seconds or at this date. The work then goes on. */
+  within(timeout: number | Date): Awaitable<T>;
+}
+
+/** The handle that has ended first, and its index. An await would unwrap a bare handle. */
+export interface First<H> {
+  readonly handle: H;
+  readonly index: number;
+}
+
+/**
+ * An object for each key that runs one async method, which survives crashes because each step
+ * replays it from a journal. Its other methods are signals, queries, and helpers whose names begin
+ * with "#" or "_". Only the async method and its helpers may change the fields.
+ */
+export abstract class Workflow {
+  readonly [workflowType]: true;
+  get key(): string;
+  /** Each reading is an entry of the journal, and so is each of `unixTime` and of `random`. */
+  get now(): number;
+  get unixTime(): number;
+  get random(): Random;
+  /** The `codeVersion` at the start or at the latest restart. */
+  get version(): number;
+  /** For checks and queries: whether the workflow has started, and has not ended. */
+  get isOpen(): boolean;
+  /** For checks and queries: it throws `NotYet` until the end, and repeats a refusal. */
+  result(): ResultOf<this>;
+  /** A replay does not repeat the line. */
+  log(text: unknown, level?: "debug" | "info" | "warning" | "error"): void;
+  /** Calls an entity or a workflow later, once and without a reply. */
+  send<C extends EntityClass>(type: C, key: string): Stub<C, Receivers<C>>;
+  /** Calls any method of an entity, or starts a child: `await this.call(Seats, key).reserve()`. */
+  call<C extends EntityClass>(
+    type: C,
+    key: string,
+  ): { [K in Handlers<C>]: (...args: ArgumentsOf<C, K>) => Handle<ReplyOf<C, K>> };
+  /** Starts a task: `await this.run(charge, 450)`. */
+  run<Args extends unknown[], Result>(
+    task: Task<Args, Result>,
+    ...args: NoInference<Args>
+  ): Handle<Delivered<Result>>;
+  /** Waits for all handles. Then it throws the first `GaveUp`, or else the first `Refused`. */
+  gather<H extends Handle[]>(
+    ...handles: H
+  ): Awaitable<{ [I in keyof H]: H[I] extends Handle<infer T> ? T : never }>;
+  /** Waits until one handle has ended, and reads no outcome. */
+  first<H extends Handle[]>(...handles: H): Awaitable<First<H[number]>>;
+  /** With a timeout in seconds or as a date, it may throw `TimedOut`. */
+  first<H extends Handle[]>(
+    ...args: [...handles: H, options: { readonly timeout?: number | Date | undefined }]
+  ): Awaitable<First<H[number]>>;
+  /** Waits for these seconds or until this date. It throws `Cancelled` after a cancellation. */
+  sleep(when: number | Date): Awaitable<void>;
+  /**
+   * Takes the oldest of these signals: `await this.receive(this.approve, { timeout: 3600 })`.
+   * It throws `TimedOut`, and `Cancelled` after a cancellation.
+   */
+  receive<H extends Handler>(
+    signal: H,
+    options: { readonly timeout: number | Date },
+  ): Awaitable<Delivered<ReturnType<H>>>;
+  /** `return this.restart(...args)` runs the async method anew, with an empty journal. */
+  restart(...args: unknown[]): never;
+}
+
 /** A call, a message or a timer, as a check sees it. */
 export interface Invocation<Args = unknown[]> {
   readonly type: EntityClass;
@@ -441,14 +590,14 @@ export interface World {
   callsTo<C extends EntityClass, K extends Declared<C, "public">>(
     type: C,
     method: K,
-  ): (InvocationOf<C, K> & { readonly result: ReturnType<MethodOf<C, K>> })[];
+  ): (InvocationOf<C, K> & { readonly result: AnswerOf<C, K> })[];
   refusalsOf<C extends EntityClass, K extends Declared<C, "public">>(
     type: C,
     method: K,
   ): (InvocationOf<C, K> & { readonly reason: string })[];
-  /** The undelivered sends. A `sender` is such as "Order/17". */
+  /** The undelivered sends and calls. A `sender` is such as "Order/17". */
   messages(type?: EntityClass): (Invocation & { readonly sender: string })[];
-  messages<C extends EntityClass, K extends Receivers<C>>(
+  messages<C extends EntityClass, K extends Handlers<C>>(
     type: C,
     method: K,
   ): (InvocationOf<C, K> & { readonly sender: string })[];
@@ -502,25 +651,42 @@ export interface Caller {
 
 /** A class whose methods agree with its `api`. */
 type Consistent<C> = C extends { api: infer Api }
-  ? new () => { [K in keyof Api]: Api[K] extends { [signatureType]: infer F } ? F : never }
+  ? new () => { [K in keyof Api]: Implementation<Api[K], C> }
   : unknown;
+
+/** The public method of a workflow is async. */
+type Implementation<S, C> = S extends { [signatureType]: infer F }
+  ? [C, S, F] extends [
+      new () => { [workflowType]: true },
+      { access: "public" },
+      (...args: infer Args) => infer Result,
+    ]
+    ? (...args: Args) => Promise<Result>
+    : F
+  : never;
 
 /** The type that a member must have so that its values can be stored. */
 type StoredMember<C extends EntityClass, K, T> = unknown extends T
   ? unknown
   : [T] extends [Handler]
     ? IfStored<ArgumentsOf<C, K>, "the arguments of this method cannot be stored"> &
-        (K extends keyof C["api"]
-          ? IfStored<ReturnType<T>, "the result of this method cannot be stored">
+        (K extends IfWorkflow<C, K, keyof C["api"]>
+          ? IfStored<Awaited<ReturnType<T>>, "the result of this method cannot be stored">
           : unknown)
     : [T] extends [Table<any, infer V>]
-      ? IfStored<V, "the values of this table cannot be stored">
+      ? IfWorkflow<
+          C,
+          "a workflow has no tables",
+          IfStored<V, "the values of this table cannot be stored">
+        >
       : Stored<T>;
 
 /** A class whose fields, arguments and results can be stored. Helpers are exempt. */
 type Storable<C> = C extends EntityClass
   ? new () => {
-      [K in keyof Members<C>]: K extends `_${string}` ? unknown : StoredMember<C, K, Members<C>[K]>;
+      [K in keyof OwnMembers<C>]: K extends `_${string}`
+        ? unknown
+        : StoredMember<C, K, OwnMembers<C>[K]>;
     }
   : unknown;
 
@@ -561,12 +727,18 @@ type Initial<F> = {
     : F[K];
 };
 
-/** One entity without a service, for unit tests. It records sends, and runs tasks on request. */
+/** The steps of a workflow are asynchronous. Await each before the next. */
+type Stepped<C extends EntityClass, T = void> = IfWorkflow<C, Promise<T>, T>;
+
+/**
+ * One entity or workflow without a service, for unit tests. It records sends and calls, and runs
+ * tasks on request.
+ */
 export class Sandbox<C extends EntityClass> {
   /** The first entries of a table are a Map, an array of pairs, or an object. */
-  constructor(type: C, key: string, fields?: Initial<Fields<C>>);
+  constructor(type: C, key: string, fields?: IfWorkflow<C, never, Initial<Fields<C>>>);
   /** Runs any handler as one step: `order.call.place("tea", 450)`. */
-  readonly call: { [K in Handlers<C>]: (...args: ArgumentsOf<C, K>) => ReturnType<MethodOf<C, K>> };
+  readonly call: { [K in Handlers<C>]: (...args: ArgumentsOf<C, K>) => Stepped<C, AnswerOf<C, K>> };
   /** A copy of the fields, with a Map for each table. */
   get state(): Shown<Fields<C>>;
   get exists(): boolean;
@@ -574,16 +746,28 @@ export class Sandbox<C extends EntityClass> {
   readonly sends: [type: EntityClass, key: string, method: string, ...args: unknown[]][];
   get timers(): [method: string, secondsLeft: number, ...args: unknown[]][];
   get tasks(): [task: Task, ...args: unknown[]][];
+  /** The open calls and children of a workflow. */
+  get calls(): [type: EntityClass, key: string, method: string, ...args: unknown[]][];
+  /** What a workflow waits for, as in "the task charge (trip.mjs:31)". It is empty if not open. */
+  get awaited(): string;
+  /** Ends one of `calls`, by default the oldest: `await trip.answer(Seats, "LH1", "reserve")`. */
+  answer<Callee extends EntityClass, K extends Handlers<Callee>>(
+    type: Callee,
+    key: string,
+    method: K,
+    result?: ReplyOf<Callee, K> | Refused,
+    index?: number,
+  ): Promise<void>;
   /** Lets time pass. Each timer fires when it is due, and each task gives up at its deadline. */
-  advance(seconds: number): void;
+  advance(seconds: number): Stepped<C>;
   /** Ends an open run of a task, by default the oldest, and calls its continuation. */
   finish<Result>(
     task: Task<any, Result>,
     result: NoInference<Result> | Refused,
     index?: number,
-  ): void;
+  ): Stepped<C>;
   /** Ends an open run of a task with limits, as if its last attempt had failed with `error`. */
-  giveUp(task: Task, error?: string | Error, index?: number): void;
+  giveUp(task: Task, error?: string | Error, index?: number): Stepped<C>;
   /**
    * Runs the body of an open task against its fakes. Its result or its refusal ends the task as in
    * `finish`, and is returned. With any other error of the body the promise rejects, and the task

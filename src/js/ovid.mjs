@@ -10,7 +10,14 @@ export {
   sometimes,
 } from "./ovid-library/checks.mjs";
 export { Entity } from "./ovid-library/entity.mjs";
-export { NotYet, Refused, RetryAfter } from "./ovid-library/errors.mjs";
+export {
+  Cancelled,
+  GaveUp,
+  NotYet,
+  Refused,
+  RetryAfter,
+  TimedOut,
+} from "./ovid-library/errors.mjs";
 export { Fake, outside } from "./ovid-library/outside.mjs";
 export { Sandbox } from "./ovid-library/sandbox.mjs";
 export {
@@ -30,6 +37,7 @@ export {
   query,
   record,
   set,
+  signal,
   string,
   withDefault,
   withDescription,
@@ -37,3 +45,4 @@ export {
 export { Table } from "./ovid-library/table.mjs";
 export { task } from "./ovid-library/task.mjs";
 export { serve } from "./ovid-library/worker.mjs";
+export { Workflow } from "./ovid-library/workflow.mjs";

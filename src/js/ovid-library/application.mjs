@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 
 import { worldOf } from "./checks.mjs";
 import { constantsOf } from "./constants.mjs";
-import { byStoredName, checkKey, Entity, lineage, randomFrom, Step, typeOf } from "./entity.mjs";
+import { byStoredName, checkKey, lineage, randomFrom, Step, typeOf } from "./entity.mjs";
 import {
   ERROR_LENGTH_MAX,
   fail,
@@ -58,9 +58,15 @@ function inThePast(action) {
   }
 }
 
+function outcomeOfThrown({ access, label }, error) {
+  if (!isInstance(error, NotYet)) return refusalOrFailure(error);
+  if (access === "query") return { not_yet: reasonOf(error) };
+  return { error: `${label} has thrown NotYet, which only a query may throw` };
+}
+
 /** Translates between the requests of the protocol and the code of an application. */
 export class Application {
-  #storedNames = new Map();
+  #entries = new Map(); // This has the `name` and the `storedName` of each class and task.
   #running = new Set();
   #features = [];
   #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
@@ -76,7 +82,7 @@ export class Application {
     const register = (members, what, details) => {
       const entries = Object.entries(members).map(([name, member]) => {
         const entry = { name, ...details(member), storedName: own(member, "storedAs") ?? name };
-        this.#storedNames.set(member, entry.storedName);
+        this.#entries.set(member, entry);
         return entry;
       });
       return byStoredName(entries, what);
@@ -114,6 +120,9 @@ export class Application {
       if (type.tables.length > 0 && !this.#features.includes("tables")) {
         fail(needsNewerBox(`the table ${name}.${type.tables[0].name}`));
       }
+      if (type.isWorkflow && !this.#features.includes("workflows")) {
+        fail(needsNewerBox(`the workflow ${name}`));
+      }
     }
     const describeMethod = (method) => ({
       name: method.name,
@@ -122,6 +131,7 @@ export class Application {
       parameters: method.parameters?.map(({ name, described }) => ({ name, schema: described })),
       result: method.describedResult,
       description: method.description,
+      starts_workflow: method.startsWorkflow,
     });
     return {
       code_version: this.codeVersion,
@@ -129,6 +139,7 @@ export class Application {
         name,
         stored_name: storedName,
         description: type.description,
+        workflow: type.isWorkflow,
         methods: type.methods.map(describeMethod),
       })),
       tasks,
@@ -144,7 +155,9 @@ export class Application {
 
   /** Returns the numbers in the code that tests run, given the texts of its modules. */
   constants(modules) {
-    const classes = [...this.entities.values()].flatMap(({ type }) => lineage(type.Class, Entity));
+    const classes = [...this.entities.values()].flatMap(({ type }) =>
+      lineage(type.Class, type.Base),
+    );
     const tasks = [...this.tasks.values()];
     return constantsOf(
       [...classes, ...tasks.flatMap(({ uses, run }) => (uses ? [run] : []))],
@@ -158,8 +171,16 @@ export class Application {
     );
   }
 
+  nameOf(member) {
+    return this.#entryOf(member).name;
+  }
+
   storedNameOf(member) {
-    if (this.#storedNames.has(member)) return this.#storedNames.get(member);
+    return this.#entryOf(member).storedName;
+  }
+
+  #entryOf(member) {
+    if (this.#entries.has(member)) return this.#entries.get(member);
     fail(`${member instanceof Task ? "the task" : show(member)} is not listed in ovid.serve`);
   }
 
@@ -193,8 +214,7 @@ export class Application {
         case "handle":
           return request.repeats ? inThePast(handle) : handle();
         case "decode":
-          this.#decode(request, readTable);
-          return {};
+          return this.#decode(request, readTable);
         case "decode_arguments":
           this.#checkArguments(request);
           return {};
@@ -222,11 +242,19 @@ export class Application {
     }
   }
 
-  /** Throws unless the code can read the state, and all entries that Ovid offers. */
+  /** Fails unless the code can read the state and the entries, and can replay an open workflow. */
   #decode(request, readTable) {
     const type = this.typeOf(request);
-    const entity = type.decode(new Step(request.entity_key), this.stored(request, readTable));
+    const inputs = {
+      now: 0,
+      unixTime: Date.now() / 1000,
+      random: randomFrom([], [], () => 0),
+      names: this,
+    };
+    const step = new Step(request.entity_key, inputs);
+    const entity = type.decode(step, this.stored(request, readTable));
     for (const { name } of type.tables) entity[name].entries();
+    return step.journal?.isOpen ? type.proceed(step).then(() => ({}), failure) : {};
   }
 
   /** Throws unless the stored arguments fit their task or method, and runs neither. */
@@ -236,19 +264,21 @@ export class Application {
       return;
     }
     const method = this.methodOf(request);
-    if (method.access === "query") fail(`only a client can call the query ${method.label}`);
+    const mayBeCall =
+      !request.context && [...this.entities.values()].some(({ type }) => type.isWorkflow);
+    if (method.access === "query" && !mayBeCall) {
+      fail(`only a client can call the query ${method.label}`);
+    }
     method.decodeArguments(request.context ?? request.arguments, request.context ? 1 : 0);
   }
 
   #handle(request, readTable) {
     const method = this.methodOf(request);
     const isFromClient = request.cause === "call" || request.cause === "query";
-    if (method.access === (isFromClient ? "internal" : "query")) {
+    if (method.access === (isFromClient ? "internal" : "query") && !request.reply_to) {
       return { invalid: `a ${request.cause} cannot reach ${method.label}` };
     }
-    const args = isFromClient
-      ? method.decodeArgumentsOfClient(request.arguments)
-      : method.decodeArguments(request.arguments);
+    const args = method.argumentsOf(request.arguments, isFromClient);
 
     const choices = [];
     const random = randomFrom(request.choices ?? [], choices);
@@ -256,16 +286,27 @@ export class Application {
       now: request.now,
       unixTime: request.unix_time,
       random,
+      names: this,
+      replyTo: request.reply_to ?? undefined,
     });
     let outcome;
     try {
       const end = method.run(step, args, this.stored(request, readTable));
+      if (end instanceof Promise) {
+        return end
+          .then((end) => this.#outcome(step, end))
+          .catch((error) => outcomeOfThrown(method, error))
+          .then((outcome) => this.#completed(step, outcome, choices));
+      }
       outcome = step.isQuery ? { result: end.result } : this.#outcome(step, end);
     } catch (error) {
-      if (!isInstance(error, NotYet)) outcome = refusalOrFailure(error);
-      else if (step.isQuery) outcome = { not_yet: reasonOf(error) };
-      else outcome = { error: `${method.label} has thrown NotYet, which only a query may throw` };
+      outcome = outcomeOfThrown(method, error);
     }
+    return this.#completed(step, outcome, choices);
+  }
+
+  /** Adds what counts however the handler has ended. Returns the reply, or a promise of it. */
+  #completed(step, outcome, choices) {
     outcome.log = unlessEmpty(step.log);
     outcome.choices = unlessEmpty(choices);
     if (step.usedTime) outcome.used_time = true;
@@ -276,12 +317,14 @@ export class Application {
     return setImmediate().then(afterTicks);
   }
 
-  #message({ method, key, args }) {
-    const type = this.storedNameOf(method.type.Class);
-    return { entity_type: type, entity_key: key, method: method.storedName, arguments: args };
+  /** A send to a hidden handler has the stored name of its receiver's `type`. */
+  #message({ method, key, args, context, type = this.storedNameOf(method.type.Class) }) {
+    const { storedName } = method;
+    return { entity_type: type, entity_key: key, method: storedName, arguments: args, context };
   }
 
-  #outcome({ deletes, sends, timers, tasks, cancellations }, { result, state, tableChanges }) {
+  #outcome(step, { result, state, tableChanges }) {
+    const { deletes, sends, timers, tasks, cancellations, awaited } = step;
     const cancelled = unlessEmpty(cancellations)?.map(({ task, args }) => ({
       name: this.storedNameOf(task),
       arguments: args,
@@ -309,6 +352,7 @@ export class Application {
         otherwise: continuation(onRefusal),
       })),
       cancellations: cancelled,
+      awaited,
     };
   }
 

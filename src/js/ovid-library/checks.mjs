@@ -58,7 +58,7 @@ export function worldOf(application, lists, { read, callsRead, sessions }, readT
   const pending = (listName, Class, name) => {
     const wanted = name && methodOf(Class, name).storedName;
     return select(listName, Class)
-      .filter((item) => !wanted || item.method === wanted)
+      .filter((item) => (wanted ? item.method === wanted : !application.methodOf(item).isHidden))
       .map(invocationOf);
   };
   const calls = (refused, Class, name) => {

@@ -40,16 +40,22 @@ const LEVELS = ["debug", "info", "warning", "error"];
 // What a handler defers would run after its step has ended, and its changes would be lost.
 const DEFERRALS = new Set([
   ...["PROMISE", "Microtask", "Immediate", "Timeout"],
-  ...["FSREQCALLBACK", "GETADDRINFOREQWRAP", "PROCESSWRAP", "TCPWRAP"],
+  ...["FSREQCALLBACK", "FSREQPROMISE", "GETADDRINFOREQWRAP", "PROCESSWRAP", "TCPWRAP"],
 ]);
 let running; // This is the Step whose handler runs now.
 const deferrals = createHook({
   init(_, type) {
-    if (!running) return;
+    if (!running || (type === "PROMISE" && running.replay)) return;
     running.hasTicks ||= type === "TickObject";
     running.hasDeferred ||= DEFERRALS.has(type) || (type === "TickObject" && isOwnTick());
   },
 });
+
+/** Attributes what the running code defers to this step, or to none. */
+export function watch(step) {
+  if (step) deferrals.enable();
+  running = step;
+}
 
 /** Returns whether the application has called process.nextTick. Streams and loggers do so too. */
 function isOwnTick() {
@@ -64,15 +70,21 @@ export function checkKey(key) {
   fail(`invalid key ${show(key)}; expected 1 to 1,024 bytes of text without control characters`);
 }
 
+/** Returns the generator whose integers come from `int`. */
+export const randomOver = (int) => ({
+  int,
+  choice: (items) => items[int(items.length)],
+  float: () => int(2 ** 31) / 2 ** 31,
+});
+
 /** Takes each number from `choices` while they last, and records its bound in `bounds`. */
 export function randomFrom(choices, bounds, fraction = Math.random) {
-  const int = (count) => {
+  return randomOver((count) => {
     if (!Number.isInteger(count) || count < 1 || count >= 2 ** 32) {
       fail(`cannot choose among ${show(count)} values; expected 1 to 2 ** 32 - 1`, RangeError);
     }
     return choices[bounds.push(count) - 1] ?? Math.floor(fraction() * count);
-  };
-  return { int, choice: (items) => items[int(items.length)], float: () => int(2 ** 31) / 2 ** 31 };
+  });
 }
 
 /** The inputs and the effects of one handler. */
@@ -89,9 +101,17 @@ export class Step {
   cancellations = []; // These apply to the tasks of earlier steps.
   log = [];
   tables; // This is the entity's TableSession, once its state is decoded.
+  // Only workflows use the following.
+  journal;
+  codeVersion;
+  replay; // This is set while the workflow's function runs.
+  mistake; // This error fails a replay, whatever the function catches.
+  hasRestarted;
+  awaited; // This describes a new await. It is empty if the workflow has ended.
 
-  constructor(key, { now, unixTime, random } = {}) {
-    Object.assign(this, { key, now, unixTime, random });
+  /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
+  constructor(key, { now, unixTime, random, names, replyTo } = {}) {
+    Object.assign(this, { key, now, unixTime, random, names, replyTo });
   }
 }
 
@@ -100,10 +120,11 @@ export const steps = new WeakMap();
 function refuseLateUse(entity, message) {
   const error = new TypeError(message);
   if (steps.has(entity)) steps.get(entity).lateUse ??= error;
+  if (running) running.mistake ??= error;
   throw error;
 }
 
-function stepOf(entity, action, { writes = true } = {}) {
+export function stepOf(entity, action, { writes = true } = {}) {
   const step = steps.get(entity);
   if (!step?.isOpen) {
     refuseLateUse(entity, `an entity can use ${action} only while one of its handlers runs`);
@@ -125,12 +146,13 @@ function ownMethod(entity, action, body, expected = "a handler") {
 }
 
 /** Returns the seconds until a Date, or checks a delay. What has passed is due at once. */
-function delayUntil(entity, when) {
+export function delayUntil(step, when) {
   let seconds = when;
   if (when instanceof Date) {
-    if (Number.isNaN(when.getTime())) fail("after has got an invalid Date", RangeError);
+    if (Number.isNaN(when.getTime())) fail("cannot wait for an invalid Date", RangeError);
+    step.usedTime = true;
     // A double has the time since 1970 only to a microsecond.
-    seconds = Math.round(when.getTime() * 1e3 - entity.unixTime * 1e6) / 1e6;
+    seconds = Math.round(when.getTime() * 1e3 - step.unixTime * 1e6) / 1e6;
   }
   if (typeof seconds === "number" && seconds <= 0) return 0;
   checkDelay(seconds);
@@ -170,7 +192,7 @@ export class Entity {
 
   after(when, body, ...args) {
     const step = stepOf(this, "after");
-    const delay = delayUntil(this, when);
+    const delay = delayUntil(step, when);
     if (step.deletes) fail("a timer that is set after delete would never fire");
     const method = ownMethod(this, "after", body);
     step.timers.push({ method, args: method.encodeArguments(args, { isCompared: true }), delay });
@@ -214,7 +236,8 @@ export class Entity {
   }
 }
 
-const RESERVED = Object.getOwnPropertyNames(Entity.prototype);
+/** A base class has its own subclass of EntityType under this key. */
+export const TYPE_CLASS = Symbol("the class of the type");
 
 export function byStoredName(items, what) {
   const found = new Map();
@@ -226,17 +249,15 @@ export function byStoredName(items, what) {
 }
 
 /** A handler. `property` is its name in the class, and `name` that for clients. */
-class Method {
-  constructor(type, property, body) {
-    const { name: className, api = {} } = type.Class;
+export class Method {
+  constructor(type, property, body, signature = own(type.Class.api ?? {}, property)) {
+    const className = type.Class.name;
     const label = `${className}.${property}`;
-    if (RESERVED.includes(property)) fail(`${label} hides a member of Entity; write ${property}_`);
-    if (body[Symbol.toStringTag]) fail(`${label} is async or a generator; only a task may wait`);
     const unescaped = property.replace(/_$/, "");
-    const name = RESERVED.includes(unescaped) ? unescaped : property;
+    const name = type.reserved.includes(unescaped) ? unescaped : property;
     const storedName = type.storedNameOf(property) ?? name;
     Object.assign(this, { type, property, body, label, name, storedName, access: "internal" });
-    Object.assign(this, own(api, property));
+    Object.assign(this, signature);
     if (this.parameters?.length < body.length)
       fail(`${className}.api omits a parameter of ${name}`);
     if (this.parameters?.length > 0) this.#checkOrder();
@@ -273,6 +294,16 @@ class Method {
   }
 
   decodeArgumentsOfClient(text) {
+    return this.#conformed(this.inputsOfClient(text), 0);
+  }
+
+  /** Returns the arguments for `run`. */
+  argumentsOf(text, isFromClient) {
+    return isFromClient ? this.decodeArgumentsOfClient(text) : this.decodeArguments(text);
+  }
+
+  /** Returns what a client has passed, before any schema applies. */
+  inputsOfClient(text) {
     const { label, parameters } = this;
     const { token, keys: [at, ...keys] = [] } = inexactNumberIn(text) ?? {};
     if (token) {
@@ -284,7 +315,7 @@ class Method {
     }
     const meant = (value, at) =>
       at < parameters.length ? parameters[at].fromClient(value) : value;
-    return this.#conformed(decodeFromClient(text).map(meant), 0);
+    return decodeFromClient(text).map(meant);
   }
 
   /** A method without a declaration takes any arguments, since each parameter may be optional. */
@@ -305,15 +336,21 @@ class Method {
     return revived ?? decodeFromClient(text);
   }
 
-  /** Runs one step. Returns its result as a `value` and as JSON, its `state` and `tableChanges`. */
-  run(step, args, stored) {
+  /**
+   * Runs one step. Returns its result as a `value` and as JSON, its `state` and `tableChanges`.
+   * The JSON for a workflow is a stored value. The methods of workflows may return a promise.
+   */
+  run(step, args, stored, role = "query") {
     const entity = this.type.decode(step, stored);
     try {
-      const value = this.#resultOf(this.#call(step, entity, args));
-      const result = encodeForClient(value, `the result of ${this.label}`);
+      const value = this.resultOf(this.#call(step, entity, args));
+      const path = `the result of ${this.label}`;
+      let result = "null";
+      if (step.replyTo || role === "signal") result = encode(value, path, { copies: true });
+      else if (this.access !== "internal") result = encodeForClient(value, path);
       const encoder = new Encoder();
       const state = this.type.encode(entity, encoder);
-      if (step.isQuery && state !== stored.state) this.#checkUnchanged(entity, stored);
+      if (step.isQuery && state !== stored.state) this.#checkUnchanged(entity, stored, role);
       return { value, result, state, tableChanges: step.tables.changes(encoder) };
     } finally {
       this.type.expire(entity);
@@ -325,15 +362,14 @@ class Method {
     const isQuery = this.access === "query";
     Object.assign(step, { isOpen: true, isQuery });
     step.tables.isReadOnly = isQuery;
-    deferrals.enable();
-    running = step;
+    watch(step);
     let value, thrown;
     try {
       value = synchronous(label, this.body.apply(entity, args));
     } catch (error) {
       thrown = { error };
     }
-    running = undefined;
+    watch(undefined);
     step.isOpen = step.tables.isOpen = false;
     thrown = step.tables.failure ?? thrown;
     if (thrown) throw thrown.error;
@@ -341,20 +377,21 @@ class Method {
     fail(`${label} leaves work to a callback, a promise or a timer; use this.after or a task`);
   }
 
-  #resultOf(value) {
-    if (this.access === "internal" || (value === undefined && this.isResultOptional)) return null;
+  resultOf(value) {
+    if (this.access === "internal") return value ?? null;
+    if (value === undefined && this.isResultOptional) return null;
     const path = `the result of ${this.label}`;
     const copy = copyOf(value ?? null, path);
     if (this.result.type === "null" && copy !== null) fail(`declare ${path} with .returns()`);
     return conform(this.result, copy, path) ?? null;
   }
 
-  #checkUnchanged(entity, stored) {
+  #checkUnchanged(entity, stored, role) {
     const before = this.type.decode(new Step(entity.key), stored);
     const changed = this.type.fields.find(
       ({ name, isTable }) => !isTable && encode(before[name], name) !== encode(entity[name], name),
     );
-    if (changed) fail(`the query ${this.label} has changed the field ${changed.name}`);
+    if (changed) fail(`the ${role} ${this.label} has changed the field ${changed.name}`);
   }
 }
 
@@ -444,12 +481,11 @@ export class StoredType {
 
   /**
    * `oldVersion` is set if earlier code has stored the state. The other members of `stored` are
-   * those that a TableSession needs.
+   * those that a TableSession needs. `values` are the decoded fields.
    */
-  decode(step, stored) {
+  decode(step, stored, values = decode(stored.state ?? "{}")) {
     const { Class } = this;
     const session = (step.tables = new TableSession(Class, stored));
-    let values = decode(stored.state ?? "{}");
     if (stored.oldVersion && Class.upgradeState) {
       values = this.#upgraded(values, stored.oldVersion, session);
     }
@@ -510,27 +546,51 @@ export class StoredType {
 }
 
 /** What is known about a subclass of Entity. */
-class EntityType extends StoredType {
+export class EntityType extends StoredType {
   #traps = {};
 
-  constructor(Class) {
-    super(Class, Entity);
+  constructor(Class, Base = Entity) {
+    super(Class, Base);
+    this.Base = Base;
+    this.reserved = [Entity, Base].flatMap((each) => Object.getOwnPropertyNames(each.prototype));
     const description = own(Class, "description");
     if (typeof description === "string") this.description = description;
     for (const [name, signature] of Object.entries(Class.api ?? {})) {
       if (this.bodies.has(name) && signature instanceof Signature) continue;
-      fail(`${Class.name}.api.${name} must be ovid.public() or ovid.query(), for a method`);
+      const kinds = `ovid.public()${Base === Entity ? "" : ", ovid.signal()"} or ovid.query()`;
+      fail(`${Class.name}.api.${name} must be ${kinds}, for a method`);
     }
-    this.methods = [...this.bodies].map(([name, body]) => new Method(this, name, body));
+    this.methods = this.createMethods();
     this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
-    const hiding = this.fields.find(({ name }) => RESERVED.includes(name));
-    if (hiding) fail(`the field ${Class.name}.${hiding.name} hides a member of Entity; rename it`);
+    const hiding = this.fields.find(({ name }) => this.reserved.includes(name));
+    if (hiding) {
+      fail(`the field ${Class.name}.${hiding.name} hides a member of ${Base.name}; rename it`);
+    }
     for (const { name } of this.fields) {
       const trap = function () {
         refuseLateUse(this, `${Class.name}.${name} is used after the end of its handler`);
       };
       this.#traps[name] = { get: trap, set: trap };
     }
+  }
+
+  createMethods() {
+    return [...this.bodies].map(([property, body]) => {
+      const label = `${this.Class.name}.${property}`;
+      this.checkName(property);
+      if (body[Symbol.toStringTag]) {
+        fail(`${label} is async or a generator; only a task may wait, or an ovid.Workflow`);
+      }
+      const method = new Method(this, property, body);
+      return method.access !== "signal"
+        ? method
+        : fail(`only a workflow has signals, not ${label}`);
+    });
+  }
+
+  checkName(property) {
+    if (!this.reserved.includes(property)) return;
+    fail(`${this.Class.name}.${property} hides a member of ${this.Base.name}; write ${property}_`);
   }
 
   /** Makes the fields throw, since what a callback wrote to them after the step would be lost. */
@@ -541,7 +601,9 @@ class EntityType extends StoredType {
   /** Returns an object with a function for each handler, which calls `action(method, args)`. */
   stub(action) {
     const stub = {};
-    for (const method of this.methods) stub[method.property] = (...args) => action(method, args);
+    for (const method of this.methods) {
+      if (!method.isHidden) stub[method.property] = (...args) => action(method, args);
+    }
     return stub;
   }
 }
@@ -549,6 +611,6 @@ class EntityType extends StoredType {
 const types = new WeakMap();
 
 export function typeOf(Class) {
-  if (!types.has(Class)) types.set(Class, new EntityType(Class));
+  if (!types.has(Class)) types.set(Class, new (Class?.[TYPE_CLASS] ?? EntityType)(Class));
   return types.get(Class);
 }

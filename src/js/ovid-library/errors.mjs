@@ -12,6 +12,18 @@ export class Refused extends Error {
   name = "Refused";
 }
 
+export class TimedOut extends Refused {
+  name = "TimedOut";
+}
+
+export class Cancelled extends Refused {
+  name = "Cancelled";
+}
+
+export class GaveUp extends Error {
+  name = "GaveUp";
+}
+
 export class NotYet extends Error {
   name = "NotYet";
 }

@@ -3,7 +3,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { Server, Socket } from "node:net";
-import { basename } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { inspect } from "node:util";
 
@@ -21,7 +20,7 @@ import {
   stackTrace,
   unlessThrown,
 } from "./errors.mjs";
-import { isLibraryFile } from "./sources.mjs";
+import { placeIn } from "./sources.mjs";
 import { services } from "./task.mjs";
 import { attemptArguments, encodeForClient } from "./values.mjs";
 
@@ -214,15 +213,6 @@ function shownInTrace(value) {
   return shortened(text, FAKE_CALL_TEXT_LENGTH_MAX);
 }
 
-/** Names the innermost running line of the application, such as " (shop.mjs:17)", if any. */
-function placeOfCaller() {
-  const places = Array.from(stackTrace().matchAll(/(\/.*):(\d+):\d+\)?$/gm));
-  const isOwn = ([, path]) =>
-    path !== places[0][1] && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
-  const [, path, line] = places.find(isOwn) ?? [];
-  return path ? ` (${basename(path)}:${line})` : "";
-}
-
 /** The promise of a result that a fake has returned at once. It notices whether anybody waits. */
 class Answer extends Promise {
   static [Symbol.species] = Promise;
@@ -286,7 +276,10 @@ export class FakedAttempt {
 
   /** Ends the attempt with a mistake, whatever the body catches. Returns an error to throw. */
   reject(problem, cause = undefined) {
-    const error = new Error(`${this.#label} ${problem}${placeOfCaller()}`, cause && { cause });
+    const error = new Error(
+      `${this.#label} ${problem}${placeIn(stackTrace())}`,
+      cause && { cause },
+    );
     if (!this.#isOver) this.mistake = error;
     this.#isOver = true;
     this.#end();

@@ -1,4 +1,4 @@
-// One entity without a service, for unit tests.
+// One entity or workflow without a service, for unit tests.
 
 import { checkKey, randomFrom, Step, typeOf } from "./entity.mjs";
 import {
@@ -10,15 +10,44 @@ import {
   Refused,
   rejectOptions,
   show,
+  unlessThrown,
 } from "./errors.mjs";
+import { outcomeOfRefusal } from "./journal.mjs";
 import { MemoryTables } from "./memory-tables.mjs";
 import { copied, FakedAttempt, fakeTypeOf, frozen } from "./outside.mjs";
 import { Table } from "./table.mjs";
-import { Attempt, withoutRun } from "./task.mjs";
+import { Attempt, Task, withoutRun } from "./task.mjs";
 import { decode, decodeOrdinary, encode, Encoder, encodeResult } from "./values.mjs";
 
 const ordinary = (value) => decodeOrdinary(encode(value, "", { copies: true }));
+const shownSend = ({ method, key, args }) => [
+  method.type.Class,
+  key,
+  method.property,
+  ...decodeOrdinary(args),
+];
 const nanoseconds = (seconds) => Math.round(seconds * 1e9);
+
+const served = new WeakMap(); // This has the `name` and the `codeVersion` of each class and task.
+
+/** A test that imports a program runs its `ovid.serve`, which alone knows these facts. */
+export function noteServed({ entities, tasks, codeVersion }) {
+  for (const [name, member] of Object.entries({ ...entities }).concat(
+    Object.entries({ ...tasks }),
+  )) {
+    served.set(member, { name, codeVersion });
+  }
+}
+
+const nameOf = (member) =>
+  served.get(member)?.name ?? (member instanceof Task ? "without a name" : member.name);
+const names = { nameOf, storedNameOf: nameOf };
+
+/** Returns the outcome that a workflow gets for a result or a `Refused`. */
+const outcomeOf = (result, path) =>
+  result instanceof Refused
+    ? outcomeOfRefusal(result)
+    : { result: decode(encodeResult(result, path)) };
 
 export class Sandbox {
   sends = [];
@@ -31,6 +60,9 @@ export class Sandbox {
   #timers = [];
   #tasks = [];
   #runs = []; // These are all tasks that were ever started. Each open task has one as its `run`.
+  #calls = [];
+  #awaited = "";
+  #isBusy = false;
   #fakes = new Map();
   #isAttempting = false;
   #draws = 0;
@@ -41,11 +73,28 @@ export class Sandbox {
     this.#key = checkKey(key);
     if (fields) this.#begin(fields);
     this.call = this.#type.stub((method, args) =>
-      this.#step(method, method.encodeArguments(args, { copies: true })),
+      this.#act(() => this.#step(method, method.encodeArguments(args, { copies: true }))),
     );
   }
 
+  /** Returns the result of `action`, and for a workflow a promise of it. */
+  #act(action) {
+    return this.#type.isWorkflow ? this.#actAlone(action) : action();
+  }
+
+  async #actAlone(action) {
+    if (this.#isBusy) fail("another step of the workflow is still running; await it first");
+    this.#isBusy = true;
+    try {
+      return await action();
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
   #begin(fields) {
+    if (this.#type.isWorkflow)
+      fail("a workflow takes no fields, since it begins with its defaults");
     const step = new Step(this.#key);
     const entity = this.#type.decode(step, {});
     step.tables.isReadOnly = false;
@@ -60,7 +109,8 @@ export class Sandbox {
   }
 
   #stored(options) {
-    return { state: this.#state, read: this.#tables.reader(options) };
+    const codeVersion = served.get(this.#type.Class)?.codeVersion ?? 1;
+    return { state: this.#state, read: this.#tables.reader(options), codeVersion };
   }
 
   get state() {
@@ -74,18 +124,39 @@ export class Sandbox {
   }
 
   get timers() {
-    return this.#timers.map(({ method, args, due }) => [
-      method.property,
-      (due - this.#now) / 1e9,
-      ...decodeOrdinary(args),
-    ]);
+    return this.#timers
+      .filter(({ method }) => !method.isHidden)
+      .map(({ method, args, due }) => [
+        method.property,
+        (due - this.#now) / 1e9,
+        ...decodeOrdinary(args),
+      ]);
   }
 
   get tasks() {
     return this.#tasks.map(({ task, args }) => [task, ...decodeOrdinary(args)]);
   }
 
+  get calls() {
+    return this.#calls.map(shownSend);
+  }
+
+  get awaited() {
+    return this.#awaited;
+  }
+
   advance(seconds) {
+    const steps = this.#stepsWithin(seconds);
+    const drive = () => {
+      for (let next = steps.next(); !next.done; next = steps.next()) {
+        if (next.value instanceof Promise) return next.value.then(drive);
+      }
+    };
+    return this.#act(drive);
+  }
+
+  /** Runs each step that becomes due, and yields what it has returned. */
+  *#stepsWithin(seconds) {
     if (!(seconds >= 0)) fail(`cannot advance by ${show(seconds)} seconds`, RangeError);
     const end = this.#now + nanoseconds(seconds);
     for (;;) {
@@ -94,21 +165,38 @@ export class Sandbox {
       if (!(next?.due <= end)) break;
       this.#now = next.due;
       if (next.task) {
-        this.#end(next, new Refused("gave up at its deadline"));
+        yield this.#end(next, new Refused("gave up at its deadline"), { hasGivenUp: true });
       } else {
         this.#timers.shift();
-        this.#step(next.method, next.args, 0.001); // A repeating timer must let time pass.
+        yield this.#step(next.method, next.args, 0.001); // A repeating timer must let time pass.
       }
     }
     this.#now = end;
   }
 
   finish(task, result, index = 0) {
-    this.#end(this.#openRun(task, index), result);
+    return this.#act(() => this.#end(this.#openRun(task, index), result));
+  }
+
+  answer(Class, key, property, result, index = 0) {
+    const isMeant = ({ method, ...call }) =>
+      method.type.Class === Class && call.key === key && method.property === property;
+    return this.#act(() => {
+      const label = `${Class?.name}/${key}/${property}`;
+      const call = this.#calls.filter(isMeant)[index];
+      if (!call) fail(`there is no open call of ${label} with index ${index}`, RangeError);
+      const outcome = outcomeOf(result, `the result of ${label}`);
+      this.#calls = this.#calls.filter((each) => each !== call);
+      return this.#reply(outcome, call.context);
+    });
+  }
+
+  async #reply(outcome, context) {
+    await this.#step(this.#type.reply, encode([outcome, ...decode(context)], ""));
   }
 
   giveUp(task, error = "failed", index = 0) {
-    this.#giveUp(this.#openRun(task, index), error);
+    return this.#act(() => this.#giveUp(this.#openRun(task, index), error));
   }
 
   #giveUp(start, error) {
@@ -116,7 +204,8 @@ export class Sandbox {
     if (!attempts && !giveUpAfter) fail("a task without attempts or giveUpAfter never gives up");
     const failures = attempts > 1 ? `${attempts} failed attempts` : "1 failed attempt";
     const text = typeof error === "string" ? error : failure(error).error;
-    this.#end(start, new Refused(`gave up after ${failures}: ${text}`));
+    const reason = new Refused(`gave up after ${failures}: ${text}`);
+    return this.#end(start, reason, { hasGivenUp: true });
   }
 
   outside(Class, fields) {
@@ -134,10 +223,10 @@ export class Sandbox {
     if (lost || stopAfter !== undefined || !start) return undefined;
     const { value, error } = outcome;
     if ("error" in outcome && !(error instanceof Refused)) {
-      if (++run.failures === task.attempts) this.#giveUp(start, error);
+      if (++run.failures === task.attempts) await this.#act(() => this.#giveUp(start, error));
       throw error;
     }
-    this.#end(start, error ?? value);
+    await this.#act(() => this.#end(start, error ?? value));
     return error ?? value;
   }
 
@@ -176,7 +265,15 @@ export class Sandbox {
     return start ?? fail(`the task has no open run with index ${index}`, RangeError);
   }
 
-  #end(start, result) {
+  #end(start, result, { hasGivenUp = false } = {}) {
+    if (this.#type.isWorkflow) {
+      const outcome = outcomeOf(result, "the task's result");
+      this.#tasks = this.#tasks.filter((each) => each !== start);
+      return this.#reply(
+        hasGivenUp ? { gave_up: outcome.refusal } : outcome,
+        start.onResult.context,
+      );
+    }
     const isRefused = result instanceof Refused;
     const next = isRefused ? start.onRefusal : start.onResult;
     // A result that cannot be stored leaves the task open, as a service parks it.
@@ -192,24 +289,36 @@ export class Sandbox {
 
   #nextStep() {
     const now = this.#now / 1e9;
-    return new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random });
+    return new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random, names });
   }
 
   #step(method, args, delayMin = 0) {
     const step = this.#nextStep();
-    let outcome;
-    try {
-      outcome = method.run(step, method.decodeArguments(args), this.#stored({ isLimited: true }));
-    } finally {
+    const close = () => {
       this.#tables.rollBack();
       this.log.push(...step.log.map(({ text }) => text));
+    };
+    let outcome;
+    try {
+      outcome = method.run(step, method.argumentsOf(args), this.#stored({ isLimited: true }));
+    } finally {
+      if (!(outcome instanceof Promise)) close();
     }
+    if (!(outcome instanceof Promise)) return this.#commit(step, outcome, delayMin);
+    // A workflow can repeat its timer for ever only if it restarts.
+    const commit = (end) => this.#commit(step, end, step.hasRestarted ? delayMin : 0);
+    return outcome.finally(close).then(commit);
+  }
+
+  #commit(step, outcome, delayMin) {
     const changes = step.deletes || step.isQuery ? [] : outcome.tableChanges;
     this.#tables.checkLimits(this.#type.Class.name, this.#key, changes);
     this.#tables.commit(changes);
-    for (const { method, key, args } of step.sends) {
-      this.sends.push([method.type.Class, key, method.property, ...decodeOrdinary(args)]);
+    for (const send of step.sends) {
+      if (send.context) this.#calls.push(send);
+      else if (!send.method.isHidden) this.sends.push(shownSend(send));
     }
+    this.#awaited = step.awaited ?? this.#awaited;
     for (const { method, args, delay } of step.timers) {
       this.#timers = this.#timers.filter((each) => each.method !== method || each.args !== args);
       if (delay === undefined) continue;
@@ -232,6 +341,7 @@ export class Sandbox {
     } else if (!step.isQuery) {
       this.#state = outcome.state;
     }
-    return ordinary(outcome.value);
+    // What an internal method returns matters only if a workflow calls it.
+    return unlessThrown(() => ordinary(outcome.value)) ?? null;
   }
 }

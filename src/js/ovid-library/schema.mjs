@@ -219,6 +219,7 @@ export class Signature {
   }
 
   returns(schema) {
+    if (this.access === "signal") fail("a signal has no `returns`; its caller gets true or false");
     return new Signature(this.access, this.parameters, schema, this.description);
   }
 
@@ -231,3 +232,5 @@ export const publicMethod = (...parameters) =>
   new Signature("public", parametersOf("public", parameters), { type: "null" });
 export const query = (...parameters) =>
   new Signature("query", parametersOf("query", parameters), json);
+export const signal = (...parameters) =>
+  new Signature("signal", parametersOf("signal", parameters), boolean);

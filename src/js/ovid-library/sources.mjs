@@ -1,12 +1,13 @@
-// Finds the files and the packages of a program, for its hash and for `ovid deploy`.
+// Finds the files and the packages of a program, for its hash and for `ovid deploy`, and its lines
+// in stacks.
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { builtinModules, createRequire } from "node:module";
+import { builtinModules, createRequire, SourceMap } from "node:module";
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 import { numbersIn } from "./constants.mjs";
-import { digest32 } from "./errors.mjs";
+import { digest32, unlessThrown } from "./errors.mjs";
 
 const IMPORT = /\b(?:from|import|require)(?:[\s(]|\/\*[^*]*\*\/)*(?=(["'`])([^\n]{1,1024}?)\1)/g;
 const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
@@ -15,6 +16,33 @@ const realPath = realpathSync.native;
 
 /** Returns whether a file belongs to a package or to this library. */
 export const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
+
+const sourceMaps = new Map();
+
+/** Returns the source map of a module that a compiler has written, if it has one. */
+function sourceMapOf(path) {
+  const read = () => {
+    const [, url] = /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(path, "utf8"));
+    const text = url.startsWith("data:")
+      ? Buffer.from(url.slice(url.indexOf(",") + 1), "base64")
+      : readFileSync(new URL(url, pathToFileURL(path)));
+    return new SourceMap(JSON.parse(String(text)));
+  };
+  if (!sourceMaps.has(path)) sourceMaps.set(path, unlessThrown(read));
+  return sourceMaps.get(path);
+}
+
+/** Names the innermost line of the application in a stack, such as " (shop.mjs:17)", if any. */
+export function placeIn(stack) {
+  const places = Array.from(String(stack).matchAll(/(file:)?(\/.*):(\d+):(\d+)\)?$/gm));
+  const isOwn = ([, , path]) =>
+    path !== places[0][2] && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
+  const [, scheme, name, line, column] = places.find(isOwn) ?? [];
+  if (!name) return "";
+  const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;
+  const { originalSource, originalLine } = sourceMapOf(path)?.findEntry(line - 1, column - 1) ?? {};
+  return ` (${basename(originalSource ?? path)}:${originalSource ? originalLine + 1 : line})`;
+}
 
 /** Returns the package.json that applies to a module, with its path from the module's directory. */
 function packageOf(module) {

@@ -211,6 +211,8 @@ const decoderWith = (options) => (text) => revive([JSON.parse(text)], options)[0
 
 /** Its objects have no prototype, so that a key such as "constructor" is plain data. */
 export const decode = decoderWith({ hasMarks: true, isBare: true });
+/** It is like `decode` for an object that is already parsed, which it changes in place. */
+export const decodeParsed = (object) => revive(object, { hasMarks: true, isBare: true });
 /** Its objects are ordinary ones, for tasks and tests. */
 export const decodeOrdinary = decoderWith({ hasMarks: true, isBare: false });
 export const decodeFromClient = decoderWith({ hasMarks: false, isBare: true });

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { Application } from "./application.mjs";
 import { fail, failure, unlessThrown } from "./errors.mjs";
 import { allowRealServices } from "./outside.mjs";
+import { noteServed } from "./sandbox.mjs";
 import { Sources } from "./sources.mjs";
 
 const PROTOCOL = 1;
@@ -157,6 +158,7 @@ function hasSocket() {
 
 export function serve(main, definition) {
   if (typeof main !== "string") fail("serve expects import.meta.url as its first argument");
+  unlessThrown(() => noteServed(definition));
   const file = main.startsWith("file:") ? fileURLToPath(main) : main;
   const started = process.argv[1] ?? "";
   if (!existsSync(started) || realpathSync(started) !== realpathSync(file)) return;

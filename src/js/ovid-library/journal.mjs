@@ -1,0 +1,239 @@
+// The record of a workflow, and the rules by which events and replays change it. It is a stored
+// format, which the manual's page "How workflows work" specifies.
+//
+// The record holds values as parsed JSON, with the marks of values.mjs still in place. The
+// application only gets copies of them.
+
+import {
+  Cancelled,
+  fail,
+  GaveUp,
+  isInstance,
+  isObject,
+  NotYet,
+  reasonOf,
+  Refused,
+  shortened,
+  TimedOut,
+  unlessEmpty,
+} from "./errors.mjs";
+import { decode } from "./values.mjs";
+
+export const RECORD_NAME = "#workflow";
+const FORMAT = 1;
+export const ENTRIES_MAX = 1000;
+const SIGNALS_MAX = 1000;
+const REASON_LENGTH_MAX = 4096;
+const LABEL_LENGTH_MAX = 200;
+const HANDLE_KINDS = ["task", "call", "child"];
+const WAIT_KINDS = ["sleep", "receive", "first"];
+
+/** Turns parsed JSON back into text with sorted keys. `isUnordered` also sorts maps and sets. */
+export function textOf(value, isUnordered = false) {
+  if (!isObject(value)) return Object.is(value, -0) ? "-0.0" : JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map((item) => textOf(item, isUnordered)).join()}]`;
+  const items = isUnordered && Object.is(value.$ovid, -0) && (value.$map ?? value.$set);
+  if (items) return `[${items.map((item) => textOf(item, true)).sort()}]`;
+  let members = "";
+  for (const key of Object.keys(value).sort()) {
+    if (value[key] === undefined) continue;
+    members += `${members && ","}${JSON.stringify(key)}:${textOf(value[key], isUnordered)}`;
+  }
+  return `{${members}}`;
+}
+
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
+  return crc;
+});
+
+/** Returns the CRC-32 of encoded arguments, whatever the order of their maps and sets. */
+export function checksumOf(args) {
+  const text = args.includes('"$ovid"') ? textOf(JSON.parse(args), true) : args;
+  let crc = -1;
+  for (const byte of Buffer.from(text)) crc = CRC_TABLE[(crc ^ byte) & 255] ^ (crc >>> 8);
+  return ~crc >>> 0;
+}
+
+const storable = (text, length) => shortened(text, length).replace(/\p{Cs}/gu, "\ufffd");
+
+/** Returns the context of a task, a call or a timeout. */
+export const contextOf = (position, label) =>
+  JSON.stringify([position, storable(label, LABEL_LENGTH_MAX)]);
+
+export const outcomeOfRefusal = (error) => ({
+  refusal: storable(reasonOf(error), REASON_LENGTH_MAX),
+  cancelled: isInstance(error, Cancelled) || undefined,
+});
+
+/** Returns a copy of an outcome's result, or throws its error. `subject` is what has ended. */
+export function resultOf(outcome, subject) {
+  const { result } = outcome;
+  if (result !== undefined) return isObject(result) ? decode(textOf(result)) : result;
+  if (outcome.cancelled) throw new Cancelled(outcome.refusal ?? "cancelled");
+  if (outcome.timed_out) throw new TimedOut(`timed out waiting for ${subject}`);
+  if ("gave_up" in outcome) throw new GaveUp(`${subject} ${outcome.gave_up}`);
+  throw new Refused(outcome.refusal);
+}
+
+function described({ kind, name, key }) {
+  const details = [name, key !== undefined && `for the key ${key}`].filter(Boolean);
+  return [kind, ...details].join(" ");
+}
+
+export class Journal {
+  mayGoOn = false; // An event may have ended the open await, so the step needs a replay.
+
+  /** `record` is absent for a workflow that does not exist. */
+  constructor(record = { format: FORMAT }) {
+    if (record.format !== FORMAT) {
+      const hint = "renew the library with `ovid new --update`";
+      fail(`the journal has format ${record.format}, but this library reads ${FORMAT}; ${hint}`);
+    }
+    this.arguments = record.arguments;
+    this.version = record.version;
+    this.fields = record.fields;
+    this.parent = record.parent;
+    this.entries = record.journal ?? [];
+    this.awaits = record.awaits ?? 0;
+    this.signals = record.signals ?? [];
+    this.isCancelled = record.cancelled ?? false;
+    this.end = record.end;
+  }
+
+  get isOpen() {
+    return this.arguments !== undefined;
+  }
+
+  get hasStarted() {
+    return this.isOpen || this.end !== undefined;
+  }
+
+  /** Returns the record as JSON. */
+  encode() {
+    if (this.end) return textOf({ format: FORMAT, end: this.end });
+    return textOf({
+      format: FORMAT,
+      arguments: this.arguments,
+      version: this.version,
+      fields: this.fields && Object.keys(this.fields).length > 0 ? this.fields : undefined,
+      parent: this.parent,
+      journal: unlessEmpty(this.entries),
+      awaits: this.awaits || undefined,
+      signals: unlessEmpty(this.signals),
+      cancelled: this.isCancelled || undefined,
+    });
+  }
+
+  result() {
+    if (this.end) return resultOf(this.end);
+    throw new NotYet(`the workflow has not ${this.isOpen ? "ended" : "started"}`);
+  }
+
+  /** Begins the first run, or with `fields` a later one. */
+  begin(args, version, fields = undefined) {
+    Object.assign(this, { arguments: args, version, fields, entries: [], awaits: 0 });
+    this.mayGoOn = true;
+  }
+
+  finish(outcome) {
+    Object.assign(this, { arguments: undefined, entries: [], signals: [], end: outcome });
+  }
+
+  recordReply(position, outcome) {
+    const entry = this.entries[position];
+    if (!HANDLE_KINDS.includes(entry?.kind) || entry.outcome) return;
+    entry.outcome = outcome;
+    this.mayGoOn = !this.#isWaitingIn("sleep") && !this.#isWaitingIn("receive");
+  }
+
+  recordTimeout(position) {
+    const entry = this.entries[position];
+    if (!WAIT_KINDS.includes(entry?.kind) || entry.outcome) return;
+    entry.outcome = entry.kind === "sleep" ? { result: null } : { timed_out: true };
+    this.mayGoOn = true;
+  }
+
+  recordSignal(name, value) {
+    this.mayGoOn = this.#isWaitingIn("receive", name);
+    if (this.signals.length >= SIGNALS_MAX && !this.mayGoOn) {
+      throw new Refused(`the workflow already has ${SIGNALS_MAX} signals that it has not received`);
+    }
+    this.signals.push({ name, value });
+  }
+
+  /** Returns the children that must be cancelled too. */
+  recordCancellation() {
+    if (!this.isOpen || this.isCancelled) return [];
+    this.isCancelled = true;
+    this.mayGoOn = this.#isWaitingIn("sleep") || this.#isWaitingIn("receive");
+    return this.entries.flatMap(({ kind, name, key, outcome }, position) =>
+      kind === "child" && !outcome ? { type: name.replace(/\.[^.]*$/, ""), key, position } : [],
+    );
+  }
+
+  isChildOf(type, key, position) {
+    const { entity_type, entity_key, context } = this.parent ?? {};
+    return entity_type === type && entity_key === key && JSON.parse(context)[0] === position;
+  }
+
+  /**
+   * Compares what the code does with the entry at this position, or appends it.
+   * Returns whether it is new. `place` gives the line of the code, for an error.
+   */
+  pass(position, wanted, place) {
+    const entry = this.entries[position];
+    if (!entry) {
+      if (position < ENTRIES_MAX) return Boolean(this.entries.push(wanted));
+      const hint = "begin a new one with `return this.restart(...)`, about every 100 entries";
+      fail(`the journal is full${place()}, with ${ENTRIES_MAX} entries; ${hint}`, RangeError);
+    }
+    const isSame = entry.kind === wanted.kind && entry.name === wanted.name;
+    if (!isSame || entry.key !== wanted.key) {
+      this.disagree(position, `has ${described(wanted)}${place()}`);
+    }
+    if (entry.sum !== wanted.sum) this.disagree(position, `passes other arguments${place()}`);
+    return false;
+  }
+
+  /** Throws, because the code does `deed` at the position of an entry. */
+  disagree(position, deed) {
+    const problem = `entry ${position} is ${described(this.entries[position])}`;
+    const hint = `raise codeVersion, and guard the change with \`this.version > ${this.version}\``;
+    fail(
+      `the code disagrees with the journal: ${problem}, but the code now ${deed}; ${hint}`,
+      Error,
+    );
+  }
+
+  /** Gives an open sleep, receive or first its outcome, if it can have one without its timer. */
+  settle(entry) {
+    if (entry.kind === "first") {
+      const winner = this.#positionsOf(entry).find((each) => this.entries[each].outcome);
+      if (winner !== undefined) entry.outcome = { result: winner };
+    } else if (this.isCancelled) {
+      entry.outcome = { cancelled: true };
+    } else if (entry.kind === "receive") {
+      const at = this.signals.findIndex(({ name }) => name === entry.name);
+      if (at >= 0) entry.outcome = { result: this.signals.splice(at, 1)[0].value };
+    }
+  }
+
+  /** Returns the arguments of a timeout. They depend only on entries, so any code can cancel it. */
+  timeoutOf(position) {
+    const entry = this.entries[position];
+    if (entry.kind !== "first") return contextOf(position, entry.name ?? entry.kind);
+    const names = this.#positionsOf(entry).map((each) => this.entries[each].name);
+    return contextOf(position, names.join(" or "));
+  }
+
+  #isWaitingIn(kind, name = undefined) {
+    return this.entries.some(
+      (each) => each.kind === kind && !each.outcome && (!name || each.name === name),
+    );
+  }
+
+  #positionsOf({ name }) {
+    return name.split(",").map(Number);
+  }
+}
