@@ -1,0 +1,1 @@
+../../../src/js/ovid.d.mts
