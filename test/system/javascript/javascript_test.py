@@ -23,7 +23,7 @@ def project(tmp_path):
     return tmp_path / "bank"
 
 
-@pytest.mark.parametrize("subject", ["library", "outside", "tables", "values"])
+@pytest.mark.parametrize("subject", ["library", "outside", "tables", "values", "workflows"])
 def test_the_unit_tests_of_the_library(subject):
     run(ROOT, "node", f"test/system/javascript/{subject}.test.mjs")
 
@@ -43,6 +43,15 @@ def test_a_double_charge_is_found(tmp_path):
     for bug in ("key of the attempt", "key of the amount"):
         found = run(tmp_path, "env", f"BUG={bug}", *search, status=1)
         assert "the bank has moved" in found and "FakeBank" in found
+
+
+def test_the_trip_keeps_its_seats_and_charges_exact(tmp_path):
+    shutil.copytree(ROOT / "examples/trip/js", tmp_path, dirs_exist_ok=True)
+    search = (support.OVID, "explore", "trip.toml", "--exhaustive", "--calls", "2")
+    run(tmp_path, *search)
+    program = tmp_path / "trip.mjs"
+    program.write_text(program.read_text().replace("await this.run(refund, this.key);", ""))
+    assert "seatsAndChargesAreExact" in run(tmp_path, *search, status=1)
 
 
 def test_a_new_project_passes_its_tests(project):
@@ -67,6 +76,21 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     shutil.rmtree(project)
     assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js 18 needs its "type".
     run(tmp_path, support.OVID, "check", "out/a/etc/service.toml")
+
+
+def test_an_await_names_its_line_in_typescript(project):
+    if not shutil.which("tsc"):
+        pytest.skip("needs tsc")
+    (project / "nap.mts").write_text("""import * as ovid from "./ovid.mjs";
+        interface Erased {
+        }
+        class Nap extends ovid.Workflow { async take() { await this.sleep(5); } }
+        const nap = new ovid.Sandbox(Nap, "k");
+        await nap.call.take();
+        console.log(nap.awaited);""")
+    run(project, "tsc", "--target", "es2022", "--module", "node16", "--skipLibCheck",
+        "--inlineSourceMap", "nap.mts")
+    assert run(project, "node", "nap.mjs") == "5 s (nap.mts:4)\n"
 
 
 @pytest.mark.parametrize("mistake, message", [
