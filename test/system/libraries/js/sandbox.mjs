@@ -4,17 +4,32 @@ import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
+import { Flow } from "./flow.mjs";
 import { FakeLedger, Shelf, Subject, tasks } from "./subject.mjs";
 
 let sandbox, shelf;
 
+function answer(key, result) {
+  const [Class, , method] = sandbox.calls.find((call) => call[1] === key);
+  return sandbox.answer(Class, key, method, result);
+}
+
 const commands = {
-  new({ notes, words = {} }) {
+  new({ notes, words = {}, workflow }) {
     shelf = new ovid.Sandbox(Shelf, "k", { words });
-    sandbox = new ovid.Sandbox(Subject, "k", notes.length > 0 ? { notes } : undefined);
+    sandbox = new ovid.Sandbox(
+      workflow ? Flow : Subject,
+      "k",
+      notes.length > 0 ? { notes } : undefined,
+    );
   },
   call: ({ script }) => sandbox.call.act(script),
   query: ({ script }) => sandbox.call.peek(script),
+  tell: ({ text }) => sandbox.call.tell(text),
+  cancel: () => sandbox.call.cancel(),
+  result: () => sandbox.call.result(),
+  answer: ({ key, text }) => answer(key, text),
+  deny: ({ key, text }) => answer(key, new ovid.Refused(text)),
   shelf_call: ({ script }) => shelf.call.act(script),
   shelf_query: ({ script }) => shelf.call.peek(script),
   advance: ({ seconds }) => sandbox.advance(seconds),
@@ -49,6 +64,8 @@ for await (const line of createInterface({ input: socket })) {
     entries: sandbox.outside(FakeLedger).entries,
     words: Array.from(shelf.state.words, ([key, value]) => `${key}=${value[0]}`),
     exists: sandbox.exists,
+    calls: sandbox.calls.map(([, key]) => key),
+    awaited: sandbox.awaited,
     delays: sandbox.timers.map(([, delay]) => delay),
     sends: sandbox.sends.map(([, key, , label]) => [key, label]),
     timers: sandbox.timers.map(([method, , label]) => [method, label]),

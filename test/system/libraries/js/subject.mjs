@@ -4,6 +4,7 @@ import assert from "node:assert";
 import { setTimeout } from "node:timers/promises";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
+import { Desk, Flow, flowTasks } from "./flow.mjs";
 
 const limits = (given) => (process.env.VARIANT === "unlimited" ? {} : given);
 const number = (word) => (word === "inf" ? Infinity : Number(word));
@@ -114,6 +115,7 @@ export const tasks = {
   pack: echo(),
   post,
 };
+Object.assign(flowTasks, tasks);
 
 const argument = (task, word) =>
   task === "pack" ? Object.fromEntries(word.split(",").map((key) => [key, 1])) : text(word);
@@ -277,7 +279,7 @@ export class Subject extends ovid.Entity {
 }
 
 ovid.serve(import.meta.url, {
-  entities: { Subject, ...limits({ Shelf }) },
+  entities: { Subject, ...limits({ Shelf, Desk, Flow }) },
   tasks: { perform, produce, ...tasks },
   codeVersion: process.env.VARIANT === "later" ? 2 : 1,
 });
