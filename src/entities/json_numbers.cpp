@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "entities/rounded_numbers.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -41,11 +43,35 @@ struct ExactNumber {
   std::string digits;  // without zeros at either end
 };
 
-std::string canonical_number(std::string_view text) {
+std::string rounded_number(std::string_view text) {
   const auto parsed = nlohmann::json::parse(text, nullptr, false);
-  if (!parsed.is_number()) return std::string(text);
-  const std::string rounded = parsed.dump();
+  return parsed.is_number() ? parsed.dump() : std::string(text);
+}
+
+std::string canonical_number(std::string_view text) {
+  const std::string rounded = rounded_number(text);
   return std::is_eq(compare_numbers(text, rounded)) ? rounded : std::string(text);
+}
+
+std::string respelled(std::string_view json, std::string (*spell)(std::string_view)) {
+  std::string result;
+  std::size_t copied = 0;
+  bool is_quoted = false;
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    const char each = json[at];
+    if (each == '"') is_quoted = !is_quoted;
+    if (each == '\\') ++at;
+    if (is_quoted || (each != '-' && (each < '0' || each > '9'))) continue;
+    const std::string_view number =
+        json.substr(at, json.find_first_not_of("0123456789+-.eE", at) - at);
+    if (number.find_first_of(".eE") != std::string_view::npos) {
+      result.append(json.substr(copied, at - copied)).append(spell(number));
+      copied = at + number.size();
+    }
+    at += number.size() - 1;
+  }
+  result += json.substr(copied);
+  return result;
 }
 
 }  // namespace
@@ -59,24 +85,11 @@ std::strong_ordering compare_numbers(std::string_view left, std::string_view rig
 }
 
 std::string with_canonical_numbers(std::string_view json) {
-  std::string canonical;
-  std::size_t copied = 0;
-  bool is_quoted = false;
-  for (std::size_t at = 0; at < json.size(); ++at) {
-    const char each = json[at];
-    if (each == '"') is_quoted = !is_quoted;
-    if (each == '\\') ++at;
-    if (is_quoted || (each != '-' && (each < '0' || each > '9'))) continue;
-    const std::string_view number =
-        json.substr(at, json.find_first_not_of("0123456789+-.eE", at) - at);
-    if (number.find_first_of(".eE") != std::string_view::npos) {
-      canonical.append(json.substr(copied, at - copied)).append(canonical_number(number));
-      copied = at + number.size();
-    }
-    at += number.size() - 1;
-  }
-  canonical += json.substr(copied);
-  return canonical;
+  return respelled(json, canonical_number);
+}
+
+std::string with_rounded_numbers(std::string_view json) {
+  return respelled(json, rounded_number);
 }
 
 }  // namespace ovid::entities

@@ -10,6 +10,7 @@
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/json_numbers.hpp"
+#include "entities/rounded_numbers.hpp"
 #include "entities/shard_step.hpp"
 
 namespace ovid::entities {
@@ -132,14 +133,14 @@ class ReplyExpiry {
 }  // namespace
 
 KeyedCall::KeyedCall(ShardStep& step, const Event& event, std::string_view idempotency_key)
-    : step_(step) {
+    : step_(step), event_(event) {
   if (idempotency_key.empty()) return;
   key_ = prefix_of(Space::Reply, event.entity).append(idempotency_key);
   compact_key_ = compact_reply_key(key_);
-  const std::uint64_t method = base::text_hash(event.method);
-  request_ = base::text_hash(event.arguments, method);
-  const std::string canonical = with_canonical_numbers(event.arguments);
-  canonical_request_ = canonical == event.arguments ? request_ : base::text_hash(canonical, method);
+}
+
+std::uint64_t KeyedCall::request_with(std::string_view arguments) const {
+  return base::text_hash(arguments, base::text_hash(event_.method));
 }
 
 std::optional<RecordedReply> KeyedCall::find() const {
@@ -154,7 +155,11 @@ std::optional<Reply> KeyedCall::earlier_reply() const {
   auto recorded = find();
   if (!recorded) return std::nullopt;
   step_.effects.count_state("recorded reply repeated");
-  if (recorded->request == request_ || recorded->request == canonical_request_)
+  // Respelling is slow, so it comes last. Only a reply in Space::Reply may be for rounded numbers.
+  if (recorded->request == request_with(event_.arguments) ||
+      recorded->request == request_with(with_canonical_numbers(event_.arguments)) ||
+      (!step_.records.table().find(compact_key_) &&
+       recorded->request == request_with(with_rounded_numbers(event_.arguments))))
     return Reply{recorded->status, std::move(recorded->text)};
   return Reply{Status::Conflict, "the idempotency key was used with another method or arguments"};
 }
@@ -165,8 +170,10 @@ bool KeyedCall::has_room() const {
 
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
-  const bool is_canonical = step_.access.level() >= kExactNumbersLevel;
-  RecordedReply recorded{is_canonical ? canonical_request_ : request_, reply.status, reply.text};
+  const std::uint64_t request = step_.access.level() >= kExactNumbersLevel
+                                    ? request_with(with_canonical_numbers(event_.arguments))
+                                    : request_with(event_.arguments);
+  RecordedReply recorded{request, reply.status, reply.text};
   if (step_.access.level() < kCompactReplyLevel) return record_indexed(recorded);
   step_.records.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
 }

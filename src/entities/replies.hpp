@@ -19,7 +19,7 @@ namespace ovid::entities {
 
 class ShardStep;
 
-/// A call of a public method, with its idempotency key. It borrows the step, and lives within it.
+/// A call of a public method, with its idempotency key. It borrows the step and the event.
 class KeyedCall {
  public:
   /// A call whose key is empty finds and records nothing.
@@ -35,15 +35,15 @@ class KeyedCall {
 
  private:
   std::optional<RecordedReply> find() const;
+  std::uint64_t request_with(std::string_view arguments) const;
   void record_indexed(const RecordedReply& recorded);
   /// Returns the partition's open generation, which it creates if necessary.
   GenerationId join_generation();
 
   ShardStep& step_;
+  const Event& event_;
   std::string key_;          // in Space::Reply
   std::string compact_key_;  // in Space::CompactReply
-  std::uint64_t request_ = 0;
-  std::uint64_t canonical_request_ = 0;  // the same, after with_canonical_numbers()
 };
 
 /// Does a bounded part of the expiry that is due, at most once in a step of the host's timer.

@@ -9,6 +9,7 @@
 #include "core/base/words.hpp"
 #include "entities/json_errors.hpp"
 #include "entities/json_numbers.hpp"
+#include "entities/rounded_numbers.hpp"
 #include "gateways/http/query_string.hpp"
 #include "gateways/protocol/stream_session.hpp"
 #include "ovid/agent/effects.hpp"
@@ -203,7 +204,7 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
     return response_for(kBadRequest,
                         "the body is an array; expected a JSON object, with the arguments by name");
   if (!call.idempotency_key.empty() && level < entities::kExactNumbersLevel)
-    call.arguments = entities::with_canonical_numbers(call.arguments);
+    call.arguments = entities::with_rounded_numbers(call.arguments);
   // The leader may run other code than this box, in which the method changes the entity.
   call.is_query = invocation.is_query;
   invocation.text = text_of(call);

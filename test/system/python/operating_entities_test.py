@@ -82,6 +82,8 @@ def test_a_call_says_how_it_ended(operator):
     operator.fails(2, "idempotency key", *post, '{"to": "b", "text": "other"}', *key)
     operator.fails(4, "refused: empty letter", *post, '{"to": "b", "text": ""}')
     operator.fails(2, "text", *post, '{"to": "b", "text": 5}')
+    operator.fails(2, "0.10000000000000001", *post, '{"to": "b", "text": 0.10000000000000001}',
+                   "--idempotency-key", "exact")
     operator.fails(2, "not a JSON object", *post, "to=b")
     operator.fails(2, "TYPE/KEY/METHOD", "call", "post")
     operator.fails(2, "no public method", "call", "Mailbox/a/receive", '{"text": "x"}')

@@ -300,7 +300,10 @@ TEST(EntityReplyNumbers, ARetryMaySpellItsNumbersDifferentlyButNotChangeThem) {
     shard.log_level = 5;
     EXPECT_EQ(call("old", R"([1.50,1e2,-1E-3,"\"1.50"])"), "ok");
     EXPECT_EQ(call("old", R"([1.5,100.0,-0.001,"\"1.5"])"), "co");
-    EXPECT_EQ(call("old", R"([1.500000000000000000001,100.0,-0.001,"\"1.50"])"), "co");
+    // Only a call below level 5 may have been rounded.
+    EXPECT_EQ(call("old", R"([1.500000000000000000001,100.0,-0.001,"\"1.50"])"),
+              level == 5 ? "co" : "ok");
+    EXPECT_EQ(call("old", R"([1.500001,100.0,-0.001,"\"1.50"])"), "co");
     shard.log_level = level;
     EXPECT_EQ(call("new", "[2.50]"), "ok");
     shard.log_level = 5;

@@ -114,8 +114,7 @@ TEST_F(HttpSession, NumbersKeepTheirDigitsUnlessAnOldLeaderMayCompareARetry) {
   EXPECT_EQ(call_for(http_post(body)), body);
   EXPECT_EQ(call_for(http_get("/Order/17/result?n=1.00000000000000000010")),
             R"({"n":1.00000000000000000010})");
-  EXPECT_EQ(call_for(http_post(body, "Idempotency-Key: k\r\n")),
-            R"({"a":[1.5,100.0,1234.000000000000000001]})");
+  EXPECT_EQ(call_for(http_post(body, "Idempotency-Key: k\r\n")), R"({"a":[1.5,100.0,1234.0]})");
   calls.reached = 5;
   EXPECT_EQ(call_for(http_post(body, "Idempotency-Key: k\r\n")), body);
 }

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 #include <variant>
 
 #include <fmt/format.h>
@@ -12,7 +13,10 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "entities/call.hpp"
+#include "entities/json_numbers.hpp"
+#include "entities/rounded_numbers.hpp"
 #include "server/service/call_client.hpp"
+#include "server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {
@@ -60,6 +64,18 @@ int report_reply(const entities::Reply& reply) {
   return fail_call(1, "the method failed, and changed nothing", reply.text);
 }
 
+/// Spells a call with a key as a gateway does. Returns false if that needs the grid's level, and no
+/// box has told it.
+bool spell_for_level(entities::Call& call, const OperatorOptions& options) {
+  if (call.idempotency_key.empty()) return true;
+  std::string rounded = entities::with_rounded_numbers(call.arguments);
+  if (rounded == call.arguments) return true;
+  const Survey survey = GridClient(options.file, options.key).survey();
+  if (!survey.layout.spec.agents.contains(options.agent)) return false;
+  if (survey.layout.level < entities::kExactNumbersLevel) call.arguments = std::move(rounded);
+  return true;
+}
+
 int call_application(CallClient& client, const OperatorOptions& options) {
   auto parsed = entities::parse_call(options.text +
                                      (options.arguments.empty() ? "" : " " + options.arguments));
@@ -69,6 +85,8 @@ int call_application(CallClient& client, const OperatorOptions& options) {
   if (const std::string why = entities::normalize_arguments(call.arguments); !why.empty())
     return report_reply({entities::Status::Invalid, why});
   if (!options.idempotency_key.empty()) call.idempotency_key = options.idempotency_key;
+  if (!spell_for_level(call, options))
+    return report_result({cluster::Outcome::NotExecuted, "no box has reported the grid's level"});
   for (const base::Time end = net::now() + from_seconds(options.wait_seconds);;
        std::this_thread::sleep_for(kQueryPollInterval)) {
     // A read that begins earlier may miss a result that exists when the wait ends.
