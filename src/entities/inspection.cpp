@@ -30,7 +30,8 @@ bool is_applicable(const Visit& visit) {
   const Action action = visit.action;
   switch (visit.subject) {
     case Subject::Entities:
-      return action == Action::List || (action == Action::Refuse && visit.only_open);
+      return action == Action::List ||
+             (action == Action::Refuse && (visit.only_open || !visit.key.empty()));
     case Subject::Timers:
     case Subject::Messages:
       return action == Action::List || action == Action::Drop;
@@ -102,19 +103,19 @@ std::optional<Item> item_of(const table::Table& table, Subject subject, table::T
   const auto waiting = [&](const std::optional<Continuation>& next) {
     return next && !progress.is_orphan && !is_hidden(next->method) ? next->method : "";
   };
-  return Item{.entity = open.entity,
-              .sequence = sequence,
-              .method = open.task.name,
-              .json = open.task.arguments,
-              .unix_time = open.unix_time,
-              .task_id = open.id,
-              .failures = progress.failures,
-              .error = progress.error,
-              .is_parked = progress.is_parked(code),
-              .then = waiting(open.task.then),
-              .otherwise = waiting(open.task.otherwise),
-              .is_awaited =
-                  open.task.then && is_hidden(open.task.then->method) && !progress.is_orphan};
+  return Item{
+      .entity = open.entity,
+      .sequence = sequence,
+      .method = open.task.name,
+      .json = open.task.arguments,
+      .unix_time = open.unix_time,
+      .task_id = open.id,
+      .failures = progress.failures,
+      .error = progress.error,
+      .is_parked = progress.is_parked(code),
+      .then = waiting(open.task.then),
+      .otherwise = waiting(open.task.otherwise),
+      .is_awaited = open.task.then && is_hidden(open.task.then->method) && !progress.is_orphan};
 }
 
 /// The code may have lost a type of which entities or parked events remain.
@@ -187,6 +188,8 @@ class Visitor {
   void scan(Partition partition, const std::string& from) {
     const table::Table table = step_.records.table();  // a copy, because the actions change it
     table.scan(prefix(partition), from, [&](table::Table::Entry entry) {
+      // Dropping a `#forget` also removes the other parked timers and results of its workflow.
+      if (visit_.subject == Subject::Parked && !step_.records.table().find(entry.key)) return true;
       if (++records_ > kRecordsPerPage || is_page_full()) {
         page_.partition = partition;
         page_.from = entry.key;
@@ -209,9 +212,9 @@ class Visitor {
         ++page_.kept;
         return true;
       }
+      if (visit_.action != Action::List) act(entry, *item);
       if (visit_.subject == Subject::Entities && !visit_.key.empty() && !type_.empty())
         read_workflow(*item, shown);
-      if (visit_.action != Action::List) act(entry, *item);
       add(std::move(shown));
       return true;
     });
@@ -248,13 +251,17 @@ class Visitor {
     shown.workflow = take_workflow_record(shown.json);
     if (!shown.workflow) return;
     shown.workflow->use_current_names(schema_, stored.entity.type);
-    const auto timer = step_.records.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
+    const auto timer =
+        step_.records.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
     if (timer) shown.unix_time = timer->unix_time;
   }
 
   bool matches(const Item& item) const {
-    // New code may have made a plain entity of a workflow, whose wait then remains.
+    // New code may have made a plain entity of a workflow, whose wait remains until its next step.
     if (is_indexed() && !(item.wait && is_open_workflow(item.json))) return false;
+    if (visit_.subject == Subject::Entities && visit_.action == Action::Refuse && !is_indexed() &&
+        !keeps_its_key(step_, item.entity, item.json))
+      return false;
     if (visit_.subject == Subject::Tasks && !item.is_parked &&
         (visit_.only_parked || visit_.action == Action::Retry))
       return false;
@@ -266,7 +273,8 @@ class Visitor {
   void act(table::Table::Entry entry, const Item& item) {
     std::string key(entry.key);
     if (visit_.subject == Subject::Entities)
-      return terminate_workflow(step_, item.entity, visit_.reason);
+      return is_indexed() ? terminate_workflow(step_, item.entity, visit_.reason)
+                          : release_key(step_, item.entity);
     if (visit_.subject == Subject::Messages)
       return drop_send(step_, std::get<Message>(cluster::decode_stored<Outgoing>(entry.value)));
     if (visit_.subject == Subject::Timers) {
@@ -287,6 +295,7 @@ class Visitor {
       step_.records.erase(std::move(key));
       step_.observe({Observation::Kind::Dropped, parked.message});
       if (item.is_awaited) refuse_dropped_call(step_, parked.message);
+      if (item.method == kForgetMethod) forget_workflow(step_, item.entity);
     } else if (std::exchange(parked.code, 0) != 0) {
       bytes_ += entry.value.size();
       step_.records.put(std::move(key), parked);

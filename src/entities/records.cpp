@@ -10,6 +10,9 @@
 namespace ovid::entities {
 namespace {
 
+static_assert(static_cast<table::Space>(Space::OpenWorkflow) + 1 == table::kSpaces,
+              "OpenWorkflow is the last space of a table; a further one needs a higher kSpaces");
+
 constexpr std::size_t kNumberBytes = 8;
 /// With this bit flipped, negative times sort before positive ones.
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;

@@ -154,14 +154,19 @@ void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
   for (const TableChange& change : outcome.table_changes) write_entry(entity, change);
   if (!outcome.table_changes.empty())
     state.revision = records.take_sequences(partition_of(entity.key), 1);
-  if (!outcome.awaited && before) state.wait = before->wait;
+  const bool had_wait = before && before->wait;
+  if (!outcome.awaited && had_wait) {
+    // New code may have made a plain entity of a workflow.
+    const Schema::Type* const type = host.application->schema().stored_type(entity.type);
+    if (type && type->is_workflow) state.wait = before->wait;
+  }
   if (outcome.awaited && !outcome.awaited->empty())
     state.wait = Wait{base::truncated(*outcome.awaited, kWaitBytesMax), records.unix_time()};
   if (before == state && !outcome.awaited) return;
   records.put(std::move(key), state);
   effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
-  if (state.wait && !(before && before->wait)) records.add(prefix_of(Space::OpenWorkflow, entity));
-  if (outcome.awaited && !state.wait) {
+  if (state.wait && !had_wait) records.add(prefix_of(Space::OpenWorkflow, entity));
+  if ((outcome.awaited || had_wait) && !state.wait) {
     records.erase(prefix_of(Space::OpenWorkflow, entity));
     effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(entity))});
   }

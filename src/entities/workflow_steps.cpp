@@ -1,5 +1,6 @@
 #include "entities/workflow_steps.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "core/base/shown.hpp"
 #include "entities/requests.hpp"
 #include "entities/workflow_record.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -19,6 +21,10 @@ Send reply_to_caller(const ReplyAddress& caller, const TaskResult& end) {
   const Continuation reply{kReplyMethod, caller.context};
   return {caller.entity, kReplyMethod,
           event_after(caller.entity, {"", "", reply, reply}, end).value().arguments};
+}
+
+bool may_still_reply(const JournalEntry& entry) {
+  return (entry.kind == "call" || entry.kind == "child") && entry.outcome.empty();
 }
 
 void release_parked_events(ShardStep& step, const EntityId& entity) {
@@ -41,20 +47,38 @@ void refuse_dropped_call(ShardStep& step, const Message& call) {
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason) {
   const std::string key = prefix_of(Space::Entity, workflow);
   StoredState state = step.records.get<StoredState>(key).value();
-  const std::optional<ReplyAddress> parent = take_workflow_record(state.json).value().parent;
+  const WorkflowRecord record = take_workflow_record(state.json).value();
   TaskResult end = refusal(reason);
   end.has_given_up = true;
   // The deletion removes its timer and its parked results, and detaches its tasks.
   Outcome deletion{
       .deletes = true,
       .log = {{base::Severity::Warning, "it has been terminated: " + base::on_one_line(reason)}}};
-  if (parent) deletion.sends = {reply_to_caller(*parent, end)};
+  if (record.parent) deletion.sends = {reply_to_caller(*record.parent, end)};
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
   // The fields keep their version, because they may still need an upgrade.
   step.records.put(key, StoredState{state.version, refused_workflow_state(state.json, end.text)});
-  step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
+  if (std::ranges::none_of(record.journal, may_still_reply)) release_key(step, workflow);
   step.effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(workflow))});
   release_parked_events(step, workflow);
+}
+
+bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state) {
+  return !workflow_end_text(state).empty() &&
+         !step.records.table().find(timer_key(workflow, kForgetMethod, "[]"));
+}
+
+void release_key(ShardStep& step, const EntityId& workflow) {
+  step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
+}
+
+void forget_workflow(ShardStep& step, const EntityId& workflow) {
+  const auto state = step.records.get<StoredState>(prefix_of(Space::Entity, workflow));
+  const Schema::Type* const type = step.host.application->schema().stored_type(workflow.type);
+  // New code may have made a plain entity of it, whose state is in use.
+  if (!state || state->wait || (type && !type->is_workflow)) return;
+  step.apply({.event = {Event::Cause::Send, workflow}}, {.deletes = true},
+             ShardStep::Capacity::Waived);
 }
 
 }  // namespace ovid::entities

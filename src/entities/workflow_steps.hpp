@@ -4,6 +4,7 @@
 // application may be paused, or its code may be the problem.
 
 #include <string>
+#include <string_view>
 
 #include "entities/shard_step.hpp"
 
@@ -12,7 +13,14 @@ namespace ovid::entities {
 /// Tells the caller of a parked call, which has not taken effect, that it is refused.
 void refuse_dropped_call(ShardStep& step, const Message& call);
 /// Ends an open workflow with a refusal. Its tasks, calls and children go on, and its parent learns
-/// that it has given up.
+/// that it has given up. If a call or a child may still reply, it keeps its key, so that no later
+/// run gets that reply.
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason);
+/// Returns whether a workflow with this state has ended, and no timer will make it be forgotten.
+bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state);
+/// Sets the timer after which a terminated workflow is forgotten.
+void release_key(ShardStep& step, const EntityId& workflow);
+/// Does the work of a parked `#forget` that has been dropped, or else the key would stay taken.
+void forget_workflow(ShardStep& step, const EntityId& workflow);
 
 }  // namespace ovid::entities

@@ -20,6 +20,7 @@ class OpenWorkflow : public testing::Test {
   using Subject = Visit::Subject;
 
   OpenWorkflow() {
+    box_type().is_workflow = true;
     shard.application->on_act([](Outcome& outcome) {
       const Continuation reply{kReplyMethod, R"([0,"work"])"};
       outcome.state = R"({"n":12345678901234567890123,"#workflow":{"format":1,"arguments":[],)"
@@ -32,6 +33,26 @@ class OpenWorkflow : public testing::Test {
       outcome.awaited = "the task work";
     });
     shard.request("Box/a/act");
+  }
+  Schema::Type& box_type() { return const_cast<Schema&>(shard.application->schema()).types.at(0); }
+  /// Lets Box/a end, and parks the timer of its retention.
+  void park_forget() {
+    shard.application->on_act([](Outcome& outcome) {
+      outcome.state = R"({"#workflow":{"format":1,"end":{"result":1}}})";
+      outcome.timers = {{kForgetMethod, "[]", std::chrono::seconds(1)}};
+      outcome.awaited = "";
+    });
+    shard.application->throws_in(kForgetMethod);
+    shard.request("Box/a/act");
+    shard.advance(std::chrono::seconds(2));
+  }
+  Page terminate(bool only_open) {
+    return page_of({.partition = partition_of("a"),
+                    .action = Visit::Action::Refuse,
+                    .type = "Box",
+                    .key = "a",
+                    .reason = "hopeless",
+                    .only_open = only_open});
   }
   Page page_of(const Visit& visit) {
     return cluster::decode_stored<Page>(shard.request(visit).substr(3));
@@ -127,14 +148,13 @@ TEST_F(OpenWorkflow, GetsARefusalForAParkedCallThatIsDropped) {
 
 TEST_F(OpenWorkflow, EndsWithARefusalWhenItIsTerminatedAndTellsItsParent) {
   shard.start(2);
-  const Visit termination{.partition = partition_of("a"),
-                          .action = Visit::Action::Refuse,
-                          .type = "Box",
-                          .key = "a",
-                          .reason = "hopeless",
-                          .only_open = true};
-  EXPECT_EQ(page_of(termination).items.at(0).workflow.value().journal.size(), 2U);
-  EXPECT_EQ(page_of(termination).items.size(), 0U);
+  EXPECT_EQ(terminate(false).items.size(), 0U);
+  EXPECT_EQ(terminate(true).items.at(0).workflow.value().journal.size(), 2U);
+  EXPECT_EQ(terminate(true).items.size(), 0U);
+  // Its call may still reply, so it keeps its key until it is terminated again.
+  EXPECT_EQ(shard.visit(Subject::Timers).size(), 0U);
+  EXPECT_EQ(terminate(false).items.size(), 1U);
+  EXPECT_EQ(terminate(false).items.size(), 0U);
   EXPECT_EQ(shard.state("a"), R"({"n":12345678901234567890123,"#workflow":{"format":1,)"
                               R"("end":{"refusal":"hopeless"}}})");
   EXPECT_EQ(look_up().version, 1U);
@@ -144,6 +164,39 @@ TEST_F(OpenWorkflow, EndsWithARefusalWhenItIsTerminatedAndTellsItsParent) {
   EXPECT_TRUE(has_sent("p", R"(no result of a: "hopeless")"));
   EXPECT_EQ(count_open(), 0U);
   EXPECT_EQ(end_notices(), 1);
+}
+
+TEST_F(OpenWorkflow, IsForgottenAfterItsTerminationIfNoCallIsOpen) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.state = R"({"#workflow":{"format":1,"arguments":[],"journal":[{"kind":"task"},)"
+                    R"({"kind":"call","name":"Box.take","key":"b","outcome":{"result":1}}]}})";
+  });
+  shard.request("Box/a/act");
+  EXPECT_EQ(terminate(true).items.at(0).unix_time,
+            shard.peek_time().unix_time + std::chrono::hours(24));
+}
+
+TEST_F(OpenWorkflow, IsDeletedWhenItsParkedForgetIsDropped) {
+  park_forget();
+  EXPECT_EQ(drop(Subject::Parked).items.size(), 1U);
+  EXPECT_EQ(shard.visit(Subject::Entities).size(), 0U);
+}
+
+TEST_F(OpenWorkflow, SurvivesTheDropOfItsForgetIfItHasBecomeAnEntity) {
+  park_forget();
+  box_type().is_workflow = false;
+  EXPECT_EQ(drop(Subject::Parked).items.size(), 1U);
+  EXPECT_EQ(shard.visit(Subject::Entities).size(), 1U);
+}
+
+TEST_F(OpenWorkflow, KeepsItsWaitOnlyWhileItsTypeIsAWorkflow) {
+  shard.application->on_act([](Outcome&) {});
+  for (const bool is_workflow : {true, false}) {
+    box_type().is_workflow = is_workflow;
+    shard.request("Box/a/act");
+    EXPECT_EQ(shard.visit(Subject::Entities).at(0).wait.has_value(), is_workflow);
+    EXPECT_EQ(usage_of(shard.stored, Space::OpenWorkflow).entries, is_workflow ? 1U : 0U);
+  }
 }
 
 TEST(WorkflowRecords, UseTheCurrentNamesAndAcceptAnyBytes) {

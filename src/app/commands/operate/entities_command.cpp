@@ -193,7 +193,8 @@ class EntitiesCommand {
  private:
   /// The work that a drop is meant to stop may keep the shard too busy for the first attempts.
   cluster::Result call(const std::string& text) {
-    if (options_.action != EntitiesAction::Drop && options_.action != EntitiesAction::Refuse)
+    if (options_.action != EntitiesAction::Drop && options_.action != EntitiesAction::Refuse &&
+        options_.action != EntitiesAction::Terminate)
       return client_.call(options_.agent, text);
     for (const base::Time end = net::now() + kRetryPatience;;) {
       if (pause_) pause_->renew();
@@ -365,18 +366,50 @@ class EntitiesCommand {
     const std::string subject = base::shown(options_.subject);
     const std::string absence = subject + " is not an open workflow";
     Visit request = open_workflows();
-    if (items(request).empty()) throw base::CannotStart(absence);
+    const std::vector<Item> before = items(request);
+    if (before.empty() || !before[0].workflow) return release_key(subject, absence);
     if (!options_.yes)
       require_confirmation(fmt::format("End {} for good, without its compensation?", subject));
     request.action = Visit::Action::Refuse;
     request.reason = options_.reason.empty() ? kDefaultTermination : options_.reason;
-    const std::vector<Item> ended = items(request);
+    std::vector<Item> ended;
+    try {
+      ended = items(request);
+    } catch (const base::CannotStart&) {
+      // The shard may have terminated it, and only the reply may be lost.
+      print_journal(before[0], "");
+      throw;
+    }
     if (ended.empty() || !ended[0].workflow) throw base::CannotStart(absence);
-    const WorkflowReport report = report_workflow(ended[0], false);
-    print_result(options_.json ? dumped_items(report.json) + "\n"
-                               : report.lines + "terminated " + subject + "\n");
+    print_journal(ended[0], "terminated " + subject + "\n");
     print_error("warning: nothing was undone, and its open tasks, calls and children go on\n");
+    if (ended[0].unix_time == base::Duration())
+      print_error(
+          "warning: its key stays taken, because a new workflow could get the reply of an open "
+          "call or child; once those have ended, terminate it again\n");
     return 0;
+  }
+
+  /// Lets a workflow be forgotten that has kept its key when it was terminated.
+  int release_key(const std::string& subject, const std::string& absence) {
+    const std::vector<Item> stored = items(Visit::Subject::Entities);
+    if (stored.empty() || !stored[0].workflow || stored[0].workflow->end.empty() ||
+        stored[0].unix_time != base::Duration())
+      throw base::CannotStart(absence);
+    if (!options_.yes)
+      require_confirmation(fmt::format(
+          "{} has ended. Have all its calls and children ended, so that it may be forgotten?",
+          subject));
+    const std::vector<Item> released =
+        items(request_for(Visit::Subject::Entities, Visit::Action::Refuse));
+    if (released.empty() || !released[0].workflow) throw base::CannotStart(absence);
+    print_journal(released[0], "");
+    return 0;
+  }
+
+  void print_journal(const Item& stored, const std::string& last_line) const {
+    const WorkflowReport report = report_workflow(stored, false);
+    print_result(options_.json ? dumped_items(report.json) + "\n" : report.lines + last_line);
   }
 
   ShownTables tables_in(const std::string& state) {
