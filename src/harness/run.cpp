@@ -12,6 +12,7 @@
 #include "core/agent/caveats.hpp"
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
+#include "harness/checkers/message_loops.hpp"
 #include "harness/judged.hpp"
 #include "ovid/agent/explore.hpp"
 #include "ovid/agent/liveness.hpp"
@@ -162,9 +163,11 @@ std::optional<std::string> Run::unmet_liveness() {
 
 std::optional<std::string> Run::finish() {
   for (const auto& [type, invariants] : invariants_) {
-    if (deferred_.contains(type) && live_.insert(type).second)
-      if (auto what = dynamic_cast<agent::Liveness&>(*invariants).eventually())
-        return *what + ", long after the faults had stopped";
+    if (deferred_.contains(type) && live_.insert(type).second) {
+      const auto unmet = dynamic_cast<agent::Liveness&>(*invariants).eventually();
+      if (unmet && defers_liveness(type)) return *unmet + ", long after the faults had stopped";
+      if (unmet) coverage.skipped[kStarvedTimer + liveness_names(*invariants)] = 1;
+    }
     if (const std::string names = liveness_names(*invariants);
         !names.empty() && !live_.contains(type))
       coverage.skipped[kUnhealedFault + names] = 1;

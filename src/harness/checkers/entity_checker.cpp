@@ -123,6 +123,12 @@ void count_table_states(ServiceRun& run, const EntityModel& model, const EntityM
   }
 }
 
+/// Firing the timers that outlast a run would change the verdicts of programs without workflows.
+bool fires_remaining_timers(const entities::Observer* observer, const entities::Schema& schema) {
+  return observer && observer->wants_remaining_timers() &&
+         std::ranges::any_of(schema.types, &entities::Schema::Type::is_workflow);
+}
+
 /// Warns of each method with a timer that outlasts the run, because no call or fault races with it.
 /// That is the normal case for the waits of a workflow.
 void note_long_timers(ServiceRun& run, const entities::Schema& schema,
@@ -132,7 +138,7 @@ void note_long_timers(ServiceRun& run, const entities::Schema& schema,
     if (!timer.delay || *timer.delay <= run.scenario.length || entities::is_hidden(timer.method))
       continue;
     const std::string text =
-        fmt::format("a timer of {}.{} is too long to fire during a run; `ovid explore` fires it",
+        fmt::format("a timer of {}.{} is too long to fire in a run; `ovid explore` fires it",
                     schema.shown(entity).type, schema.shown_method(entity.type, timer.method));
     run.coverage.warnings[base::warning("long-timer", text)] = 1;
   }
@@ -382,7 +388,7 @@ std::optional<std::string> EntityChecker::pending() const {
 bool EntityChecker::has_remaining_timers(const std::string& type) const {
   for (const auto& [agent, application] : applications_) {
     const auto* observer = dynamic_cast<const entities::Observer*>(application.invariants.get());
-    if (!observer || !observer->wants_remaining_timers() ||
+    if (!fires_remaining_timers(observer, application.schema) || application.is_cut_short ||
         run_.grid.agents.at(run_.id_of(agent)).type != type)
       continue;
     for (const auto& [number, partition] : application.model.partitions())
@@ -400,7 +406,7 @@ void EntityChecker::prepare_final_checks() {
     if (pending_in(agent)) {
       if (const auto names = observer->drop_final_checks(); !names.empty())
         run_.coverage.skipped[fmt::format("{}{}", kUnhealedFault, fmt::join(names, ", "))] = 1;
-    } else if (observer->wants_remaining_timers() &&
+    } else if (fires_remaining_timers(observer, each.second.schema) &&
                run_.groups.layout().spec.agents.contains(agent)) {
       guard(agent, [&](Checked& application) { run_aftermath(application, agent); });
     }
@@ -448,6 +454,10 @@ void EntityChecker::run_aftermath(Checked& application, const std::string& agent
   if (aftermath.recurring)
     run_.coverage.skipped[fmt::format("where work kept recurring: the later states of {}",
                                       schema.shown(*aftermath.recurring).type)] = 1;
+  if (!aftermath.is_cut_short) return;
+  application.is_cut_short = true;
+  if (const auto names = observer.drop_final_checks(); !names.empty())
+    run_.coverage.skipped[fmt::format("{}{}", kStarvedTimer, fmt::join(names, ", "))] = 1;
 }
 
 std::string EntityChecker::describe() const {

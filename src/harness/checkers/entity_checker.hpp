@@ -46,6 +46,7 @@ class EntityChecker final : public Plugin {
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
   /// Returns whether prepare_final_checks() would fire a timer of an application of this type.
+  /// Afterwards, it returns false if they were cut short.
   bool has_remaining_timers(const std::string& type) const;
   /// Drops the final checks of each application that still has work which the run should wait for.
   /// The remaining timers of the others fire in a model.
@@ -73,6 +74,7 @@ class EntityChecker final : public Plugin {
     std::shared_ptr<agent::Promises> invariants;
     ExplorerModel explorer{};
     bool is_paused = false;
+    bool is_cut_short = false;  // see Aftermath
     entities::HandlerCoverage coverage{};
     /// These are by Work::origin.
     std::map<std::uint64_t, Forwarding> forwarding{};

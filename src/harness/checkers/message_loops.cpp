@@ -12,6 +12,7 @@
 
 #include "entities/check/determinism.hpp"
 #include "entities/check/task_ends.hpp"
+#include "entities/partition_calls.hpp"
 #include "entities/trace.hpp"
 #include "entities/workflow_text.hpp"
 #include "harness/faults/wrong_clocks.hpp"
@@ -23,11 +24,20 @@ namespace {
 /// These limit the timers and tasks in a row after a run: at first, and if the final checks fail.
 constexpr std::uint32_t kShortChainMax = 64;
 constexpr std::uint32_t kLongChainMax = 1000;
-/// They may also multiply, so only this many are taken besides the work that the run has left.
+/// A timer whose chain is this many times shorter than the limit does not count as recurring.
+constexpr std::uint32_t kRecurringChainRatio = 16;
+/// Chains may also multiply, so only this many links follow the work that the run has left.
 constexpr std::size_t kFurtherLinksMax = 10'000;
 /// A task with limits gives up after so many attempts, and any other counts as endless after more.
 constexpr std::uint32_t kLimitedAttemptsMax = 20;
 constexpr std::uint32_t kForecastAttemptsMax = 100;
+
+/// Such a timer would only hide its entity from the final checks.
+bool is_cleanup(const entities::Event& event, const entities::Outcome& outcome) {
+  return event.cause == entities::Event::Cause::Timer &&
+         outcome.end == entities::Outcome::End::Returned && outcome.deletes &&
+         outcome.sends.empty() && outcome.tasks.empty() && outcome.cancellations.empty();
+}
 
 class Forecaster final : private entities::Environment {
  public:
@@ -76,10 +86,11 @@ class Forecaster final : private entities::Environment {
 
   Aftermath fire_timers() {
     links_left_ = others_.size() + kFurtherLinksMax;
-    take_all(kShortChainMax);
-    if (!others_.empty() && !watcher_->is_content()) take_all(kLongChainMax);
+    bool is_cut_short = take_all(kShortChainMax);
+    if (is_cut_short || (!others_.empty() && !watcher_->is_content()))
+      is_cut_short = take_all(kLongChainMax);
     return {others_.empty() ? std::nullopt : std::optional(others_.begin()->second.message.from),
-            forecast_.handler_runs};
+            is_cut_short, forecast_.handler_runs};
   }
 
  private:
@@ -138,8 +149,9 @@ class Forecaster final : private entities::Environment {
     others_.emplace(passed_, Work{{{}, entity, sequence}, 1, chain_ + 1});
   }
 
-  /// Takes work until only those timers and tasks are left that end a longer chain.
-  void take_all(std::uint32_t chain_max) {
+  /// Takes work until only those timers and tasks are left that end a longer chain, and the timers
+  /// that must not overtake them. Returns whether one of those timers has a short chain.
+  bool take_all(std::uint32_t chain_max) {
     std::multimap<base::Duration, Work> postponed;
     for (std::uint64_t weight = 0; !others_.empty();) {
       auto next = others_.extract(others_.begin());
@@ -148,7 +160,7 @@ class Forecaster final : private entities::Environment {
       const bool is_timer = event.cause == Event::Cause::Timer;
       if (is_timer && !is_set(event, next.key())) continue;
       if (is_timer || work.attempt == 1) {
-        if (work.links > chain_max || links_left_ == 0) {
+        if (work.links > chain_max || links_left_ == 0 || (is_timer && !postponed.empty())) {
           postponed.insert(std::move(next));
           continue;
         }
@@ -163,6 +175,10 @@ class Forecaster final : private entities::Environment {
       take(work);
     }
     others_ = std::move(postponed);
+    return std::ranges::any_of(others_, [&](const auto& each) {
+      return each.second.attempt == 0 && each.second.links <= chain_max / kRecurringChainRatio &&
+             is_set(each.second.message.event, each.first);
+    });
   }
 
   bool is_set(const Event& timer, base::Duration due) const {
@@ -211,8 +227,13 @@ class Forecaster final : private entities::Environment {
             std::min(declared->attempts.value_or(kLimitedAttemptsMax), kLimitedAttemptsMax))
       result = entities::simulated_giving_up(*declared);
     if (!result.is_final()) {
+      // A loop of messages must get its result as early as it may. A fake may need time to pass.
+      const base::Duration delay =
+          watcher_ ? entities::backoff(work.attempt, std::chrono::milliseconds(100),
+                                       std::chrono::seconds(30))
+                   : base::Duration();
       if (work.attempt++ < kForecastAttemptsMax)
-        others_.emplace(passed_ + result.retry_after.value_or(base::Duration()), std::move(work));
+        others_.emplace(passed_ + result.retry_after.value_or(delay), std::move(work));
       else if (watcher_)
         throw EntityModel::Violation(fmt::format(
             "a task never ends: {} of {} has failed {} times in a row: {}",
@@ -247,6 +268,7 @@ class Forecaster final : private entities::Environment {
     const entities::StoredState* const before = found == states_.end() ? nullptr : &found->second;
     entity_time_ = time_at_start(entity);
     const entities::Outcome outcome = outcome_of(message.event, before);
+    if (watcher_ && is_cleanup(message.event, outcome)) return;
     if (watcher_)
       watcher_->on_step(
           {.message = message, .outcome = outcome, .first_sequence = sequence_, .now = now()},

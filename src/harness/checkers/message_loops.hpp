@@ -47,14 +47,20 @@ struct AftermathWatcher {
   std::function<bool()> is_content{};
 };
 
+/// Precedes the names of the checks that are skipped because an aftermath was cut short.
+inline constexpr const char* kStarvedTimer = "where recurring work kept a timer from firing: ";
+
 struct Aftermath {
   std::optional<entities::EntityId> recurring{};  ///< an entity with a timer or a task left
+  /// A timer with a short chain has not fired, because an earlier chain was too long.
+  bool is_cut_short = false;
   std::uint64_t handler_runs = 0;
 };
 
 /// Takes all work that the model has left, in the order of time. It takes at most 64 timers and
-/// tasks in a row, or 1,000 if the watcher is then not content. Throws an EntityModel::Violation if
-/// messages or the attempts of a task never end.
+/// tasks in a row, or 1,000 if it is then cut short or the watcher is not content. No timer fires
+/// after a chain has reached the limit. Throws an EntityModel::Violation if messages or the
+/// attempts of a task never end.
 Aftermath fire_remaining_timers(entities::Application& application, const EntityModel& model,
                                 entities::FakeStates fakes, base::Time now, std::uint64_t seed,
                                 const AftermathWatcher& watcher);

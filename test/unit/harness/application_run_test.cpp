@@ -46,12 +46,14 @@ struct Counters final : entities::Application {
   }
   entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
                                       const entities::FakeStates& fakes,
-                                      entities::Environment&) override {
+                                      entities::Environment& environment) override {
+    if (timed_body) return timed_body(environment.unix_time());
     return body(attempt, fakes.contains("Bank") ? fakes.at("Bank") : "");
   }
 
   std::function<void(const entities::Event&, int& count, entities::Outcome&)> handler;
   std::function<entities::AttemptRun(const entities::TaskAttempt&, std::string bank)> body;
+  std::function<entities::AttemptRun(base::Duration unix_time)> timed_body;
   entities::Schema described{
       {{"Counter", "Counter", {{"start", "start", Access::Public, "{}"}, {"next", "next"}}}},
       {{"work", "work", std::chrono::seconds(1), 8, std::nullopt, std::nullopt, true}}};
@@ -127,6 +129,8 @@ class ApplicationRunTest : public testing::Test {
         outcome.tasks = {{"work", "[]", entities::Continuation{"next", "[]"}}};
     };
   }
+
+  void add_workflow() { code_->described.types.push_back({"Flow", "Flow", {}, "", true}); }
 
   void call_once() {
     kind_.calls = [](const WorkloadContext&) {
@@ -233,6 +237,7 @@ TEST_F(ApplicationRunTest, FinalChecksWaitForAChainOfTimersButNotForARecurringOn
 }
 
 TEST_F(ApplicationRunTest, TimersThatOutlastTheRunFireBeforeTheFinalChecks) {
+  add_workflow();
   call_once();
   int last = 3;
   code_->body = [](const Attempt&, const std::string& bank) { return calling(bank, "$"); };
@@ -262,7 +267,70 @@ TEST_F(ApplicationRunTest, TimersThatOutlastTheRunFireBeforeTheFinalChecks) {
   EXPECT_EQ(violation(1), "app: the invariant fails");
 }
 
+TEST_F(ApplicationRunTest, ALongTimerFiresOnlyBesideAWorkflowAndUnlessItJustDeletes) {
+  call_once();
+  bool deletes = false;
+  code_->handler = [&](const Event& event, int& count, Outcome& outcome) {
+    ++count;
+    if (event.cause == Event::Cause::Call)
+      outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
+    else
+      outcome.deletes = deletes;
+  };
+  at_end_ = [](const CountersView& seen) { return seen.sum == 1; };
+  EXPECT_EQ(violation(1), "");
+  add_workflow();
+  EXPECT_EQ(violation(1), "the final check fails");
+  deletes = true;
+  EXPECT_EQ(violation(1), "");
+}
+
+TEST_F(ApplicationRunTest, ATimeoutDoesNotOvertakeALongChainOfTimers) {
+  add_workflow();
+  call_once();
+  int last = 100;
+  code_->handler = [&](const Event& event, int& count, Outcome& outcome) {
+    if (event.arguments == "[1]") throw std::runtime_error("timed out");
+    if (event.cause == Event::Cause::Call)
+      outcome.timers = {{"next", "[1]", std::chrono::hours(24)}};
+    if (++count == last)
+      outcome.timers.push_back({"next", "[1]", std::nullopt});
+    else
+      outcome.timers.push_back({"next", "[]", std::chrono::seconds(30)});
+  };
+  at_end_ = [&](const CountersView& seen) { return seen.sum == last; };
+  const std::string skip = "where recurring work kept a timer from firing: at_end";
+  for (const int length : {100, 2000}) {
+    last = length;
+    const sim::Verdict verdict = run(1);
+    EXPECT_EQ(verdict.violation, std::nullopt);
+    EXPECT_EQ(verdict.coverage.skipped.contains(skip), length == 2000);
+  }
+}
+
+TEST_F(ApplicationRunTest, AttemptsAfterTheRunBackOff) {
+  add_workflow();
+  call_once();
+  code_->handler = [](const Event& event, int& count, Outcome& outcome) {
+    if (event.cause == Event::Cause::Call)
+      outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
+    else if (event.cause == Event::Cause::Timer)
+      outcome.tasks = {{"work", "[]", entities::Continuation{"next", "[]"}}};
+    else
+      ++count;
+  };
+  std::optional<base::Duration> first;
+  code_->timed_body = [&](base::Duration now) {
+    if (!first) first = now;
+    if (now - *first >= std::chrono::minutes(1)) return calling("", "");
+    return entities::AttemptRun{{entities::TaskResult::End::Failed, "too many requests"}};
+  };
+  at_end_ = [](const CountersView& seen) { return seen.sum == 1; };
+  EXPECT_EQ(violation(1), "");
+}
+
 TEST_F(ApplicationRunTest, WhatFollowsALongTimerMayFailOrNeverEnd) {
+  add_workflow();
   call_once();
   Outcome later;
   code_->body = [](const Attempt&, const std::string&) {
