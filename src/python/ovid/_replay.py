@@ -48,11 +48,14 @@ class Cancelled(Refused):
 
 
 class GaveUp(Exception):
-    """An awaited task has given up. This is no `Refused`, because the work may have happened."""
+    """An awaited task has given up. This is no `Refused`, because the work may have happened.
+
+    A task that an operator has dropped raises it too, and so does a child that one has terminated.
+    """
 
     @property
     def reason(self) -> str:
-        """A text with the task's name and its last error."""
+        """A text with the name of the task or the child, and the cause."""
         return str(self)
 
 
@@ -477,7 +480,7 @@ class Replay(Reading):
         for each in handles:
             self._unread.pop(each._position, None)
             if not reason and "gave_up" in (outcome := self._outcome(each)):
-                reason = f"{each._name} {outcome['gave_up']}"
+                reason = f"{each._name}: {outcome['gave_up']}"
         if reason:
             raise GaveUp(reason)
 
