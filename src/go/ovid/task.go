@@ -181,7 +181,8 @@ func Run[A, R any](ctx AnyContext, task *Task[A, R], args A) Started[R] {
 func (c *Context) run(declared AnyTask, args any) started {
 	defer c.enter("ovid.Run").Unlock()
 	t := c.program.taskOf(declared)
-	arguments := (&encoder{isIdentity: true}).arguments(t.parameters, reflect.ValueOf(args))
+	stored := encoder{isIdentity: c.workflow == nil} // A workflow cancels no task.
+	arguments := stored.arguments(t.parameters, reflect.ValueOf(args))
 	start := &taskStart{taskCall: taskCall{t.name, arguments}}
 	c.effects.Tasks = append(c.effects.Tasks, start)
 	return started{ctx: c, start: start}

@@ -154,6 +154,7 @@ type workflowStep struct {
 
 func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err error) {
 	s = &workflowStep{Context: ctx, record: *recordOf(workflow)}
+	ctx.workflow = s
 	if len(s.record.Fields) > 0 && ctx.request.StateVersion < ctx.program.Version {
 		// The step stores the state with the new version, so all of it must be upgraded.
 		restarted, err := s.loadFields(ctx.request.StateVersion)
@@ -180,7 +181,7 @@ func (h *handler) stepWorkflow(workflow reflect.Value, ctx *Context,
 	if err != nil {
 		return "", err
 	}
-	ctx.workflow, result = s, "null"
+	result = "null"
 	switch h.role {
 	case functionRole:
 		err = s.start(args[0])

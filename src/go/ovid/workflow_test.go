@@ -41,7 +41,7 @@ var shaky = &Task[None, bool]{Name: "shaky", Timeout: time.Second, Attempts: 1,
 
 var jobs = &App{
 	Entities: []Entity{{Type: Job{}, Public: []any{(*Job).Work, (*Job).Nudge}}, {Type: Clock{}}},
-	Tasks:    []AnyTask{price, shaky},
+	Tasks:    []AnyTask{price, shaky, wait},
 	Workload: func(c *Caller) {
 		Ask(c, (*Job).Work, "a", addArgs{Item: "tea"})
 		Signal(c, (*Job).Nudge, "a", addArgs{Count: 2})
@@ -243,6 +243,15 @@ func TestTheErrorsOfAwaitsMayBeWrapped(t *testing.T) {
 	if _, err := s.State.Outcome(); !errors.Is(err, Refused("timed out waiting for the signal nudge")) ||
 		s.State.Status != "the task shaky gave up after 1 failed attempt: down" {
 		t.Error(err, s.State.Status)
+	}
+}
+
+func TestTheTaskOfAWorkflowKeepsTheLocationOfATime(t *testing.T) {
+	s, err := startJob(func(_ *Job, ctx *WorkflowContext) error {
+		return ctx.Gather(Run(ctx, wait, time.Unix(0, 0).In(berlin)))
+	})
+	if succeed(t, err); Tasks(s.World, wait)[0].Args.Location().String() != "Europe/Berlin" {
+		t.Error(Tasks(s.World, wait))
 	}
 }
 
