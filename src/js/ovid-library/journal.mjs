@@ -209,7 +209,8 @@ export class Journal {
   /** Gives an open sleep, receive or first its outcome, if it can have one without its timer. */
   settle(entry) {
     if (entry.kind === "first") {
-      const winner = this.#positionsOf(entry).find((each) => this.entries[each].outcome);
+      const positions = entry.name.split(",").map(Number);
+      const winner = positions.find((each) => this.entries[each].outcome);
       if (winner !== undefined) entry.outcome = { result: winner };
     } else if (this.isCancelled) {
       entry.outcome = { cancelled: true };
@@ -219,21 +220,15 @@ export class Journal {
     }
   }
 
-  /** Returns the arguments of a timeout. They depend only on entries, so any code can cancel it. */
+  /** Returns the arguments of a timeout. They depend only on its entry, so new code finds it. */
   timeoutOf(position) {
-    const entry = this.entries[position];
-    if (entry.kind !== "first") return contextOf(position, entry.name ?? entry.kind);
-    const names = this.#positionsOf(entry).map((each) => this.entries[each].name);
-    return contextOf(position, names.join(" or "));
+    const { kind, name } = this.entries[position];
+    return contextOf(position, kind === "receive" ? name : kind);
   }
 
   #isWaitingIn(kind, name = undefined) {
     return this.entries.some(
       (each) => each.kind === kind && !each.outcome && (!name || each.name === name),
     );
-  }
-
-  #positionsOf({ name }) {
-    return name.split(",").map(Number);
   }
 }
