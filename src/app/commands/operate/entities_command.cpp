@@ -270,7 +270,7 @@ class EntitiesCommand {
     visit(request_for(subject), take);
     if (subject != Visit::Subject::Parked) return;
     visit(parked_tasks(), take);
-    for (Item& each : parked_calls_) take(each);
+    for (Item copy : parked_calls_) take(copy);
   }
 
   /// Also finds the workflow's calls that their receivers have parked, for later lists.
