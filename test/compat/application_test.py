@@ -267,6 +267,33 @@ class TasksOfLevel5(unittest.TestCase):
                          ["sent in attempt 2", "sent in attempt 5"])
 
 
+class StateOfLevel5(unittest.TestCase):
+    """The code in each archive says what it has stored."""
+
+    def open_twice(self, name, day, check):
+        """Checks the directory, and then the backup."""
+        if not has_feature("http"):
+            self.skipTest("this build has no HTTP gateway")
+        for is_restored in False, True:
+            with self.subTest(is_restored), unpacked(name, LEVEL_5) as (service, expected):
+                (service.directory / "repaired").touch()
+                set_date(service, expected["unix_time"] + day * DAY)
+                service.start_all()
+                if is_restored:
+                    service.check("restore", service.file, "it", "it.backup", "--delete-data")
+                    service.check("resume", service.file, "it")
+                check(service)
+
+    def test_tables_keep_their_entries_in_order(self):
+        def check(_):
+            for place in PLACES:
+                self.assertEqual(read(place), "[['least', 'ноль', 'most'], [0, 2, 1, 4, 3], "
+                                              "[(('a', -1), '2031-03-30T09:00:00+02:00')], [3]]")
+                self.assertEqual(read(place + "-removed"), "[[], [], [], []]")
+
+        self.open_twice("tables", 1, check)
+
+
 class Worker(Application):
     def test_with_todays_library_it_passes_its_unit_tests_and_opens_its_directories(self):
         self.renew_library()

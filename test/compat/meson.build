@@ -43,7 +43,8 @@ if python_package.length() > 0
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: 'system', timeout: 300, priority: 1)
   test('compat application python', package_python,
-    args: ['-B', files('application_test.py'), 'Python', 'KeysOfLevel5', 'TasksOfLevel5'],
+    args: ['-B', files('application_test.py'), 'Python', 'KeysOfLevel5', 'TasksOfLevel5',
+      'StateOfLevel5'],
     env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
     depends: [ovid, wrong_date, python_package], suite: 'system', timeout: 300, priority: 1)
 endif
