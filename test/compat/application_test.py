@@ -293,6 +293,18 @@ class StateOfLevel5(unittest.TestCase):
 
         self.open_twice("tables", 1, check)
 
+    def test_workflows_go_on_from_their_journals(self):
+        """The journals have each kind of entry, and each open one awaits a parked call."""
+        def check(service):
+            service.check("entities", service.file, "it", "retry", "--all")
+            before = "2 True True True 3 False sent gave up"
+            for key, result in {"finished": "early", "signalled": f"{before} queued sent 10 True",
+                                "waiting": f"{before} TimedOut sent 10 True",
+                                "cancelled": f"{before} Cancelled sent 10 False"}.items():
+                self.assertEqual(request("GET", f"/Mailbox/{key}/result?wait=60"), (200, result))
+
+        self.open_twice("workflows", 4, check)
+
 
 class Worker(Application):
     def test_with_todays_library_it_passes_its_unit_tests_and_opens_its_directories(self):
