@@ -44,7 +44,9 @@ def explain(error: BaseException) -> tuple[str, str]:
 
 def _explained(error: BaseException) -> tuple[str, str]:
     shown = traceback.TracebackException.from_exception(error)
-    shown.stack = _users(shown.stack)
+    for link in (chain := [shown]):  # It grows meanwhile, and never has a cycle.
+        link.stack = _users(link.stack)
+        chain += filter(None, (link.__cause__, link.__context__))
     places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
                                         if each.filename != "<string>"]  # generated code
     text = str(shown).partition("\n")[0].replace("\0", "\\x00")  # a NUL would end it in C++

@@ -49,6 +49,15 @@ class Tally(ovid.Entity):
         if not self.count:
             raise ovid.NotYet
         return self.count
+
+class Pledge(ovid.Workflow):
+    @ovid.public
+    async def open(self, tally: str) -> Total:
+        return await self.call(Tally.add, tally, await self.receive(self.give, timeout=600))
+
+    @ovid.signal
+    def give(self, count: int) -> int:
+        return count
 '''
 
 
@@ -89,6 +98,25 @@ def test_a_client_calls_public_methods(service, tally):
             it.call(Tally.sleep, "b", 2.5)
     wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
     service.await_log("count * count // count", box="tally1")  # the traceback
+
+
+def test_a_client_starts_signals_cancels_and_awaits_workflows(service, tally):
+    service.configure(ovid.cluster(tally, n=1, shards=2).toml)
+    service.start_all()
+    Pledge = tally.Pledge
+    with ovid.Client(service.directory / service.file) as client:
+        it = client.application("tally")
+        patient = it.with_options(wait=30)
+        assert [it.call(Pledge.open, key, "t") for key in "abc"] == [None] * 3
+        with pytest.raises(ovid.NotYet):
+            it.result(Pledge.open, "a")
+        assert it.call(Pledge.give, "a", 2) is it.call(Pledge.give, "b", -1) is True
+        assert it.call(Pledge.cancel, "c") is True
+        assert patient.result(Pledge.open, "a") == it.call(Pledge.result, "a") == tally.Total(2)
+        for key, reason in ("b", "negative"), ("c", "cancelled"):
+            with pytest.raises(ovid.Refused, match=reason):
+                patient.result(Pledge.open, key)
+        assert it.call(Pledge.give, "a", 1) is it.call(Pledge.cancel, "a") is False
 
 
 def test_numbers_keep_their_digits_in_a_call_by_name():

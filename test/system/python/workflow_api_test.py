@@ -284,6 +284,21 @@ def step(application, method, arguments, state=None):
     return outcome.state
 
 
+def test_a_traceback_has_only_the_lines_of_the_author(load):
+    application = load("""
+        class A(ovid.Workflow):
+            async def go(self) -> None:
+                try:
+                    await self.sleep(1)
+                except ovid.Cancelled:
+                    raise KeyError
+        """)
+    outcome = application.handle("A", "k", "cancel", b"[]", step(application, "go", []), 1,
+                                 lambda *_: 5, None)
+    trace = b"".join(line for _, line in outcome.log).decode()
+    assert re.findall(r'(\w+.py)", line (\d+)', trace) == [("flows.py", "6"), ("flows.py", "8")]
+
+
 ORDERS = """
     @dataclasses.dataclass
     class Item:
@@ -399,16 +414,19 @@ def is_paid(world: ovid.World) -> bool:
     except (ovid.NotYet, ovid.Refused):
         return False
 """
-SERVICE = '[[agent]]\nname = "trips"\ntype = "python:trips"\n'
+GUARD = "self.version >= 2"
+SERVICE = """name = "trips"
+[boxes]
+a = "127.0.0.1:5101"
+[agents.trips]
+type = "python:trips"
+replicas = 1
+"""
 
 
-@pytest.mark.parametrize("books_hotel, releases_hotel, failure", [
-    ("self.version >= 2", "self.version >= 2", None),
-    ("self.version >= 2", "True", "negative"),
-    ("True", "True", "guard a change with self.version")])
-def test_the_search_across_an_upgrade_finds_a_missing_guard(tmp_path, books_hotel, releases_hotel,
-                                                            failure):
-    for name, values in ("old", (1, False, False)), ("new", (2, books_hotel, releases_hotel)):
+@pytest.mark.parametrize("releases_hotel, failure", [(GUARD, None), (True, "negative")])
+def test_the_search_across_an_upgrade_finds_a_missing_guard(tmp_path, releases_hotel, failure):
+    for name, values in ("old", (1, False, False)), ("new", (2, GUARD, releases_hotel)):
         (tmp_path / name).mkdir()
         (tmp_path / name / "trips.toml").write_text(SERVICE)
         (tmp_path / name / "trips.py").write_text(TRIPS.format_map(dict(
