@@ -116,8 +116,8 @@ def line_of(file, text):
 
 
 def sim(file, options):
-    done = subprocess.run(["ovid", "sim", file, *options.split()], text=True, capture_output=True,
-                          timeout=10 * support.TIMEOUT)
+    done = subprocess.run([support.OVID, "sim", file, *options.split()], text=True,
+                          capture_output=True, timeout=10 * support.TIMEOUT)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -198,10 +198,9 @@ def test_a_schedule_passes_and_the_simulator_says_that_it_goes_on(service):
 
 def test_a_cancellation_reaches_the_children_of_a_fan_out(service):
     check = """
-@ovid.invariant
-def slept(world):
-    if world.calls_to(Parent.cancel) and not world.messages() and not world.timers():
-        assert not any(each.is_open for each in world.all(Child))
+@ovid.at_end
+def ends(world):
+    assert not any(each.is_open for each in world.all(Parent) + world.all(Child))
 """
     assert ovid.explore(service(FAN_OUT, check), exhaustive=True, calls=2).complete
     status, output = sim(service(FAN_OUT), "--seed 1 --seconds 3 --faults none --trace")
