@@ -84,6 +84,9 @@ class Loop(ovid.Workflow):
 @ovid.at_end
 def ends(world):
     assert not any(each.is_open for each in world.all(Loop)), "still open"
+
+def workload(caller):
+    yield caller.call(Loop.go, "a")
 """
 FAN_OUT = """
 class Child(ovid.Workflow):
@@ -184,15 +187,14 @@ def test_only_the_search_across_an_upgrade_finds_unguarded_compensation(service,
 def test_a_workflow_that_never_ends_is_noticed(service, step, explored, simulated):
     file = service(FOREVER.replace("STEP", step))
     assert explored in str(failure_of(file, calls=1))
-    status, output = sim(file, "--seed 1 --seconds 2 --faults none")
+    status, output = sim(file, "--seed 1 --seconds 6 --faults none")
     assert status == 1 and simulated in output
 
 
 def test_a_schedule_passes_and_the_simulator_says_that_it_goes_on(service):
-    file = service(FOREVER.replace("STEP", "self.sleep(60)").replace("@ovid.at_end", ""),
-                   "def workload(caller):\n    yield caller.call(Loop.go, 'a')\n")
+    file = service(FOREVER.replace("STEP", "self.sleep(60)").replace("@ovid.at_end", ""))
     assert ovid.explore(file, exhaustive=True, calls=1).complete
-    status, output = sim(file, "--seeds 1..1 --seconds 2 --faults none")
+    status, output = sim(file, "--seeds 1..1 --seconds 6 --faults none")
     assert status == 0 and "work kept recurring: the later states of Loop" in output
 
 
@@ -203,7 +205,7 @@ def ends(world):
     assert not any(each.is_open for each in world.all(Parent) + world.all(Child))
 """
     assert ovid.explore(service(FAN_OUT, check), exhaustive=True, calls=2).complete
-    status, output = sim(service(FAN_OUT), "--seed 1 --seconds 3 --faults none --trace")
+    status, output = sim(service(FAN_OUT), "--seed 1 --seconds 6 --faults none --trace")
     assert status == 0 and "Parent/a -> Child/x gets a cancellation by Parent/a" in output
 
 
@@ -216,7 +218,7 @@ def test_the_simulator_passes_a_trip_and_fires_its_timeout_after_the_run(service
     assert status == 0 and "warning" not in output and "#" not in output, output
     file = service(trip(("self.send(Seats.release, key)", "pass")),
                    "def workload(caller):\n    yield caller.call(Trip.book, 'a', 'a', 'b')\n")
-    status, output = sim(file, "--seed 1 --seconds 2 --faults none --trace")
+    status, output = sim(file, "--seed 1 --seconds 6 --faults none --trace")
     assert status == 1 and "lost seats" in output and not re.search(r"#\w", output), output
     assert re.search(r"after the run: 3\d\d\d\.\d+ s have passed\n"
                      r".* Trip/a timer fires: the wait for approve times out", output)
