@@ -142,7 +142,8 @@ def test_a_double_charge_has_a_trace_in_the_authors_terms_and_a_schedule_that_re
     saved = file.with_name("saved.schedule")
     report = str(failure_of(file, calls=2, options=["--save", saved]))
     for line in ("wrong charges",
-                 rf"waits for Seats/./reserve and Seats/./reserve \(shop.py:{line_of(file, 'gath')}",
+                 r"waits for Seats/./reserve and Seats/./reserve "
+                 rf"\(shop.py:{line_of(file, 'gather')}\)",
                  r"Seats/(.) -> Trip/. gets the result of Seats/\1/reserve: null",
                  rf"waits for the task charge \(shop.py:{line_of(file, 'self.run')}\)",
                  r'gets the result of charge: "receipt"', r'ends with the result "receipt"'):
