@@ -18,8 +18,8 @@ import ovid
 
 code_version = 1
 
-@ovid.task
-def charge(cents: int) -> str:
+@ovid.task(timeout=60)
+def charge(task: ovid.Task, cents: int) -> str:
     while cents == 0:
         time.sleep(1)
     return f"r-{cents}"
@@ -71,7 +71,7 @@ class Trips:
             "name": "test",
             "boxes": {box: f"127.0.0.1:{port}" for port, box in enumerate(PORTS, 5401)},
             "agents": {"it": {"type": "python:trips", "replicas": 3, "shards": 2,
-                              "attributes": {"drain_seconds": 0}}},
+                              "attrs": {"drain_seconds": 0}}},
             "gateways": {"web": {"protocol": "http", "to": "it", "listen": listen}}})
         service.start_all()
 
@@ -162,6 +162,14 @@ def check_drops(trips):
         trips.entities("terminate", "Trip/of-e", "-y")
         assert waiting.result() == (200, "gave up: terminated by an operator")
     wait_until(lambda: trips.json("keys", "Tour") == [], "the end of the retention")
+
+    assert call("/Tour/f/go", {}) == (200, None)
+    trips.shows("Trip/of-f", "the signal approve")
+    assert "its key stays taken" in trips.entities("terminate", "Tour/f", "-y")
+    assert call("/Trip/of-f/cancel", {}) == (200, True)
+    wait_until(lambda: trips.json("sends") == [], "the child's reply")
+    assert trips.json("parked") == [] and call("/Tour/f/result")[0] == 409
+    assert "it will be forgotten at" in trips.entities("terminate", "Tour/f", "-y")
 
 
 def test_clients_and_operators_follow_workflows(trips):
