@@ -14,6 +14,7 @@
 #include "entities/shard_step.hpp"
 #include "entities/task_steps.hpp"
 #include "entities/tombstones.hpp"
+#include "entities/workflow_steps.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -27,6 +28,7 @@ constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
 constexpr base::Duration kTimerRetryDelay = std::chrono::seconds(1);
 /// Such retries are this far apart, so that any number of them leaves time for other work.
 constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
+constexpr base::Duration kForgetRetryDelay = std::chrono::minutes(10);
 constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
 constexpr int kParkedVisitsPerStep = 4096;
 
@@ -149,6 +151,7 @@ void fire_timer(ShardStep& step, const std::string& index) {
   if (!timer || timer->deadline != deadline_in(index)) return step.records.erase(index);
   step.remove_timer(key);
   const Event event = timer_in(key);
+  if (forgets_too_early(step, event)) return step.set_timer(key, kForgetRetryDelay);
   if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
   if (step.is_interrupted()) {
     step.records.put(key, *timer);
@@ -217,6 +220,7 @@ base::Duration retry_parked(ShardStep& step) {
     std::string queue(without_sequence(key));
     auto parked = cluster::decode_stored<Parked>(entry->value);
     const bool is_blocked = !served[partition_in(key)] || parked.code == host.code ||
+                            forgets_too_early(step, parked.message.event) ||
                             !step.retry(key, std::move(parked));
     host.retry_from = is_blocked ? after_prefix(std::move(queue)) : std::move(queue);
   }

@@ -72,6 +72,11 @@ void release_key(ShardStep& step, const EntityId& workflow) {
   step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
 }
 
+bool forgets_too_early(const ShardStep& step, const Event& event) {
+  return event.method == kForgetMethod &&
+         step.records.first(parked_prefix(event.entity, Event::Cause::Send));
+}
+
 void forget_workflow(ShardStep& step, const EntityId& workflow) {
   const auto state = step.records.get<StoredState>(prefix_of(Space::Entity, workflow));
   const Schema::Type* const type = step.host.application->schema().stored_type(workflow.type);

@@ -1,7 +1,7 @@
 #pragma once
 
-// What a shard does for workflows on an operator's behalf. It runs no handler, because the
-// application may be paused, or its code may be the problem.
+// What a shard itself does for workflows, mostly on an operator's behalf. It runs no handler,
+// because the application may be paused, or its code may be the problem.
 
 #include <string>
 #include <string_view>
@@ -20,6 +20,9 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
 bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state);
 /// Sets the timer after which a terminated workflow is forgotten.
 void release_key(ShardStep& step, const EntityId& workflow);
+/// Returns whether this is the timer that forgets a workflow, and a send to that one is parked. New
+/// code would retry the send, and a start or a signal would then reach the key's next run.
+bool forgets_too_early(const ShardStep& step, const Event& event);
 /// Does the work of a parked `#forget` that has been dropped, or else the key would stay taken.
 void forget_workflow(ShardStep& step, const EntityId& workflow);
 

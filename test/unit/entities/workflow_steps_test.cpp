@@ -81,6 +81,27 @@ class OpenWorkflow : public testing::Test {
   TestShard shard;
 };
 
+TEST_F(OpenWorkflow, IsNotForgottenWhileASendToItIsParked) {
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.state = R"({"#workflow":{"format":1,"end":{"result":1}}})";
+    outcome.timers = {{kForgetMethod, "[]", std::chrono::seconds(1)}};
+    outcome.awaited = "";
+  });
+  shard.application->behaviors[kForgetMethod] = [](const Event&, Environment&, Outcome& outcome) {
+    outcome.deletes = true;
+  };
+  shard.application->throws_in("take");
+  shard.request("Box/a/act");
+  const Message start{{Event::Cause::Send, {"Box", "a"}, "take", "[]"}, {"Box", "p"}, 1, 1, 1};
+  const std::string sent = cluster::encode(Outgoing{start});
+  ASSERT_EQ(shard.request(Deliver{partition_of("a"), {sent}}), "ok 1");
+  shard.advance(std::chrono::seconds(30));
+  EXPECT_EQ(shard.visit(Subject::Entities).size(), 1U);
+  drop(Subject::Parked);
+  shard.advance(std::chrono::minutes(10));
+  EXPECT_TRUE(shard.visit(Subject::Entities).empty());
+}
+
 TEST_F(OpenWorkflow, IsListedUntilItEndsWhichHasANoticeOfItsOwn) {
   const Item listed = page_of({.only_open = true}).items.at(0);
   EXPECT_EQ(listed.wait.value().text, "the task work");
