@@ -9,6 +9,7 @@
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "entities/task_steps.hpp"
+#include "entities/workflow_steps.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -59,7 +60,10 @@ std::optional<Outcome> ShardStep::run(const Event& event) {
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
   StepEnvironment environment(*this, partition);
-  HandlerResult handled = runs.handle(event, state_of(event.entity), environment, access.is_read());
+  HandlerResult handled =
+      overtakes_timeout(*this, event)
+          ? Suspended{"the workflow's timeout is parked, and has to take effect first"}
+          : runs.handle(event, state_of(event.entity), environment, access.is_read());
   if (const auto* outcome = std::get_if<Outcome>(&handled))
     if (const char* feature = later_feature(*outcome))
       handled = Suspended{

@@ -72,6 +72,13 @@ void release_key(ShardStep& step, const EntityId& workflow) {
   step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
 }
 
+bool overtakes_timeout(const ShardStep& step, const Event& event) {
+  if (event.cause == Event::Cause::Query || event.cause == Event::Cause::Timer) return false;
+  const Schema::Type* const type = step.host.application->schema().stored_type(event.entity.type);
+  return type && type->is_workflow &&
+         step.records.first(parked_prefix(event.entity, Event::Cause::Timer) + kTimeoutMethod);
+}
+
 bool forgets_too_early(const ShardStep& step, const Event& event) {
   return event.method == kForgetMethod &&
          step.records.first(parked_prefix(event.entity, Event::Cause::Send));

@@ -20,6 +20,8 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
 bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state);
 /// Sets the timer after which a terminated workflow is forgotten.
 void release_key(ShardStep& step, const EntityId& workflow);
+/// Returns whether the event could end a wait whose timeout has fired already, and is parked.
+bool overtakes_timeout(const ShardStep& step, const Event& event);
 /// Returns whether this is the timer that forgets a workflow, and a send to that one is parked. New
 /// code would retry the send, and a start or a signal would then reach the key's next run.
 bool forgets_too_early(const ShardStep& step, const Event& event);

@@ -81,6 +81,21 @@ class OpenWorkflow : public testing::Test {
   TestShard shard;
 };
 
+TEST_F(OpenWorkflow, NothingOvertakesItsParkedTimeout) {
+  shard.application->throws_in(kTimeoutMethod);
+  shard.advance(std::chrono::seconds(61));
+  finish_task();
+  EXPECT_TRUE(shard.request("Box/a/act").starts_with("failed the workflow's timeout is parked"));
+  EXPECT_EQ(shard.visit(Subject::Parked).size(), 2U);
+  shard.application->behaviors.erase(kTimeoutMethod);
+  shard.start(2);
+  shard.advance(std::chrono::seconds(20));
+  EXPECT_TRUE(shard.visit(Subject::Parked).empty());
+  const std::string state = shard.state("a");
+  ASSERT_NE(state.find(kReplyMethod), std::string::npos);
+  EXPECT_LT(state.find(kTimeoutMethod), state.find(kReplyMethod));
+}
+
 TEST_F(OpenWorkflow, IsNotForgottenWhileASendToItIsParked) {
   shard.application->on_act([](Outcome& outcome) {
     outcome.state = R"({"#workflow":{"format":1,"end":{"result":1}}})";
