@@ -73,7 +73,8 @@ std::vector<cluster::BacklogShare> BacklogCensus::largest() const {
         std::ranges::max_element(tally.origins, {}, [](const auto& each) { return each.second; });
     const bool stands_out =
         top != tally.origins.end() && top->second * kNamedOriginOdds >= tally.count;
-    all.push_back({is_task, is_task ? schema_.shown_task(name) : type_and_method(schema_, type, name),
+    all.push_back({is_task,
+                   is_task ? schema_.shown_task(name) : type_and_method(schema_, type, name),
                    stands_out ? path_of(schema_.shown(top->first)) : "", tally.count, tally.bytes});
   }
   std::ranges::stable_sort(all, std::greater(), &cluster::BacklogShare::bytes);

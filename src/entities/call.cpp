@@ -162,7 +162,8 @@ std::string shown_handler(const Schema& schema, const Event& event) {
   return entity + "/" + base::shown(schema.shown_method(event.entity.type, event.method));
 }
 
-std::string type_and_method(const Schema& schema, const std::string& type, std::string_view method) {
+std::string type_and_method(const Schema& schema, const std::string& type,
+                            std::string_view method) {
   const std::string name = schema.shown({type, ""}).type;
   if (is_hidden(method)) return name + " (" + hidden_invocation_text(method) + ")";
   return name + "." + schema.shown_method(type, method);

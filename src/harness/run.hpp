@@ -80,7 +80,7 @@ class Run {
   app::TerminalWorkload terminal_workload(config::PhysicalId agent, int incarnation) const;
 
   std::map<config::PhysicalId, box::Scripted::Progress> terminal_clients_;  // the latest of each
-  std::set<std::string> live_;  // the types whose liveness properties have held
+  std::set<std::string> live_;      // the types whose liveness properties have held
   std::set<std::string> deferred_;  // those of which finish() decides that
 };
 

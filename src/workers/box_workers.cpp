@@ -9,9 +9,9 @@
 
 #include "config/registry.hpp"
 #include "drivers/net/now.hpp"
+#include "entities/call.hpp"
 #include "entities/kind.hpp"
 #include "entities/relay.hpp"
-#include "entities/call.hpp"
 #include "entities/signature.hpp"
 #include "workers/supervision/handler_worker.hpp"
 #include "workers/task_worker.hpp"

@@ -96,19 +96,19 @@ entities::AttemptRun RepeatedSteps::run_with_fakes(const entities::TaskAttempt& 
   entities::AttemptRun run = code_.run_with_fakes(attempt, fakes, answers);
   answers.detach();
   if (!run.mistake.empty()) return run;
-  examine_new(fmt::format("{} {} {}", attempt.name, static_cast<int>(run.result.end),
-                          run.calls.size() % kShapeSizes),
-              [this, attempt, fakes, answers, run]() mutable {
-                answers.rewind();
-                const std::string difference =
-                    difference_of(run,
-                                  code_.attempt_in(workers::WorkerApplication::Child::Second,
-                                                   attempt, fakes, answers),
-                                  entities::RequestTexts::Compared);
-                if (!difference.empty())
-                  report(fmt::format("the task {} is not deterministic in a test: {}",
-                                     code_.schema().shown_task(attempt.name), difference));
-              });
+  examine_new(
+      fmt::format("{} {} {}", attempt.name, static_cast<int>(run.result.end),
+                  run.calls.size() % kShapeSizes),
+      [this, attempt, fakes, answers, run]() mutable {
+        answers.rewind();
+        const std::string difference = difference_of(
+            run,
+            code_.attempt_in(workers::WorkerApplication::Child::Second, attempt, fakes, answers),
+            entities::RequestTexts::Compared);
+        if (!difference.empty())
+          report(fmt::format("the task {} is not deterministic in a test: {}",
+                             code_.schema().shown_task(attempt.name), difference));
+      });
   return run;
 }
 
