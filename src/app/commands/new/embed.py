@@ -3,8 +3,8 @@ import keyword
 import sys
 from pathlib import Path
 
-PROJECTS_OF_LIBRARY = {"go": ["shop/go", "starter/go"],
-                       "js": ["shop/js", "starter/js", "starter/ts"]}
+PROJECTS_OF_LIBRARY = {"go": ["shop/go", "starter/go", "trip/go"],
+                       "js": ["shop/js", "starter/js", "starter/ts", "trip/js"]}
 
 output, root, *files = map(Path, sys.argv[1:])
 
