@@ -160,7 +160,8 @@ def check_drops(trips):
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(call, "/Tour/e/result?wait=20")
         trips.entities("terminate", "Trip/of-e", "-y")
-        assert waiting.result() == (200, "gave up: terminated by an operator")
+        status, text = waiting.result()
+        assert status == 200 and re.fullmatch("gave up: .*: terminated by an operator", text), text
     wait_until(lambda: trips.json("keys", "Tour") == [], "the end of the retention")
 
     assert call("/Tour/f/go", {}) == (200, None)
