@@ -7,8 +7,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "entities/rounded_numbers.hpp"
-
 namespace ovid::entities {
 namespace {
 

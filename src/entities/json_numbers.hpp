@@ -12,7 +12,7 @@ namespace ovid::entities {
 
 /// Below this level, a shard's leader may be of 0.5.0, and compare a retry with its idempotency key
 /// byte by byte. So shards record the arguments of such calls as they are, and gateways send them
-/// with canonical numbers.
+/// with rounded numbers.
 inline constexpr agent::Level kExactNumbersLevel = 5;
 
 /// Both texts must be numbers of JSON.
@@ -21,5 +21,8 @@ std::strong_ordering compare_numbers(std::string_view left, std::string_view rig
 /// Rewrites each number with a fraction or an exponent as a gateway of 0.5.0 did, unless that would
 /// change its value: 1.50 becomes 1.5, and 1e2 becomes 100.0. It accepts any bytes.
 std::string with_canonical_numbers(std::string_view json);
+/// Rounds each such number to a double, as 0.5.0 did: 0.10000000000000001 becomes 0.1. A retry then
+/// matches the call that an older box has recorded. It accepts any bytes.
+std::string with_rounded_numbers(std::string_view json);
 
 }  // namespace ovid::entities

@@ -10,7 +10,6 @@
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "entities/json_numbers.hpp"
-#include "entities/rounded_numbers.hpp"
 #include "entities/shard_step.hpp"
 
 namespace ovid::entities {

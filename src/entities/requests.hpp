@@ -83,9 +83,9 @@ inline constexpr std::string_view kDropReason = "dropped by an operator";
 struct Visit {
   static constexpr std::string_view kName = "visit";
   enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
-  /// Retry applies to parked events and parked tasks, Drop to all but entities, and Refuse to
-  /// tasks and to an open workflow, which it terminates. They list what they have changed. A box of
-  /// 0.5.0 rejects Refuse, and Retry for tasks.
+  /// Retry applies to parked events and parked tasks, and Drop to all but entities. Refuse applies
+  /// to tasks and workflows: it terminates an open one, and lets a terminated one be forgotten.
+  /// They list what they have changed. A box of 0.5.0 rejects Refuse, and Retry for tasks.
   enum class Action : std::uint8_t { List, Retry, Drop, Refuse };
   Partition partition = 0;  ///< with `from`, the cursor
   std::string from{};

@@ -69,14 +69,10 @@ void WorkflowRecord::use_current_names(const Schema& schema, const std::string& 
 }
 
 std::optional<WorkflowRecord> take_workflow_record(std::string& state) {
-  std::optional<WorkflowRecord> record;
-  std::string fields;
-  for (const JsonPart& each : json_parts(state))
-    if (each.name == kWorkflowField)
-      record = workflow_record_of(each.value);
-    else
-      fields += fmt::format(R"({}"{}":{})", fields.empty() ? "" : ",", each.name, each.value);
-  if (record) state = '{' + fields + '}';
+  const std::string_view stored = json_member(json_parts(state), kWorkflowField);
+  if (stored.empty()) return std::nullopt;
+  WorkflowRecord record = workflow_record_of(stored);
+  state = without_record(state);
   return record;
 }
 

@@ -16,7 +16,7 @@ void refuse_dropped_call(ShardStep& step, const Message& call);
 /// that it has given up. If a call or a child may still reply, it keeps its key, so that no later
 /// run gets that reply.
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason);
-/// Returns whether a workflow with this state has ended, and no timer will make it be forgotten.
+/// Returns whether a workflow with this state has ended, and has no timer that forgets it.
 bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state);
 /// Sets the timer after which a terminated workflow is forgotten.
 void release_key(ShardStep& step, const EntityId& workflow);

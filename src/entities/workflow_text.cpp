@@ -11,9 +11,7 @@ namespace {
 
 /// Returns an empty text if the object has no such member.
 std::string_view member_text(std::string_view object, std::string_view name) {
-  for (const JsonPart& each : json_parts(object))
-    if (each.name == name) return each.value;
-  return {};
+  return json_member(json_parts(object), name);
 }
 
 /// Returns the contents of a JSON string, or an empty text for any other value.
@@ -22,6 +20,7 @@ std::string string_contents(std::string_view value) {
   return JsonPart{value.substr(1, value.size() - 2), {}}.decoded_name();
 }
 
+/// Recorded schedules have this text, and Execution::find_move() takes ": " for the label's end.
 std::string reply_words(std::string_view outcome, const std::string& label) {
   if (const std::string_view result = member_text(outcome, "result"); !result.empty())
     return fmt::format("the result of {}: {}", label, result);

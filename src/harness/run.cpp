@@ -12,7 +12,6 @@
 #include "core/agent/caveats.hpp"
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
-#include "harness/checkers/message_loops.hpp"
 #include "harness/judged.hpp"
 #include "ovid/agent/explore.hpp"
 #include "ovid/agent/liveness.hpp"

@@ -20,8 +20,9 @@ namespace ovid::harness {
 
 inline constexpr base::Duration kThinkTimeMax = std::chrono::milliseconds(300);
 
-/// This begins the key of such checks in sim::Coverage::skipped.
+/// These precede the names of skipped checks in sim::Coverage::skipped.
 inline constexpr const char* kUnhealedFault = "where a fault never healed: ";
+inline constexpr const char* kStarvedTimer = "where recurring work kept a timer from firing: ";
 
 app::RandomBelow generator_of(std::uint64_t seed);
 
@@ -81,7 +82,7 @@ class Run {
 
   std::map<config::PhysicalId, box::Scripted::Progress> terminal_clients_;  // the latest of each
   std::set<std::string> live_;      // the types whose liveness properties have held
-  std::set<std::string> deferred_;  // those of which finish() decides that
+  std::set<std::string> deferred_;  // the types whose liveness finish() decides
 };
 
 }  // namespace ovid::harness

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/shown.hpp"
+#include "entities/call.hpp"
 #include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
@@ -23,8 +24,9 @@ void note_end(Ends& ends, bool has_succeeded, const std::string& objection) {
 
 /// The library, and not the author, has written these methods of a workflow.
 bool is_built_in(const Schema::Type& type, const Schema::Method& method) {
-  return type.is_workflow && (is_hidden(method.stored_name) || method.stored_name == "cancel" ||
-                              method.stored_name == "result");
+  return type.is_workflow &&
+         (is_hidden(method.stored_name) || method.stored_name == kWorkflowCancelMethod ||
+          method.stored_name == kWorkflowResultQuery);
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include "core/base/words.hpp"
 #include "entities/json_errors.hpp"
 #include "entities/json_numbers.hpp"
-#include "entities/rounded_numbers.hpp"
 #include "gateways/http/query_string.hpp"
 #include "gateways/protocol/stream_session.hpp"
 #include "ovid/agent/effects.hpp"

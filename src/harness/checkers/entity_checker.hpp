@@ -46,7 +46,7 @@ class EntityChecker final : public Plugin {
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
   /// Returns whether prepare_final_checks() would fire a timer of an application of this type.
-  /// Afterwards, it returns false if they were cut short.
+  /// After that call, it returns false if recurring work has kept a timer from firing.
   bool has_remaining_timers(const std::string& type) const;
   /// Drops the final checks of each application that still has work which the run should wait for.
   /// The remaining timers of the others fire in a model.

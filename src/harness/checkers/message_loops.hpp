@@ -33,7 +33,7 @@ struct MessageForecast {
 MessageForecast forecast_messages(entities::Application& application, const EntityModel& model,
                                   std::uint64_t origin, entities::FakeStates fakes, base::Time now);
 
-/// Is told what fire_remaining_timers() does. Each function may throw an EntityModel::Violation.
+/// Observes fire_remaining_timers(). Each function may throw an EntityModel::Violation.
 struct AftermathWatcher {
   /// A timer is about to fire at this time after the run.
   std::function<void(base::Duration passed)> on_timer{};
@@ -46,9 +46,6 @@ struct AftermathWatcher {
   /// Returns whether it may stop, although some timers or tasks keep recurring.
   std::function<bool()> is_content{};
 };
-
-/// Precedes the names of the checks that are skipped because an aftermath was cut short.
-inline constexpr const char* kStarvedTimer = "where recurring work kept a timer from firing: ";
 
 struct Aftermath {
   std::optional<entities::EntityId> recurring{};  ///< an entity with a timer or a task left

@@ -185,7 +185,7 @@ class ServedModel final : public stepper::Model {
   /// A table is shown by its size and its first entries.
   static void add_fields(const entities::ApplicationState::Item& state,
                          agent::Describing::Fields& fields) {
-    constexpr std::size_t kShownEntriesMax = 20;
+    constexpr std::size_t kFirstEntriesMax = 20;
     for (const entities::JsonPart& field : entities::fields_in(state.json)) {
       if (field.name == entities::kWorkflowField) {
         const std::string end = entities::workflow_end_text(state.json);
@@ -201,7 +201,7 @@ class ServedModel final : public stepper::Model {
       const auto all = entities::range_of({field.decoded_name()});
       const std::size_t count = state.tables.count(all);
       fields.emplace_back(field.name, fmt::format("{} entr{}", count, count == 1 ? "y" : "ies"));
-      std::size_t left = kShownEntriesMax;
+      std::size_t left = kFirstEntriesMax;
       state.tables.visit(all, false, [&](const entities::Tables::Entry& each) {
         fields.emplace_back(entities::entry_text(each.table, each.key), each.value.json);
         return --left > 0;

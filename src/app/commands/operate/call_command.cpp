@@ -14,7 +14,6 @@
 #include "drivers/net/now.hpp"
 #include "entities/call.hpp"
 #include "entities/json_numbers.hpp"
-#include "entities/rounded_numbers.hpp"
 #include "server/service/call_client.hpp"
 #include "server/service/grid_client.hpp"
 
