@@ -29,6 +29,11 @@ bool is_built_in(const Schema::Type& type, const Schema::Method& method) {
           method.stored_name == kWorkflowResultQuery);
 }
 
+/// Python lets a timer or a send name a private helper, so its schema lists those too.
+bool is_private(const Schema::Method& method) {
+  return method.access == Schema::Access::Internal && method.name.starts_with('_');
+}
+
 }  // namespace
 
 void HandlerCoverage::note(const Event& event, const Outcome& outcome) {
@@ -63,7 +68,7 @@ std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
   };
   for (const Schema::Type& type : schema.types)
     for (const Schema::Method& method : type.methods)
-      if (!is_built_in(type, method))
+      if (!is_built_in(type, method) && !is_private(method))
         classify(handlers, type.stored_name + "." + method.stored_name,
                  type.name + "." + method.name, refused);
   for (const Schema::Task& task : schema.tasks)

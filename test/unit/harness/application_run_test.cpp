@@ -416,6 +416,12 @@ TEST_F(ApplicationRunTest, TheDefaultWorkloadSometimesEndsBeforeItRepairsAFailur
   EXPECT_EQ(violation(4), "the final check fails");
 }
 
+TEST(HandlerCoverageTest, APrivateHelperIsNoGap) {
+  const entities::Schema schema{{{"A", "A", {{"_set", "_set"}, {"take", "take"}}}}};
+  EXPECT_EQ(entities::HandlerCoverage().gaps(schema),
+            std::vector<std::string>{"never ran: A.take"});
+}
+
 TEST_F(ApplicationRunTest, AVerdictNamesWhatNeverRanOrAlwaysRefused) {
   code_->handler = [](const Event&, int&, Outcome& outcome) {
     outcome = {Outcome::End::Refused, R"("closed")"};
