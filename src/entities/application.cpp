@@ -269,7 +269,9 @@ std::string table_objection(const EntityId& entity, const std::vector<TableChang
              key.size() + value_bytes;
   }
   if (bytes <= kTableChangesBytesMax) return {};
-  return oversized("the sum of the changes to tables", bytes, kTableChangesBytesMax);
+  return oversized("the sum of the changes to tables", bytes, kTableChangesBytesMax) +
+         fmt::format(", for {} changes that each count with their entity's type and key",
+                     changes.size());
 }
 
 StoredState state_after(StoredState before, const Outcome& outcome, std::uint32_t version) {

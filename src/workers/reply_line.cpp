@@ -49,6 +49,15 @@ std::string unicode_json(std::string json) {
   return nlohmann::json::parse(quoted).get<std::string>();
 }
 
+/// Returns a lower bound on what a change counts. As JSON, its table and key have at most three
+/// times their stored size, and at most a few KiB.
+std::size_t change_bytes_min(std::string_view json) {
+  constexpr std::size_t kTableAndKeyBytesMax = 8192;
+  const std::size_t bytes = decoded_bytes_min(json);
+  return entities::kTableChangeOverheadBytes +
+         std::max(bytes / 3, bytes - std::min(bytes, kTableAndKeyBytesMax));
+}
+
 std::string excess_of_changes(std::size_t bytes) {
   return fmt::format("the sum of the changes to tables has at least {} bytes; the limit is {}",
                      bytes, entities::kTableChangesBytesMax);
@@ -110,7 +119,7 @@ std::string error_for_excess(std::string_view line) {
                 "a string of that size exceeds its limit, however it is escaped");
   if (line.size() <= entities::kJsonBytesMax) return {};
   std::size_t effect_bytes = 0;
-  std::size_t change_bytes = 0;  // As JSON, a key has at most three times its stored size.
+  std::size_t change_bytes = 0;
   std::string error;
   bool has_returned = false;
   for (const auto& [name, value] : entities::json_parts(line)) {
@@ -122,7 +131,7 @@ std::string error_for_excess(std::string_view line) {
       return excess_of_changes(value.size());
     if (name == "table_changes")
       for (const entities::JsonPart& change : entities::json_parts(value))
-        change_bytes += entities::kTableChangeOverheadBytes + decoded_bytes_min(change.value) / 3;
+        change_bytes += change_bytes_min(change.value);
     if (std::ranges::count(kFieldsOfEffects, name) == 0) continue;
     for (const entities::JsonPart& effect : entities::json_parts(value))
       effect_bytes += kEffectBytesMin +

@@ -459,10 +459,10 @@ class EntitiesCommand {
     if (text.empty()) throw base::CannotStart(absence);
     if (options_.json)
       text = dumped_items(json).insert(1, "\"state\":" + state + "," + entries) + "\n";
-    print_result(text);
     if (state.size() > entities::kLargeStateBytes)
       print_error(fmt::format("warning: {} {}\n", base::shown(options_.subject),
                               entities::large_state_warning(state.size())));
+    print_result(text);
     return 0;
   }
 

@@ -21,6 +21,9 @@ namespace {
 using entities::EntryPage;
 using entities::EntrySelection;
 
+/// Without --table, the text has only the beginning of a longer value.
+constexpr std::size_t kPreviewBytesMax = 200;
+
 const char* kind_of_key(const nlohmann::json& key) {
   return key.is_string() ? "strings" : key.is_array() ? "arrays" : "integers";
 }
@@ -69,7 +72,9 @@ class TablePager {
     std::vector<std::string> entries;
     for (const auto& [stored, value] : page->entries) {
       const std::string key = entities::key_in(stored).dump();
-      lines_ += fmt::format("  {}: {}\n", base::on_one_line(key), base::on_one_line(value.json));
+      const std::size_t shown_max = options_.table.empty() ? kPreviewBytesMax : value.json.size();
+      lines_ += fmt::format("  {}: {}\n", base::on_one_line(key),
+                            base::on_one_line(base::truncated(value.json, shown_max)));
       entries.push_back(
           fmt::format(R"({{"key":{},"value":{},"version":{}}})", key, value.json, value.version));
     }
