@@ -20,6 +20,8 @@ const (
 	entriesWarned = 800
 	entriesMax    = 1000
 	signalsMax    = 1000
+
+	signalBytesMax = 256 << 10 // for the JSON of all queued values
 )
 
 // The kinds of entries.
@@ -139,8 +141,14 @@ func (r *record) hasStarted() bool { return r.isOpen() || r.End != nil }
 
 // begin starts a run with an empty journal.
 func (r *record) begin(arguments, fields string, version int) {
-	r.Arguments, r.Fields, r.Version = json.RawMessage(arguments), json.RawMessage(fields), version
-	r.Journal, r.Awaits = nil, 0
+	r.Arguments, r.Version, r.Journal, r.Awaits = json.RawMessage(arguments), version, nil, 0
+	r.setFields(fields)
+}
+
+func (r *record) setFields(fields string) {
+	if r.Fields = json.RawMessage(fields); fields == "{}" {
+		r.Fields = nil
+	}
 }
 
 func (r *record) finish(end *outcome) { *r = record{Format: recordFormat, End: end, owner: r.owner} }
@@ -195,14 +203,41 @@ func (r *record) settle(position int, end *outcome, kinds ...string) bool {
 	return true
 }
 
+// openWait returns the sleep, receive or first that has not ended, or else a zero entry.
+func (r *record) openWait() entry {
+	if len(r.Journal) > 0 {
+		last := r.Journal[len(r.Journal)-1]
+		if last.Outcome == nil && contains([]string{sleepEntry, receiveEntry, firstEntry}, last.Kind) {
+			return *last
+		}
+	}
+	return entry{}
+}
+
 func (r *record) awaitsSignal(name string) bool {
-	return len(r.Journal) > 0 && *r.Journal[len(r.Journal)-1] == entry{Kind: receiveEntry, Name: name}
+	return r.openWait() == entry{Kind: receiveEntry, Name: name}
+}
+
+// mayAwait returns whether the outcome of the handle at this position may let the function go on.
+func (r *record) mayAwait(position int) bool {
+	wait := r.openWait()
+	return wait.Kind == "" ||
+		wait.Kind == firstEntry && contains(strings.Split(wait.Name, ","), strconv.Itoa(position))
 }
 
 // queueSignal always takes the awaited signal, which a queue full of others would keep out.
 func (r *record) queueSignal(name, value string) error {
-	if len(r.Signals) >= signalsMax && !r.awaitsSignal(name) {
+	size := len(value)
+	for _, each := range r.Signals {
+		size += len(each.Value)
+	}
+	switch {
+	case r.awaitsSignal(name):
+	case len(r.Signals) >= signalsMax:
 		return Refused(fmt.Sprintf("the workflow has %d signals that it has not received", signalsMax))
+	case size > signalBytesMax:
+		return Refused(fmt.Sprintf("the workflow would have over %d KiB of signals that it has not "+
+			"received", signalBytesMax>>10))
 	}
 	r.Signals = append(r.Signals, queuedSignal{name, json.RawMessage(value)})
 	return nil
@@ -285,7 +320,7 @@ func refusalOutcome(err error) *outcome {
 	if errors.As(err, new(GaveUp)) || !errors.As(err, &refusal) {
 		return nil
 	}
-	reason := truncated(strings.ToValidUTF8(string(refusal), "\ufffd"), textBytesMax)
+	reason := truncated(strings.ToValidUTF8(string(refusal), "\ufffd"), cutRefusalBytes)
 	return &outcome{Refusal: &reason, Cancelled: errors.Is(err, ErrCancelled)}
 }
 

@@ -67,6 +67,7 @@ type tracedError struct{ text, traceback string }
 func (e *tracedError) Error() string { return e.text }
 
 const (
+	awaitsMax    = 20_000 // ends a loop over handles that have ended, which adds no entry
 	mutedUsesMax = 10_000 // ends a loop that ignores errStopped
 	pollInterval = 20 * time.Millisecond
 	blockingMax  = time.Second
@@ -197,7 +198,9 @@ func (c *WorkflowContext) do(what string, use func()) (isOwn bool) {
 func (c *WorkflowContext) await(what string, use func() error) error {
 	err, isLive := errStopped, false
 	isOwn := c.do(what, func() {
-		c.awaits++
+		if c.awaits++; c.awaits > awaitsMax {
+			panic(fmt.Sprintf("it has awaited %d times in one step", awaitsMax))
+		}
 		err, isLive = use(), true
 	})
 	if !isLive && isOwn && !c.isPanicking {

@@ -106,9 +106,6 @@ func (c *SignalContext) Now() time.Time { return c.step.Now() }
 // Elapsed is like [Context.Elapsed].
 func (c *SignalContext) Elapsed() time.Duration { return c.step.Elapsed() }
 
-// Rand is like [Context.Rand].
-func (c *SignalContext) Rand() *Rand { return c.step.Rand() }
-
 // Logf is like [Context.Logf].
 func (c *SignalContext) Logf(level Level, format string, args ...any) {
 	c.step.Logf(level, format, args...)

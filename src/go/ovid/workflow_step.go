@@ -162,7 +162,7 @@ func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err
 			return nil, err
 		}
 		fields, _, err := restarted.save()
-		s.record.Fields = []byte(must(fields, err))
+		s.record.setFields(must(fields, err))
 	}
 	s.fields, err = s.owner.state.encode(s.owner.name, workflow.Elem())
 	return s, err
@@ -279,7 +279,10 @@ func (s *workflowStep) cancel() (wasOpen bool, err error) {
 				Arguments: hiddenArguments(s.owner.StoredName, s.request.EntityKey, position)})
 		}
 	}
-	return true, s.advance()
+	if kind := r.openWait().Kind; kind == sleepEntry || kind == receiveEntry {
+		err = s.advance()
+	}
+	return true, err
 }
 
 // childType returns the stored type in an entry's name. Either part of that may contain a period.
@@ -289,12 +292,13 @@ func (s *workflowStep) childType(e *entry) string {
 			return name
 		}
 	}
-	name, _, _ := strings.Cut(e.Name, ".") // The replay reports that the code has changed.
+	name, _, _ := strings.Cut(e.Name, ".") // The next replay reports that the code has changed.
 	return name
 }
 
 func (s *workflowStep) onReply(end outcome, position int, _ string) error {
-	if s.record.settle(position, &end, taskEntry, callEntry, childEntry) {
+	if s.record.settle(position, &end, taskEntry, callEntry, childEntry) &&
+		s.record.mayAwait(position) {
 		return s.advance()
 	}
 	return nil

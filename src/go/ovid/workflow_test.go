@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"runtime"
 	"strings"
@@ -367,5 +368,67 @@ func TestInvalidWorkflows(t *testing.T) {
 		if _, err := compile(&App{Entities: []Entity{entity}}, 1); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v lacks %q", err, want)
 		}
+	}
+}
+
+// Pinned has no fields, and restarts once.
+type Pinned struct{ Workflow[None] }
+
+type pinnedArgs struct {
+	Whole  int64          `json:"whole"`
+	Reals  []float64      `json:"reals"`
+	Text   string         `json:"text"`
+	Counts map[string]int `json:"counts"`
+	Names  map[int]string `json:"names"`
+	Time   *time.Time     `json:"time"`
+	Items  []addArgs      `json:"items"`
+}
+
+func (*Pinned) Go(ctx *WorkflowContext, args addArgs) (None, error) {
+	if args.Count == 0 {
+		return Restart(ctx, (*Pinned).Go, addArgs{Count: 1})
+	}
+	date := time.Date(2026, 7, 1, 2, 3, 4, 5e6, time.FixedZone("", 7200))
+	for _, args := range []pinnedArgs{
+		{Whole: -1 << 53, Reals: []float64{1, 0.1, math.Copysign(0, -1), 1e21, 1e-7}},
+		{Text: "é€😀<\"\n\u2028"},
+		{Counts: map[string]int{"é": 1, "a": 2}, Names: map[int]string{10: "x", 9: "y"}},
+		{Time: &date},
+		{Items: []addArgs{{Item: "tea"}, {Item: "pie", Count: 2}}},
+	} {
+		Tell(ctx, (*Pinned).Note, "p", args)
+	}
+	return None{}, ctx.Sleep(time.Second)
+}
+
+func (*Pinned) Note(*SignalContext, pinnedArgs) (None, error) { return None{}, nil }
+
+func pinnedRecord(t *testing.T) *record {
+	app := &App{Entities: []Entity{{Type: Pinned{}, Public: []any{(*Pinned).Go}}}}
+	s := NewSandbox(app, "k", Pinned{})
+	succeed(t, Start(s, (*Pinned).Go, addArgs{}))
+	return s.State.record
+}
+
+func TestTheChecksumsOfStoredJournalsStayTheSame(t *testing.T) {
+	var sums []uint32
+	for _, each := range pinnedRecord(t).Journal[:5] {
+		sums = append(sums, each.Sum)
+	}
+	want := []uint32{2800066473, 3604514958, 402969322, 475673240, 145934797}
+	if !reflect.DeepEqual(sums, want) {
+		t.Fatal(sums)
+	}
+}
+
+func TestARestartWithoutFieldsStoresNone(t *testing.T) {
+	if fields := pinnedRecord(t).Fields; len(fields) > 0 {
+		t.Fatal(string(fields))
+	}
+}
+
+func TestASignalHasNoRandomNumbers(t *testing.T) {
+	if _, ok := typeOf[*SignalContext]().MethodByName("Rand"); ok {
+		t.Fatal("a SignalContext has Rand")
 	}
 }

@@ -254,6 +254,7 @@ export class Application {
     const step = new Step(request.entity_key, inputs);
     const entity = type.decode(step, this.stored(request, readTable));
     for (const { name } of type.tables) entity[name].entries();
+    if (type.isWorkflow) type.checkSignals(step.journal);
     return step.journal?.isOpen ? type.proceed(step).then(() => ({}), failure) : {};
   }
 

@@ -23,7 +23,8 @@ export const RECORD_NAME = "#workflow";
 const FORMAT = 1;
 export const ENTRIES_MAX = 1000;
 const SIGNALS_MAX = 1000;
-const REASON_LENGTH_MAX = 4096;
+const SIGNAL_BYTES_MAX = 256 * 1024; // This limits the JSON of all queued values.
+const REASON_BYTES_MAX = 4096; // A box cuts the refusal of a call to the same size.
 const LABEL_LENGTH_MAX = 200;
 const HANDLE_KINDS = ["task", "call", "child"];
 const WAIT_KINDS = ["sleep", "receive", "first"];
@@ -61,10 +62,11 @@ const storable = (text, length) => shortened(text, length).replace(/\p{Cs}/gu, "
 export const contextOf = (position, label) =>
   JSON.stringify([position, storable(label, LABEL_LENGTH_MAX)]);
 
-export const outcomeOfRefusal = (error) => ({
-  refusal: storable(reasonOf(error), REASON_LENGTH_MAX),
-  cancelled: isInstance(error, Cancelled) || undefined,
-});
+export function outcomeOfRefusal(error) {
+  const reason = reasonOf(error);
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
+  return { refusal: storable(reason, read), cancelled: isInstance(error, Cancelled) || undefined };
+}
 
 /** Returns a copy of an outcome's result, or throws its error. `subject` is what has ended. */
 export function resultOf(outcome, subject) {
@@ -79,6 +81,16 @@ export function resultOf(outcome, subject) {
 function described({ kind, name, key }) {
   const details = [name, key !== undefined && `for the key ${key}`].filter(Boolean);
   return [kind, ...details].join(" ");
+}
+
+function checkQueue(signals) {
+  if (signals.length > SIGNALS_MAX) {
+    throw new Refused(`the workflow already has ${SIGNALS_MAX} signals that it has not received`);
+  }
+  if (Buffer.byteLength(signals.map(({ value }) => textOf(value)).join("")) > SIGNAL_BYTES_MAX) {
+    const size = `${SIGNAL_BYTES_MAX / 1024} KiB`;
+    throw new Refused(`the workflow would have over ${size} of signals that it has not received`);
+  }
 }
 
 export class Journal {
@@ -144,7 +156,8 @@ export class Journal {
     const entry = this.entries[position];
     if (!HANDLE_KINDS.includes(entry?.kind) || entry.outcome) return;
     entry.outcome = outcome;
-    this.mayGoOn = !this.#isWaitingIn("sleep") && !this.#isWaitingIn("receive");
+    const wait = this.#openWait;
+    this.mayGoOn = !wait || (wait.kind === "first" && wait.name.split(",").includes(`${position}`));
   }
 
   recordTimeout(position) {
@@ -155,18 +168,17 @@ export class Journal {
   }
 
   recordSignal(name, value) {
-    this.mayGoOn = this.#isWaitingIn("receive", name);
-    if (this.signals.length >= SIGNALS_MAX && !this.mayGoOn) {
-      throw new Refused(`the workflow already has ${SIGNALS_MAX} signals that it has not received`);
-    }
-    this.signals.push({ name, value });
+    this.mayGoOn = this.#openWait?.kind === "receive" && this.#openWait.name === name;
+    const signals = [...this.signals, { name, value }];
+    if (!this.mayGoOn) checkQueue(signals);
+    this.signals = signals;
   }
 
   /** Returns the children that must be cancelled too. */
   recordCancellation() {
     if (!this.isOpen || this.isCancelled) return [];
     this.isCancelled = true;
-    this.mayGoOn = this.#isWaitingIn("sleep") || this.#isWaitingIn("receive");
+    this.mayGoOn = ["sleep", "receive"].includes(this.#openWait?.kind);
     return this.entries.flatMap(({ kind, name, key, outcome }, position) =>
       kind === "child" && !outcome ? { type: name.replace(/\.[^.]*$/, ""), key, position } : [],
     );
@@ -179,9 +191,10 @@ export class Journal {
 
   /**
    * Compares what the code does with the entry at this position, or appends it.
-   * Returns whether it is new. `place` gives the line of the code, for an error.
+   * Returns whether it is new. `place` gives the line of the code, for an error. `otherSums` gives
+   * the checksums that earlier code may have had for the same arguments.
    */
-  pass(position, wanted, place) {
+  pass(position, wanted, place, otherSums = () => []) {
     const entry = this.entries[position];
     if (!entry) {
       if (position < ENTRIES_MAX) return Boolean(this.entries.push(wanted));
@@ -192,7 +205,9 @@ export class Journal {
     if (!isSame || entry.key !== wanted.key) {
       this.disagree(position, `has ${described(wanted)}${place()}`);
     }
-    if (entry.sum !== wanted.sum) this.disagree(position, `passes other arguments${place()}`);
+    if (entry.sum !== wanted.sum && !otherSums().includes(entry.sum)) {
+      this.disagree(position, `passes other arguments${place()}`);
+    }
     return false;
   }
 
@@ -226,9 +241,8 @@ export class Journal {
     return contextOf(position, kind === "receive" ? name : kind);
   }
 
-  #isWaitingIn(kind, name = undefined) {
-    return this.entries.some(
-      (each) => each.kind === kind && !each.outcome && (!name || each.name === name),
-    );
+  /** This is the sleep, receive or first that has not ended, if there is one. */
+  get #openWait() {
+    return this.entries.find(({ kind, outcome }) => !outcome && WAIT_KINDS.includes(kind));
   }
 }

@@ -64,14 +64,34 @@ class Handle extends Awaitable {
   }
 }
 
-/** Returns the checksum of arguments, without the last ones that equal their defaults. */
-function checksumOfCall({ parameters }, args, text) {
-  const textOf = (value) => encode(value, "", { copies: true });
+const copiedText = (value) => encode(value, "", { copies: true });
+const checksumOfFirst = (count, args) =>
+  checksumOf(copiedText(withoutOmitted(args.slice(0, count))));
+
+/** Returns how many arguments remain without the last ones that equal their defaults. */
+function countBeforeDefaults(parameters, args) {
   const isDefault = (value, at) =>
-    value === undefined || textOf(value) === textOf(parameters[at].schema.default);
-  if (!parameters?.some(({ schema }) => "default" in schema)) return checksumOf(text);
-  const count = args.findLastIndex((value, at) => !isDefault(value, at)) + 1;
-  return checksumOf(textOf(withoutOmitted(args.slice(0, count))));
+    value === undefined || copiedText(value) === copiedText(parameters[at].schema.default);
+  return args.findLastIndex((value, at) => !isDefault(value, at)) + 1;
+}
+
+const hasDefaults = (parameters) => parameters?.some(({ schema }) => "default" in schema);
+
+function checksumOfCall({ parameters }, args, text) {
+  if (!hasDefaults(parameters)) return checksumOf(text);
+  return checksumOfFirst(countBeforeDefaults(parameters, args), args);
+}
+
+/** Returns the checksums that a call has had while fewer of its parameters had defaults. */
+function earlierChecksumsOfCall({ parameters }, args) {
+  if (!hasDefaults(parameters)) return [];
+  const full = parameters.map(({ schema }, at) =>
+    args[at] === undefined ? schema.default : args[at],
+  );
+  const least = countBeforeDefaults(parameters, args);
+  return Array.from({ length: full.length - least + 1 }, (_, more) =>
+    [args, full].map((each) => checksumOfFirst(least + more, each)),
+  ).flat();
 }
 
 export class Replay {
@@ -254,9 +274,9 @@ export class Replay {
     return RESTART;
   }
 
-  #pass(wanted) {
+  #pass(wanted, otherSums = undefined) {
     const position = this.#position++;
-    const isNew = this.#journal.pass(position, wanted, placeHere);
+    const isNew = this.#journal.pass(position, wanted, placeHere, otherSums);
     return { entry: this.#journal.entries[position], position, isNew };
   }
 
@@ -264,12 +284,14 @@ export class Replay {
     const { names, sends } = this.#step;
     const { Class } = method.type;
     const args = method.encodeArguments(given);
-    const { entry, position, isNew } = this.#pass({
+    const wanted = {
       kind,
       name: `${names.storedNameOf(Class)}.${method.storedName}`,
       key: checkKey(key),
       sum: checksumOfCall(method, given, args),
-    });
+    };
+    const otherSums = () => earlierChecksumsOfCall(method, given);
+    const { entry, position, isNew } = this.#pass(wanted, otherSums);
     const text = `${names.nameOf(Class)}/${key}/${method.name}`;
     const context = isNew && kind !== "send" ? contextOf(position, text) : undefined;
     if (isNew) sends.push({ method, key, args, context });

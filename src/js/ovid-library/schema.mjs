@@ -195,6 +195,14 @@ class Parameter {
     return isAbsent ? undefined : value;
   }
 
+  /** Returns a valid argument with its defaults. Unlike `conform`, it runs no transform. */
+  withDefaults(value) {
+    const { name, schema, described } = this;
+    const isDescribed = !("default" in schema) && this.#absence === undefined;
+    const given = value === undefined && isDescribed ? described.default : value;
+    return conform(schema, given, name, true);
+  }
+
   /** Returns what a client sends for an argument. */
   forClient(value) {
     return value === undefined ? this.described.default : value;

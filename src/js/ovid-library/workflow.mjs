@@ -15,7 +15,7 @@ import { ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
 import { Replay } from "./replay.mjs";
 import { boolean, json, publicMethod, query } from "./schema.mjs";
 import { Table } from "./table.mjs";
-import { decodeParsed, encode, withoutOmitted } from "./values.mjs";
+import { decode, decodeParsed, encode, withoutOmitted } from "./values.mjs";
 
 const RETENTION_SECONDS = 24 * 3600;
 const EARLY_SIGNAL_SECONDS = 3600;
@@ -175,13 +175,15 @@ class Start extends Event {
   startsWorkflow = true;
   describedResult = this.describedResult && { type: "null" };
 
-  /** The record has the arguments as they were passed, and each replay applies their schemas. */
   argumentsOf(text, isFromClient) {
     super.argumentsOf(text, isFromClient);
-    if (!isFromClient) return JSON.parse(text);
-    return JSON.parse(
-      encode(withoutOmitted(this.inputsOfClient(text)), `${this.label}: arguments`),
-    );
+    return this.recorded(isFromClient ? this.inputsOfClient(text) : decode(text));
+  }
+
+  /** The record has the arguments with their defaults, and each replay applies their transforms. */
+  recorded(args) {
+    const full = this.parameters?.map((each, at) => each.withDefaults(args[at])) ?? args;
+    return JSON.parse(encode(withoutOmitted(full), `${this.label}: arguments`));
   }
 
   record(step, args) {
@@ -318,6 +320,14 @@ class WorkflowType extends EntityType {
     return super.decode(step, stored, decodeParsed(fields));
   }
 
+  /** Throws unless each queued signal still has its method. */
+  checkSignals({ signals }) {
+    for (const { name } of signals) {
+      if (this.methods.some((each) => each.isSignal && each.storedName === name)) continue;
+      fail(`${this.Class.name} has a queued signal ${name}, but no method is stored so`);
+    }
+  }
+
   /** Sets the timer that deletes the workflow. Without a delay, it cancels that timer. */
   forgetIn(step, delay) {
     step.timers.push({ method: this.forget, args: "[]", delay });
@@ -330,7 +340,7 @@ class WorkflowType extends EntityType {
       const { fields, outcome, args } = await this.#replay(step);
       if (outcome) this.#finish(step, outcome);
       if (!args) return fields;
-      journal.begin(JSON.parse(args), step.codeVersion, JSON.parse(fields));
+      journal.begin(this.start.recorded(decode(args)), step.codeVersion, JSON.parse(fields));
       step.hasRestarted = true;
     }
     const problem = `has restarted more than ${RESTARTS_MAX} times in one step`;

@@ -10,6 +10,7 @@ RECORD = "#workflow"  # the name of the record in a state
 FORMAT = 1
 ENTRIES_MAX = 1000
 SIGNALS_MAX = 1000
+SIGNAL_BYTES_MAX = 256 * 1024  # for the JSON of all queued values
 Entry = dict[str, Any]
 Outcome = dict[str, Any]
 _HANDLES = ("task", "call", "child")
@@ -147,7 +148,7 @@ class Journal:
             if (known["kind"] != entry["kind"] or known.get("name") != entry.get("name")
                     or known.get("key") != entry.get("key")):
                 raise self.disagreement(f"has `{_shown(entry)}`")
-            if arguments and known["sum"] not in [*map(zlib.crc32, map(str.encode, arguments))]:
+            if arguments and known["sum"] not in map(zlib.crc32, map(str.encode, arguments[::-1])):
                 raise self.disagreement("passes other arguments")
             entry = known
         elif self.passed >= ENTRIES_MAX:

@@ -28,7 +28,8 @@ _Place = tuple[str, int]  # a file and a line
 _PACKAGE = os.path.dirname(__file__) + os.sep
 _UNWINDINGS_MAX = 1000
 _NAMES_SHOWN_MAX = 4
-_REASON_CHARACTERS_MAX = 16384
+_AWAITS_MAX = 20_000  # A loop over handles that have ended adds no entry to the journal.
+_REASON_BYTES_MAX = 4096  # A box cuts the refusal of a call to the same size.
 _KIND_OF_QUESTION = {Question.NOW: "now", Question.UNIX_TIME: "unix_time",
                      Question.CHOOSE: "random"}
 _muted_random = random.Random(0)
@@ -85,7 +86,9 @@ def FORGET(_: object) -> None: ...
 
 
 def outcome_of(refusal: Refused) -> Outcome:
-    outcome: Outcome = {"refusal": reason_of(refusal)[:_REASON_CHARACTERS_MAX]}
+    if len(data := (reason := reason_of(refusal)).encode()) > _REASON_BYTES_MAX:
+        reason = data[:_REASON_BYTES_MAX].decode(errors="ignore") + "..."
+    outcome: Outcome = {"refusal": reason}
     return outcome | {"cancelled": True} if isinstance(refusal, Cancelled) else outcome
 
 
@@ -459,6 +462,9 @@ class Replay(Reading):
                     f"{name} expects the handles that self.run and self.call have returned, not "
                     f"{each!r:.80}; a branch of several steps is a child workflow"))
         self._awaits += 1
+        if self._awaits > _AWAITS_MAX:
+            raise self.mistake(StepError(
+                f"{self.start.label} has awaited {_AWAITS_MAX} times in one step"))
         return True
 
     def _stop_at(self, describe: Callable[[], str]) -> "Replay":

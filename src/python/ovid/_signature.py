@@ -167,14 +167,17 @@ class Signature:
         return forms
 
     def journal_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
-        """Like `canonical_forms`, but they also stay the same when a dataclass gains a field."""
+        """Like `canonical_forms`, but the last also stays the same when a dataclass gains a field.
+
+        The full texts come first, since a field may have had no default when its entry was made.
+        """
         if not (named or self._has_defaults) and self.are_plain(values):
             return [to_json(values)]
         forms = self.canonical_forms(values, named)
         if not self._has_dataclasses:
             return forms
         plain = list(map(without_defaults, self.decode(forms[0]), from_json(forms[0])))
-        return [to_json(plain[:len(plain) - count]) for count in range(len(forms))]
+        return forms + [to_json(plain[:len(plain) - count]) for count in range(len(forms))]
 
     def timer_form(self, values: Sequence[Any], named: Mapping[str, Any], warns: bool) -> str:
         """Returns the arguments of a timer.

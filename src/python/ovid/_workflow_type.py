@@ -3,10 +3,11 @@ import functools
 import sys
 from typing import Any
 
+from ._codec import DecodeError
 from ._entity import Addressed, Entity, NotYet
 from ._entity_step import Handler, Step
 from ._entity_type import EntityType, freeze
-from ._journal import ENTRIES_MAX, RECORD, SIGNALS_MAX, Journal, Outcome
+from ._journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from ._json_form import from_json, to_json
 from ._native import JSON_BYTES_MAX, Access, Question
 from ._replay import (CANCEL, FORGET, REPLY, TIMEOUT, Reading, Replay, Restart, value_of,
@@ -75,8 +76,10 @@ class WorkflowType(EntityType):
         if (end := step.journal.end) and "result" in end:
             value_of(end, self.start.returned)
         for each in step.journal.signals:
-            if handler := self.handlers.get(each["name"]):
-                value_of({"result": each["value"]}, handler.returned)
+            if not (handler := self.handlers.get(each["name"])) or not handler.is_signal:
+                raise DecodeError(f"{self.name} has a queued signal {each['name']}, but no method "
+                                  "is stored so")
+            value_of({"result": each["value"]}, handler.returned)
         if step.journal.is_open:
             step.replay()
 
@@ -172,8 +175,13 @@ class _WorkflowStep:
         journal = self.journal
         is_awaited = journal.receives(handler.stored_name)
         value = handler.stored_result(self._read(handler, values, "signal"))
-        if len(journal.signals) >= SIGNALS_MAX and not is_awaited:
-            raise Refused(f"the workflow has {SIGNALS_MAX} signals that it has not received")
+        if not is_awaited:
+            if len(journal.signals) >= SIGNALS_MAX:
+                raise Refused(f"the workflow has {SIGNALS_MAX} signals that it has not received")
+            values = [value, *(each["value"] for each in journal.signals)]
+            if sum(len(to_json(each).encode()) for each in values) > SIGNAL_BYTES_MAX:
+                raise Refused(f"the workflow would have over {SIGNAL_BYTES_MAX >> 10} KiB of "
+                              "signals that it has not received")
         journal.signals.append({"name": handler.stored_name, "value": value})
         if not journal.is_open:
             self._step.timers.append((FORGET, "[]", _SIGNAL_LIFETIME_NS))

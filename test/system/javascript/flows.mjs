@@ -46,8 +46,19 @@ class Order extends ovid.Workflow {
   }
 }
 
+class Pinned extends ovid.Workflow {
+  async go() {
+    const ledger = this.send(Ledger, "l");
+    ledger.put([-(2 ** 53 - 1), 1, 0.1, -0, 1e21, 1e-7], 2);
+    ledger.put('é€😀<"\n\u2028');
+    ledger.put([new Map(Object.entries({ é: 1, a: 2 })), new Set(["é", "a"])]);
+    ledger.put(new Date("2026-07-01T02:03:04.005Z"));
+    await this.run(charge, { name: "tea", count: 2 });
+  }
+}
+
 ovid.serve(import.meta.url, {
-  entities: { Ledger, Order },
+  entities: { Ledger, Order, Pinned },
   tasks: { charge },
   checks: {
     hasEnded: ovid.invariant((world) => {

@@ -400,3 +400,55 @@ test("new code replays with upgraded fields, reordered maps and explicit default
   };
   assert.deepEqual([await holdsFor(paid), await holdsFor(end)], [false, true]);
 });
+
+test("the checksums of stored journals stay the same", async (t) => {
+  const worker = await start(t, "handlers", PROGRAM, FEATURES);
+  const { state } = await worker.ask(request("Pinned", "go", []));
+  const sums = JSON.parse(state)["#workflow"].journal.map(({ sum }) => sum);
+  assert.deepEqual(sums, [3012231030, 1544402559, 1240083283, 1489571454, 3754136797]);
+});
+
+test("a changed default does not reach a workflow that has started or restarted", async () => {
+  for (const args of [[], [true]]) {
+    const size = ovid.withDefault(ovid.integer, 1);
+    const options = ovid.withDefault(ovid.object({ size }), {});
+    class Sized extends ovid.Workflow {
+      static api = {
+        go: ovid
+          .public(["again", ovid.optional(ovid.boolean)], ["count", size], ["options", options])
+          .returns(ovid.json),
+      };
+      async go(again, count, options) {
+        if (again) return this.restart();
+        await this.sleep(1);
+        return [again === undefined, count, options];
+      }
+    }
+    const sandbox = new ovid.Sandbox(Sized, "k");
+    await sandbox.call.go(...args);
+    size.default = 2;
+    await sandbox.advance(1);
+    assert.deepEqual(await sandbox.call.result(), [true, 1, { size: 1 }]);
+  }
+});
+
+test("an existing parameter may gain a default", async () => {
+  const one = ovid.withDefault(ovid.integer, 1);
+  const deskWith = (count) =>
+    class Desk extends ovid.Entity {
+      static api = { add: ovid.public(["count", count], ["times", one]) };
+      add() {}
+    };
+  const replayWith = async (...later) => {
+    let [Desk, args] = [deskWith(ovid.integer), [1]];
+    const sandbox = sandboxOf(async (w) => {
+      w.send(Desk, "d").add(...args);
+      await w.sleep(1);
+    });
+    await sandbox.call.go();
+    [Desk, args] = [deskWith(one), later];
+    await sandbox.advance(1);
+  };
+  for (const args of [[], [1], [1, 1]]) await replayWith(...args);
+  for (const args of [[2], [1, 2]]) await assert.rejects(replayWith(...args), /other arguments/);
+});

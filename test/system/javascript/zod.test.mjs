@@ -114,3 +114,25 @@ test("an async schema, and one without a JSON Schema, are errors", () => {
   const bare = { "~standard": { version: 1, validate: (value) => ({ value }) } };
   assert.throws(() => echoOf(bare), /must implement Standard JSON Schema/);
 });
+
+test("a workflow stores the default of a parameter, and transforms an argument once", async () => {
+  let fallback = 1;
+  const count = z.number().default(() => fallback);
+  class Flow extends ovid.Workflow {
+    static api = {
+      go: ovid
+        .public(["word", z.string().transform((word) => `${word}!`)], ["count", count])
+        .returns(ovid.json),
+    };
+    async go(word, count) {
+      if (word === "first!") return this.restart("second");
+      await this.sleep(1);
+      return [word, count];
+    }
+  }
+  const sandbox = new ovid.Sandbox(Flow, "k");
+  await sandbox.call.go("first");
+  fallback = 2;
+  await sandbox.advance(1);
+  assert.deepEqual(await sandbox.call.result(), ["second!", 1]);
+});

@@ -332,6 +332,15 @@ class Worker(contextlib.ExitStack):
     def tell(self, text: str, times: str = "1") -> Fields:
         return [self.event("call", "tell", json.dumps([text])) for _ in range(int(times))][-1]
 
+    def tell_long(self, length: str) -> Fields:
+        """The signal's value has 7 + 2 * length bytes of JSON."""
+        return self.tell("é" * int(length))
+
+    def refuse_long(self, length: str) -> Fields:
+        """Starts a workflow that refuses at once, for a reason of 1 + 2 * length bytes."""
+        end = self.call("refuse", "a" + "é" * int(length))["record"]["end"]
+        return {"reason_bytes": len(end["refusal"].encode())}
+
     def cancel(self) -> Fields:
         return self.event("call", "cancel", "[]")
 

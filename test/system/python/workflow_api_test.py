@@ -328,6 +328,46 @@ def test_the_checksum_ignores_defaults_and_the_order_of_a_dict(load, change, agr
     assert not error if agrees else re.search(r"other arguments.*version.*\(flows.py:\d+\)", error)
 
 
+@pytest.mark.parametrize("change", [{"field": "count: int = 1"},
+                                    {"parameter": "fast: bool = True"}])
+def test_an_existing_field_or_parameter_may_gain_a_default(load, change):
+    before = {"field": "count: int", "parameter": "fast: bool",
+              "arguments": "{'a': [Item('tea', 1)]}, True"}
+    state = step(load(ORDERS.format_map(before)), "go", [])
+    assert not load(ORDERS.format_map(before | change)).decoding_error("A", "k", state, 1, None)
+
+
+def test_the_checksums_of_stored_journals_stay_the_same(load):
+    source = """
+        import datetime, zoneinfo
+
+        @dataclasses.dataclass
+        class Item:
+            name: str
+            count: int = 1
+
+        class Desk(ovid.Entity):
+            def numbers(self, whole: int, reals: list[float]) -> None: ...
+            def text(self, text: str) -> None: ...
+            def groups(self, counts: dict[str, int], names: dict[int, str], tags: set[str]): ...
+            def time(self, time: datetime.datetime) -> None: ...
+            def items(self, items: list[Item], fast: bool = False) -> None: ...
+
+        class A(ovid.Workflow):
+            async def go(self) -> None:
+                berlin = zoneinfo.ZoneInfo("Europe/Berlin")
+                self.send(Desk.numbers, "d", -2**53, [1, 0.1, -0.0, 1e21, 1e-7])
+                self.send(Desk.text, "d", 'é€😀<"' + chr(10) + chr(0x2028))
+                self.send(Desk.groups, "d", {"é": 1, "a": 2}, {10: "x", 9: "y"}, {"é", "a"})
+                self.send(Desk.time, "d", datetime.datetime(2026, 7, 1, 2, 3, 4, 5000, berlin))
+                self.send(Desk.items, "d", [Item("tea"), Item("pie", 2)])
+                await self.sleep(1)
+        """
+    *sends, _ = json.loads(step(load(source), "go", []))["#workflow"]["journal"]
+    assert [each["sum"] for each in sends] == [
+        930032172, 1544402559, 2053217118, 2571625992, 1591898952]
+
+
 def test_an_upgrade_also_converts_the_fields_of_the_latest_restart(load):
     source = """
         code_version = {version}

@@ -1,4 +1,4 @@
-// The application of `ovid-bench http`, `tables` and `workflows`, in JavaScript.
+// The application of `ovid-bench http` and `tables`, in JavaScript.
 import * as ovid from "./ovid.mjs";
 
 class Counter extends ovid.Entity {
@@ -57,21 +57,4 @@ class Board extends ovid.Entity {
   }
 }
 
-const increment = ovid.task({
-  /** @type {(attempt: ovid.Attempt, number: number) => number} */
-  run: (attempt, number) => number + 1,
-  timeout: 10,
-  uses: [],
-});
-
-class Steps extends ovid.Workflow {
-  static api = { start: ovid.public(["number", ovid.integer]).returns(ovid.integer) };
-
-  /** @param {number} number */
-  async start(number) {
-    for (let count = 0; count < 3; count++) number = await this.run(increment, number);
-    return number;
-  }
-}
-
-ovid.serve(import.meta.url, { entities: { Counter, Board, Steps }, tasks: { increment } });
+ovid.serve(import.meta.url, { entities: { Counter, Board } });

@@ -1,13 +1,7 @@
-// Counter is the application of `ovid-bench http` and `tables`, in Go. It also has the workflow of
-// `ovid-bench workflows`.
+// Counter is the application of `ovid-bench http` and `tables`, in Go.
 package main
 
-import (
-	"context"
-	"time"
-
-	"example.com/counter/ovid"
-)
+import "example.com/counter/ovid"
 
 // A Counter holds a total.
 type Counter struct {
@@ -67,34 +61,9 @@ func (b *Board) Add(ctx *ovid.Context, args ScoreArgs) (int, error) {
 	return b.Put(ctx, ScoreArgs{args.Player, former + args.Score})
 }
 
-var increment = &ovid.Task[int, int]{
-	Name: "increment", Timeout: 10 * time.Second, Uses: []ovid.AnyOutside{},
-	Func: func(_ context.Context, _ ovid.Attempt, number int) (int, error) { return number + 1, nil },
-}
-
-// Steps is a workflow of three trivial tasks.
-type Steps struct {
-	ovid.Workflow[int]
-}
-
-// StartArgs are the arguments of Start.
-type StartArgs struct {
-	Number int `json:"number"`
-}
-
-// Start adds three to the number.
-func (*Steps) Start(ctx *ovid.WorkflowContext, args StartArgs) (number int, err error) {
-	number = args.Number
-	for i := 0; i < 3 && err == nil; i++ {
-		number, err = ovid.Run(ctx, increment, number).Await(ctx)
-	}
-	return number, err
-}
-
-var app = &ovid.App{Tasks: []ovid.AnyTask{increment}, Entities: []ovid.Entity{
+var app = &ovid.App{Entities: []ovid.Entity{
 	{Type: Counter{}, Public: []any{(*Counter).Add}, Queries: []any{(*Counter).Value}},
 	{Type: Board{}, Public: []any{(*Board).Fill, (*Board).Put, (*Board).Add}},
-	{Type: Steps{}, Public: []any{(*Steps).Start}},
 }}
 
 func main() { app.Main() }
