@@ -181,7 +181,9 @@ func (t *Trip) Book(ctx *ovid.WorkflowContext, args BookArgs) (string, error) {
 	receipt, err := t.confirm(ctx, legs)
 	if ovid.IsRefused(err) { // also ErrTimedOut and ErrCancelled
 		for i, leg := range legs {
-			if ok, _ := leg.Succeeded(ctx); ok {
+			if ok, err := leg.Succeeded(ctx); err != nil {
+				return "", err
+			} else if ok {
 				ovid.Send(ctx, (*Seats).Release, t.Seats[i], ovid.None{})
 			}
 		}

@@ -178,8 +178,8 @@ const restartAdvice = "restart the workflow with ovid.Restart, which empties its
 
 func (r *record) disagreement(position int, action string) error {
 	return fmt.Errorf("the code disagrees with the journal, whose entry %d is %s, but the code now "+
-		"%s; the function must be deterministic, and a change needs a guard on the version, such "+
-		"as `if ctx.Version() > %d`", position, r.Journal[position], action, r.Version)
+		"%s; if it has changed, raise App.Version and guard the change with `ctx.Version() > %d`; "+
+		"otherwise it is not deterministic", position, r.Journal[position], action, r.Version)
 }
 
 // checkPassed returns an error unless a replay that stops or ends here has passed all entries.
@@ -321,14 +321,23 @@ func refusalOutcome(err error) *outcome {
 		return nil
 	}
 	reason := truncated(strings.ToValidUTF8(string(refusal), "\ufffd"), cutRefusalBytes)
-	return &outcome{Refusal: &reason, Cancelled: errors.Is(err, ErrCancelled)}
+	return &outcome{Refusal: &reason, Cancelled: errors.Is(err, ErrCancelled),
+		TimedOut: errors.Is(err, ErrTimedOut)}
 }
+
+// A timedOutEnd is the refusal of a workflow that has returned ErrTimedOut. It keeps the reason.
+type timedOutEnd struct{ Refused }
+
+func (e timedOutEnd) Unwrap() error      { return e.Refused }
+func (timedOutEnd) Is(target error) bool { return target == ErrTimedOut }
 
 // err returns the refusal, if the outcome is one.
 func (o *outcome) err() error {
 	switch {
 	case o.Cancelled:
 		return ErrCancelled
+	case o.TimedOut && o.Refusal != nil:
+		return timedOutEnd{Refused(*o.Refusal)}
 	case o.TimedOut:
 		return ErrTimedOut
 	case o.Refusal != nil:
@@ -341,7 +350,7 @@ func (o *outcome) err() error {
 // panics if the result does not fit. Without a target or a codec, it ignores the result.
 func (o *outcome) into(target any, c *codec, source string) error {
 	if o.GaveUp != nil {
-		return GaveUp(source + " " + *o.GaveUp)
+		return GaveUp(source + ": " + *o.GaveUp)
 	}
 	if err := o.err(); err != nil || c == nil || target == nil {
 		return err

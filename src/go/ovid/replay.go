@@ -343,7 +343,11 @@ func (c *WorkflowContext) checkEnd(isRestart bool) error {
 		return err
 	}
 	for _, h := range c.handles {
-		if !h.isRead {
+		if !h.isRead && h.hasEnded() && h.entry.Outcome.GaveUp != nil {
+			return fmt.Errorf("the outcome of %s (%s) would be lost: it is an ovid.GaveUp, so the work "+
+				"may have happened; handle the error of Await, since Succeeded and First do not read "+
+				"a GaveUp", h.label, h.site)
+		} else if !h.isRead {
 			return fmt.Errorf("the outcome of %s (%s) would be lost, because the function returns "+
 				"without it; await it with Await, Succeeded or Gather, also after a timeout or "+
 				"First, or use ovid.Send for a method whose outcome does not matter", h.label, h.site)

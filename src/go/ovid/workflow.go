@@ -62,7 +62,8 @@ type anyWorkflow interface {
 
 // These errors wrap a [Refused], so a function that returns one ends its workflow.
 var (
-	// ErrTimedOut means that the timeout of an await has passed. Any work goes on.
+	// ErrTimedOut means that the timeout of an await has passed, or that a child has ended for that
+	// reason. Any work goes on.
 	ErrTimedOut = fmt.Errorf("%w", Refused("timed out"))
 	// ErrCancelled means that the workflow was cancelled, or that a child has ended for that reason.
 	ErrCancelled = fmt.Errorf("%w", Refused("cancelled"))
@@ -261,8 +262,16 @@ func (s Started[R]) Await(ctx *WorkflowContext) (result R, err error) {
 }
 
 // Succeeded waits like [Started.Await], and returns false for a refusal. Its error is a [GaveUp].
+// That is easy to discard, so the handle then stays unread until [Started.Await] has returned it.
 func (s Started[R]) Succeeded(ctx *WorkflowContext) (bool, error) {
-	err := ctx.Gather(s)
+	err := ctx.await("Started.Succeeded", func() error {
+		if err := ctx.join(ctx.own(s)); err != nil {
+			return err
+		}
+		h := s.handle
+		h.isRead = h.isRead || h.entry.Outcome.GaveUp == nil
+		return h.entry.Outcome.into(nil, nil, h.label)
+	})
 	if IsRefused(err) {
 		return false, nil
 	}
@@ -402,6 +411,9 @@ func (c *WorkflowContext) cancellation() *outcome {
 func Receive[E, A, V any](ctx *WorkflowContext, signal func(*E, *SignalContext, A) (V, error),
 	timeout time.Duration) (value V, err error) {
 	err = ctx.await("ovid.Receive", func() error {
+		if timeout == NoTimeout {
+			panic("a signal needs a timeout, because it may never come; NoTimeout is only for First")
+		}
 		h := ctx.step.ownTarget(signal)
 		end, err := ctx.wait(entry{Kind: receiveEntry, Name: h.storedName},
 			func() time.Duration { return timeout }, func() string { return "the signal " + h.name },

@@ -46,7 +46,7 @@ func (s *Sandbox[E]) OpenCalls() (calls []string) {
 
 // Answer ends the oldest open call of this method and key. The answer is the method's result, nil
 // if it has none, or a [Refused]. A signal's result is a bool, and a child may end with
-// [ErrCancelled].
+// [ErrCancelled] or [ErrTimedOut].
 func (s *Sandbox[E]) Answer(method any, key string, answer any) error {
 	h, messages := s.World.program.handlerOf(method), s.World.lists["messages"]
 	end, err := h.outcomeOf(answer)

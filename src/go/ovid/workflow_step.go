@@ -268,6 +268,10 @@ func (s *workflowStep) signal(h *handler, workflow, args reflect.Value) error {
 
 func (s *workflowStep) cancel() (wasOpen bool, err error) {
 	r := s.record
+	if !r.hasStarted() {
+		s.dropSignals("was cancelled before its start")
+		s.effects.Deletes = true
+	}
 	if !r.isOpen() || r.Cancelled {
 		return r.isOpen(), nil
 	}
@@ -320,11 +324,24 @@ func (s *workflowStep) onCancel(parentType, parentKey string, position int) (err
 }
 
 func (s *workflowStep) onForget() error {
-	if s.effects.Deletes = !s.record.isOpen(); s.effects.Deletes && len(s.record.Signals) > 0 {
-		s.warn("has not started within an hour, so its signals have expired (%d)",
-			len(s.record.Signals))
+	if s.effects.Deletes = !s.record.isOpen(); s.effects.Deletes {
+		s.dropSignals("has not started within an hour")
 	}
 	return nil
+}
+
+func (s *workflowStep) dropSignals(cause string) {
+	var names []string
+	for _, each := range s.record.Signals {
+		if !contains(names, each.Name) {
+			names = append(names, each.Name)
+		}
+	}
+	if len(names) > 0 {
+		s.warn("%s, so %d queued signal(s) are dropped: %s", cause, len(s.record.Signals),
+			strings.Join(names, ", "))
+	}
+	s.record.Signals = nil
 }
 
 // advance replays the function, also after each restart, until it waits or ends. Its error is never
@@ -366,8 +383,8 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	returned := errorIn(c.results)
 	end, hasRestarted := refusalOutcome(returned), errors.Is(returned, errRestart) && c.restart != nil
 	if errors.As(returned, new(GaveUp)) {
-		return false, fmt.Errorf("%v; its work may have happened, so handle ovid.GaveUp in the "+
-			"function", returned)
+		return false, fmt.Errorf("the work may have happened, so the function must handle "+
+			"ovid.GaveUp: %v", returned)
 	} else if returned != nil && end == nil && !hasRestarted {
 		return false, errors.New(returned.Error())
 	}
@@ -387,7 +404,7 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 			return false, err
 		}
 		end = &outcome{Result: []byte(text)}
-	} else if errors.Is(returned, ErrTimedOut) && c.timedOut != nil {
+	} else if end.TimedOut && c.timedOut != nil && !errors.As(returned, new(timedOutEnd)) {
 		*end.Refusal += " waiting for " + c.timedOut()
 	}
 	s.finish(end)
@@ -400,6 +417,7 @@ func (s *workflowStep) finish(end *outcome) {
 			EntityKey: parent.EntityKey, Method: replyMethod,
 			Arguments: withContext(end.text(), parent.Context)})
 	}
+	s.dropSignals("has ended")
 	s.record.finish(end)
 	s.setHiddenTimer(forgetMethod, "[]", orDefault(s.owner.Retention, defaultRetention).Seconds())
 	s.effects.Awaited = new(string)

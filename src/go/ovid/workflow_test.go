@@ -107,6 +107,36 @@ func TestDeferredFunctionsChangeNothingUntilTheFunctionReturns(t *testing.T) {
 	}
 }
 
+func TestAnAnswerAndTheOutcomeKeepTheKindOfARefusal(t *testing.T) {
+	for _, kind := range []error{ErrTimedOut, ErrCancelled} {
+		s, err := startJob(func(_ *Job, ctx *WorkflowContext) error {
+			_, err := Ask(ctx, (*Job).Work, "child", addArgs{}).Await(ctx)
+			return err
+		})
+		succeed(t, err, s.Answer((*Job).Work, "child", kind))
+		if _, err := s.State.Outcome(); !errors.Is(err, kind) || !IsRefused(err) {
+			t.Error(kind, err)
+		}
+	}
+}
+
+func TestSucceededDoesNotReadAGaveUp(t *testing.T) {
+	for _, awaits := range []bool{false, true} {
+		s, err := startJob(func(_ *Job, ctx *WorkflowContext) error {
+			h := Run(ctx, shaky, None{})
+			if ok, _ := h.Succeeded(ctx); !ok && awaits {
+				_, _ = h.Await(ctx)
+			}
+			return nil
+		})
+		succeed(t, err)
+		err = s.GiveUp(shaky, 0, "down")
+		if awaits != (err == nil) || !awaits && !strings.Contains(err.Error(), "may have happened") {
+			t.Error(awaits, err)
+		}
+	}
+}
+
 func TestMistakesOfAWorkflowFailItsStep(t *testing.T) {
 	type job = func(*Job, *WorkflowContext) error
 	recovering := func(f func(*WorkflowContext)) job {
@@ -125,6 +155,9 @@ func TestMistakesOfAWorkflowFailItsStep(t *testing.T) {
 			defer func() { _, _ = Run(ctx, price, "refund").Await(ctx) }()
 			panic("bug")
 		}},
+		{"a signal needs a timeout", recovering(func(ctx *WorkflowContext) {
+			_, _ = Receive(ctx, (*Job).Nudge, NoTimeout)
+		})},
 		{"awaits after a panic", func(_ *Job, ctx *WorkflowContext) error {
 			defer func() { _, _ = recover(), ctx.Sleep(1) }()
 			panic("bug")
@@ -163,7 +196,7 @@ func TestMistakesOfAWorkflowFailItsStep(t *testing.T) {
 		{"Job.Status", func(j *Job, ctx *WorkflowContext) error { j.Status = "\xff"; return ctx.Sleep(1) }},
 		{"is a query", recovering(func(ctx *WorkflowContext) { Tell(ctx, (*Job).Result, "a", None{}) })},
 		{"at least one handle", recovering(func(ctx *WorkflowContext) { _, _ = ctx.First(1) })},
-		{"100 years", recovering(func(ctx *WorkflowContext) { _, _ = Receive(ctx, (*Job).Nudge, NoTimeout) })},
+		{"100 years", recovering(func(ctx *WorkflowContext) { _ = ctx.Sleep(NoTimeout) })},
 		{"was not returned", recovering(func(ctx *WorkflowContext) { _, _ = Restart(ctx, (*Job).Work, addArgs{}) })},
 		{"was not returned", recovering(func(ctx *WorkflowContext) {
 			_, _ = Restart(ctx, (*Job).Work, addArgs{})
@@ -242,7 +275,7 @@ func TestTheErrorsOfAwaitsMayBeWrapped(t *testing.T) {
 	})
 	succeed(t, err, s.GiveUp(shaky, 0, "down"), s.Advance(time.Second))
 	if _, err := s.State.Outcome(); !errors.Is(err, Refused("timed out waiting for the signal nudge")) ||
-		s.State.Status != "the task shaky gave up after 1 failed attempt: down" {
+		s.State.Status != "the task shaky: gave up after 1 failed attempt: down" {
 		t.Error(err, s.State.Status)
 	}
 }

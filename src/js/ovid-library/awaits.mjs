@@ -7,7 +7,7 @@
 import { promiseHooks } from "node:v8";
 
 import { watch } from "./entity.mjs";
-import { fail, isInstance, Refused } from "./errors.mjs";
+import { fail, GaveUp, isInstance, Refused } from "./errors.mjs";
 import { placeIn } from "./sources.mjs";
 
 const AWAITS_MAX = 20_000; // A loop over handles that have ended adds no entry to the journal.
@@ -211,6 +211,10 @@ export class Thread {
       const hints =
         "write await before it, even after return, and use try in place of then and catch";
       this.#fail(`uses ${named(open)} as a promise; ${hints}; to wait for several, ${COMBINE}`);
+    }
+    if (end && isInstance(end.error, GaveUp)) {
+      const hint = "the work may have happened, so the function must handle ovid.GaveUp";
+      end.error.message = `${hint}: ${end.error.message}`;
     }
     if (end && "error" in end && !isInstance(end.error, Refused)) throw end.error;
     if (this.step.hasDeferred || (!end && !open)) {

@@ -65,7 +65,11 @@ export const contextOf = (position, label) =>
 export function outcomeOfRefusal(error) {
   const reason = reasonOf(error);
   const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
-  return { refusal: storable(reason, read), cancelled: isInstance(error, Cancelled) || undefined };
+  return {
+    refusal: storable(reason, read),
+    cancelled: isInstance(error, Cancelled) || undefined,
+    timed_out: isInstance(error, TimedOut) || undefined,
+  };
 }
 
 /** Returns a copy of an outcome's result, or throws its error. `subject` is what has ended. */
@@ -73,8 +77,8 @@ export function resultOf(outcome, subject) {
   const { result } = outcome;
   if (result !== undefined) return isObject(result) ? decode(textOf(result)) : result;
   if (outcome.cancelled) throw new Cancelled(outcome.refusal ?? "cancelled");
-  if (outcome.timed_out) throw new TimedOut(`timed out waiting for ${subject}`);
-  if ("gave_up" in outcome) throw new GaveUp(`${subject} ${outcome.gave_up}`);
+  if (outcome.timed_out) throw new TimedOut(outcome.refusal ?? `timed out waiting for ${subject}`);
+  if ("gave_up" in outcome) throw new GaveUp(`${subject}: ${outcome.gave_up}`);
   throw new Refused(outcome.refusal);
 }
 
@@ -214,7 +218,8 @@ export class Journal {
   /** Throws, because the code does `deed` at the position of an entry. */
   disagree(position, deed) {
     const problem = `entry ${position} is ${described(this.entries[position])}`;
-    const hint = `raise codeVersion, and guard the change with \`this.version > ${this.version}\``;
+    const guard = `raise codeVersion and guard the change with \`this.version > ${this.version}\``;
+    const hint = `if it has changed, ${guard}; otherwise it is not deterministic`;
     fail(
       `the code disagrees with the journal: ${problem}, but the code now ${deed}; ${hint}`,
       Error,

@@ -3,7 +3,7 @@
 
 import { Thread } from "./awaits.mjs";
 import { checkKey, delayUntil, randomOver, typeOf } from "./entity.mjs";
-import { fail, isRecord, rejectOptions, show, stackTrace } from "./errors.mjs";
+import { fail, isObject, isRecord, rejectOptions, show, stackTrace } from "./errors.mjs";
 import { checksumOf, contextOf, outcomeOfRefusal, resultOf } from "./journal.mjs";
 import { placeIn } from "./sources.mjs";
 import { runOf, Task } from "./task.mjs";
@@ -12,6 +12,10 @@ import { encode, withoutOmitted } from "./values.mjs";
 const LISTED_MAX = 4;
 const RESTART = Symbol("what restart returns");
 const RETURN_RESTART = "write `return this.restart(...)`, and await nothing after it";
+const HINTS_OF_FIRST = {
+  sleep: "use { timeout } in place of a sleep",
+  receive: "to wait for one of several events, use one signal with a value",
+};
 
 const placeHere = () => placeIn(stackTrace());
 
@@ -33,6 +37,16 @@ class Awaitable {
   constructor(thread, wait) {
     this.#thread = thread;
     this.#wait = wait;
+  }
+
+  /** Returns undefined for any other value. */
+  static waitOf(value) {
+    return isObject(value) && #wait in value ? value.#wait : undefined;
+  }
+
+  toString() {
+    const problem = `the wait for ${this.#wait.describe()} is used as a string or a number`;
+    return this.#thread.guarded(() => fail(`${problem}${placeHere()}; write await before it`), "");
   }
 
   get then() {
@@ -329,10 +343,13 @@ export class Replay {
 
   #waitsOf(action, handles) {
     const refuse = (value) => {
+      const wait = Awaitable.waitOf(value);
       const hint = Array.isArray(value)
         ? `write this.${action}(...handles)`
-        : "for a branch of several steps, call a child workflow";
-      fail(`${action} expects handles of run or call, not ${show(value)}${placeHere()}; ${hint}`);
+        : (action === "first" && HINTS_OF_FIRST[wait?.entry?.kind]) ||
+          "for a branch of several steps, call a child workflow";
+      const given = wait ? `the wait for ${wait.describe()}` : show(value);
+      fail(`${action} expects handles of run or call, not ${given}${placeHere()}; ${hint}`);
     };
     return handles.map((handle) => this.#handles.get(handle) ?? refuse(handle));
   }

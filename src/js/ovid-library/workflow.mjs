@@ -140,7 +140,7 @@ class Event extends Method {
     const value = this.record(step, args, stored) ?? null;
     const { journal } = step;
     const fields = journal.mayGoOn ? await type.proceed(step) : type.encode(latest);
-    step.deletes ||= !stored.state && !journal.hasStarted && journal.signals.length === 0;
+    step.deletes ||= !journal.hasStarted && journal.signals.length === 0;
     const rest = fields === "{}" ? "}" : `,${fields.slice(1)}`;
     const state = `{"${RECORD_NAME}":${journal.encode()}${rest}`;
     const warn = (problem) => {
@@ -233,16 +233,21 @@ class Cancel extends Event {
       const args = JSON.stringify([...parent, position]);
       step.sends.push({ ...child, method: this.type.cancelChild, args });
     }
+    if (!step.journal.hasStarted) dropSignals(step, "was cancelled before its start");
     return step.journal.isOpen;
   }
 }
 
 function forget(step) {
-  const { hasStarted, isOpen, signals } = step.journal;
-  step.deletes = !isOpen;
-  if (hasStarted || signals.length === 0) return;
+  step.deletes = !step.journal.isOpen;
+  if (step.deletes) dropSignals(step, "has not started within an hour");
+}
+
+function dropSignals(step, cause) {
+  const signals = step.journal.signals.splice(0);
+  if (signals.length === 0) return;
   const names = [...new Set(signals.map(({ name }) => name))].join(", ");
-  const text = `the workflow has not started within an hour, so its signals have expired: ${names}`;
+  const text = `the workflow ${cause}, so ${signals.length} queued signal(s) are dropped: ${names}`;
   step.log.push({ severity: "warning", text });
 }
 
@@ -379,6 +384,7 @@ class WorkflowType extends EntityType {
         args,
       });
     }
+    dropSignals(step, "has ended");
     step.journal.finish(outcome);
     step.awaited = "";
     this.forgetIn(step, this.retention);

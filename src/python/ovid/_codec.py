@@ -779,8 +779,8 @@ def _read_formatted(cls: Any, text: Any) -> Any:
             return value
     except (ValueError, ArithmeticError):
         pass
-    raise ValueError(f"expected a {cls.__name__}, which is a string such as {_EXAMPLES[cls]!r}, "
-                     f"not {text!r:.40}")
+    raise ValueError(f"expected a {cls.__name__}, which in JSON is a string such as "
+                     f"{_EXAMPLES[cls]!r}, not {text!r:.40}")
 
 
 def _read_bytes(text: Any) -> bytes:

@@ -4,6 +4,7 @@ import functools
 import json
 import random
 import re
+import reprlib
 import threading
 import typing
 from collections.abc import Callable, Container, Mapping, Sequence
@@ -37,8 +38,8 @@ def check_key(key: object) -> str:
     if not isinstance(key, str):
         raise TypeError(f"the key of an entity is a str, not {key!r:.40}")
     if not key or _UNPRINTABLE.search(key) or len(key.encode()) > _KEY_BYTES_MAX:
-        raise ValueError(f"invalid key {key!r:.40}; expected 1 to {_KEY_BYTES_MAX} bytes of UTF-8 "
-                         "without control characters")
+        raise ValueError(f"invalid key {reprlib.repr(key)}; expected 1 to {_KEY_BYTES_MAX} bytes "
+                         "of UTF-8 without control characters")
     return str.__str__(key)
 
 

@@ -165,4 +165,5 @@ class Journal:
         """Returns the error for code that does this in place of the next entry."""
         known = _shown(self.entries[self.passed])
         return StepError(f"entry {self.passed} of the journal is `{known}`, but the code {deed}; "
-                         f"guard a change with self.version, which is {self.version} here")
+                         "if it has changed, raise code_version and guard the change with "
+                         f"`self.version > {self.version}`; otherwise it is not deterministic")

@@ -38,7 +38,10 @@ _FOREIGN = ("a workflow can await only its own handles, sleep, receive, gather a
 
 
 class TimedOut(Refused):
-    """The timeout of `Workflow.receive`, `Workflow.first` or `Handle.within` has passed."""
+    """The timeout of `Workflow.receive`, `Workflow.first` or `Handle.within` has passed.
+
+    A child that has ended with it raises it in its parent too.
+    """
 
 
 class Cancelled(Refused):
@@ -46,6 +49,9 @@ class Cancelled(Refused):
 
     def __init__(self, reason: object = "cancelled") -> None:
         super().__init__(reason)
+
+
+_MARKS = {"cancelled": Cancelled, "timed_out": TimedOut}  # These keep the type of a refusal.
 
 
 class GaveUp(Exception):
@@ -89,13 +95,14 @@ def outcome_of(refusal: Refused) -> Outcome:
     if len(data := (reason := reason_of(refusal)).encode()) > _REASON_BYTES_MAX:
         reason = data[:_REASON_BYTES_MAX].decode(errors="ignore") + "..."
     outcome: Outcome = {"refusal": reason}
-    return outcome | {"cancelled": True} if isinstance(refusal, Cancelled) else outcome
+    return outcome | {mark: True for mark, cls in _MARKS.items() if isinstance(refusal, cls)}
 
 
 def value_of(outcome: Outcome, form: Form) -> Any:
     """Returns a copy of the result. Raises the refusal, or DecodeError."""
     if "result" not in outcome:
-        raise (Cancelled if outcome.get("cancelled") else Refused)(outcome["refusal"])
+        cls = next((cls for mark, cls in _MARKS.items() if outcome.get(mark)), Refused)
+        raise cls(outcome["refusal"])
     if type(plain := outcome["result"]) is form.exact:
         return plain
     try:
@@ -179,6 +186,18 @@ class _Awaitable:
         return self.function(self.replay, *self.arguments)
 
 
+def _remedy(action: str, given: object) -> str:
+    """Returns what to write in place of an argument that is no handle."""
+    if isinstance(given, (list, tuple, set, Generator)):
+        return f"write self.{action}(*handles)"
+    if action == "first" and isinstance(given, _Awaitable):
+        if given.name == "sleep":
+            return "use timeout= in place of a sleep"
+        if given.name == "receive":
+            return "to wait for one of several events, use one signal with a value"
+    return "a branch of several steps is a child workflow"
+
+
 class Restart:
     """What `Workflow.restart` returns. `arguments` is JSON."""
 
@@ -193,7 +212,12 @@ class _NoLoop:
         self._replay = replay
 
     def __getattr__(self, name: str) -> NoReturn:
-        raise self._replay.mistake(StepError(_FOREIGN))
+        frame = sys._getframe(1)
+        while frame.f_back and not _has_workflow(frame):
+            frame = frame.f_back
+        # The step fails with an error of its own, whose traceback does not end within asyncio.
+        self._replay.mistake(StepError(_at(_FOREIGN, (frame.f_code.co_filename, frame.f_lineno))))
+        raise StepError(_FOREIGN)
 
 
 @functools.cache
@@ -285,9 +309,12 @@ class Replay(Reading):
         except Refused as refusal:
             self._check_end(refusal)
             return outcome_of(refusal)
-        except Exception:
+        except Exception as error:
             if self._mistake:  # The function may have turned it into another error.
                 raise self._mistake
+            if isinstance(error, GaveUp):
+                error.args = ("the work may have happened, so the function must handle "
+                              f"ovid.GaveUp: {error}",)
             raise
         else:
             self._check_stop()
@@ -460,7 +487,7 @@ class Replay(Reading):
             if type(each) is not Handle or each._replay is not self:
                 raise self.mistake(TypeError(
                     f"{name} expects the handles that self.run and self.call have returned, not "
-                    f"{each!r:.80}; a branch of several steps is a child workflow"))
+                    f"{each!r:.80}; {_remedy(name, each)}"))
         self._awaits += 1
         if self._awaits > _AWAITS_MAX:
             raise self.mistake(StepError(
@@ -579,11 +606,15 @@ class Replay(Reading):
         return self._value(self._outcome(handle), handle._form)
 
 
+def _has_workflow(frame: types.FrameType) -> bool:
+    return any(hasattr(type(each), "_ovid") for each in frame.f_locals.values())
+
+
 def _place_of(coroutine: Any) -> _Place:
     """Returns the innermost line of a suspended function that has the workflow as a variable."""
     place = "", 0
     while frame := getattr(coroutine, "cr_frame", None):
-        if not place[0] or any(hasattr(type(each), "_ovid") for each in frame.f_locals.values()):
+        if not place[0] or _has_workflow(frame):
             place = frame.f_code.co_filename, frame.f_lineno
         coroutine = coroutine.cr_await
     return place

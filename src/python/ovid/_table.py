@@ -3,6 +3,7 @@
 The reads and the changes are those of docs/internals/worker-protocol.md.
 """
 import json
+import reprlib
 import threading
 from collections.abc import Callable, Iterator, MutableMapping
 from typing import Any, TypeVar
@@ -82,8 +83,8 @@ class TableField:
                     raise ValueError(f"the {what} {given!r:.40} of {self.label} has a lone "
                                      "surrogate, which UTF-8 cannot hold") from None
         if size > _KEY_BYTES_MAX:
-            raise ValueError(f"the {what} {given!r:.40} of {self.label} has {size} bytes; the "
-                             f"limit is {_KEY_BYTES_MAX}")
+            raise ValueError(f"the {what} {reprlib.repr(given)} of {self.label} has {size} bytes; "
+                             f"the limit is {_KEY_BYTES_MAX}")
         return tuple(exact) if self._key_type is tuple else exact[0]
 
     def _mismatch(self, given: Any, what: str) -> TypeError:

@@ -157,6 +157,8 @@ class _WorkflowStep:
         else:
             result = "true" if journal.is_open else "false"
             may_go_on = journal.is_open and self._cancel()
+            if not journal.is_open:
+                self._drop_signals("was cancelled before its start")
         if may_go_on:
             self.replay()
         self._step.deletes |= not (journal.is_open or journal.end or journal.signals)
@@ -203,10 +205,15 @@ class _WorkflowStep:
 
     def _forget(self) -> None:
         self._step.deletes = not self.journal.is_open
-        if self._step.deletes and self.journal.signals:
+        if self._step.deletes:
+            self._drop_signals("has not started within an hour")
+
+    def _drop_signals(self, cause: str) -> None:
+        if signals := self.journal.signals:
+            names = ", ".join(dict.fromkeys(each["name"] for each in signals))
             self._step.write_log(severity_of("warning"), (
-                f"dropped {len(self.journal.signals)} signal(s), because the workflow has not "
-                "started within an hour"))
+                f"the workflow {cause}, so {len(signals)} queued signal(s) are dropped: {names}"))
+            signals.clear()
 
     def replay(self) -> None:
         for _ in range(_RESTARTS_MAX + 1):
@@ -237,6 +244,7 @@ class _WorkflowStep:
             arguments = to_json([end, *from_json(parent["context"])])
             self._step.sends.append((REPLY, parent["entity_key"], arguments, "",
                                      parent["entity_type"]))
+        self._drop_signals("has ended")
         self.journal.finish(end)
         self._step.timers.append((FORGET, "[]", self._kind.cls._ovid_retention_ns))
         self._step.awaited = ""

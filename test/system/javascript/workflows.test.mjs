@@ -71,7 +71,10 @@ const MISTAKES = [
   [/foreign await/, async () => await readFile(FILE)],
   [/foreign await/, async () => await { then() {} }],
   [/write this.gather\(\.\.\.handles\)/, async (w) => await w.gather([w.run(charge, 1)])],
-  [/call a child workflow/, async (w) => await w.first(w.run(charge, 1), w.sleep(5))],
+  [/call a child workflow/, async (w) => await w.gather(w.run(charge, 1), w.sleep(5))],
+  [/wait for 5 s.*use { timeout }/, async (w) => await w.first(w.run(charge, 1), w.sleep(5))],
+  [/one signal with a value/, async (w) => await w.first(w.receive(w.tell, { timeout: 1 }))],
+  [/the task charge is used as a string/, async (w) => `id-${w.run(charge, 1)}`],
   [/return this.restart/, async (w) => void w.restart()],
 ];
 
@@ -86,6 +89,15 @@ for (const [message, body] of MISTAKES) {
     assert(!flow.exists);
   });
 }
+
+test("an answer and the result keep the type of a refusal", async () => {
+  for (const Class of [ovid.TimedOut, ovid.Cancelled, ovid.Refused]) {
+    const flow = sandboxOf(async (w) => await w.call(w.constructor, "child").go());
+    await flow.call.go();
+    await flow.answer(flow.calls[0][0], "child", "go", new Class("why"));
+    await assert.rejects(flow.call.result(), { constructor: Class, message: "why" });
+  }
+});
 
 test("helpers that overlap or lack an await fail the step", async () => {
   for (const [message, body] of [

@@ -522,7 +522,8 @@ FORMATS = """
 def test_an_error_names_the_path_to_a_value_and_its_format(load):
     application = load(FORMATS)
     for line, text in [
-        ('{"due": "soon"}', "field due: expected a datetime, which is a string such as '2030-"),
+        ('{"due": "soon"}', "field due: expected a datetime, which in JSON is a string such as "
+                            "'2030-"),
         ('{"data": "AP8"}', "field data: expected bytes in standard base64"),
         ('{"prices": [[7, "1,5"]]}', "field prices: key 7: expected a Decimal"),
         ('{"prices": {"7": "1"}}', "field prices: a key: expected int, not '7'; write a list of"),

@@ -146,7 +146,7 @@ def test_a_list_is_repeated_or_json(grid):
         call(lists + 'days=["2030-01-02"]&colours=["red","blue"]') == \
         (200, ["2030-01-02", "RED", "BLUE"])
     assert call(lists + "days=2030-01-02&days=2030+1")[1]["detail"] == (
-        "argument days of Mirror.lists: item 1: expected a date, which is a string such as "
+        "argument days of Mirror.lists: item 1: expected a date, which in JSON is a string such as "
         "'2030-01-02', not '2030 1'; days has a plus sign, which stands for a space in a URL; "
         "write %2B for the sign")
 

@@ -194,7 +194,7 @@ def in_thread(action):
     (lambda self: self.pairs.get((1,)), r"expected tuple\[int, str\]$"),
     (lambda self: self.pairs.get([1, "a"]), r"expected tuple\[int, str\]$"),
     (lambda self: self.paths.get(("a", 1)), r"expected tuple\[str, ...\]$"),
-    (lambda self: self.pairs.get((1, "x" * 1017)), "1025 bytes; the limit is 1024"),
+    (lambda self: self.pairs.get((1, "x" * 1017)), r"x\.\.\.x+'\) .*1025 bytes; the limit is 1024"),
     (lambda self: self.words.get("\ud800"), "lone surrogate"),
     (lambda self: self.pairs.keys(prefix=1), "invalid prefix 1 .* or a shorter tuple"),
     (lambda self: self.pairs.keys(start=(1, "a", "b")), "invalid start"),

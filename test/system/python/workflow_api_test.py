@@ -99,12 +99,15 @@ async def restarts_and_ends(self):
 
 
 @pytest.mark.parametrize("action, error", [
-    (lambda self: asyncio.sleep(1), "only its own handles"),
+    (lambda self: asyncio.sleep(1), r"only its own handles.*\(workflow_api_test.py:"),
     (lambda self: asyncio.sleep(0), r"only its own handles.*\(workflow_api_test.py:"),
     (lambda self: asyncio.wait_for(self.run(pack, 1), 1), "only its own handles"),
     (lambda self: self.run(pack, 1) and 0, "the task pack is used as a bool"),
     (lambda self: not self.receive(self.tell, timeout=1), "receive is used as a bool"),
     (lambda self: self.gather(self.sleep(1)), r"expects the handles .* not self.sleep\(...\)"),
+    (lambda self: self.first(self.run(pack, 1), self.sleep(5)), "use timeout="),
+    (lambda self: self.first(self.receive(self.tell, timeout=1)), "use one signal with a value"),
+    (lambda self: self.gather([self.run(pack, 1)]), r"write self.gather\(\*handles\)"),
     (lambda self: self.first(), "at least one handle"),
     (lambda self: self.receive(self.meddle, timeout=1), "with @ovid.signal"),
     (lambda self: self.receive(self.tell, timeout=None), "receive expects seconds"),
@@ -125,6 +128,15 @@ def test_a_mistake_fails_the_step_even_if_it_is_caught(action, error):
     with pytest.raises((ovid.StepError, TypeError, ValueError), match=error):
         started(caught(action))
     assert asyncio._get_running_loop() is None
+
+
+@pytest.mark.parametrize("cls", [ovid.TimedOut, ovid.Cancelled, ovid.Refused])
+def test_an_answer_and_the_result_keep_the_type_of_a_refusal(cls):
+    flow = started(lambda self, _: self.call(Flow.begin, "child", []))
+    flow.answer(Flow.begin, "child", cls("why"))
+    with pytest.raises(ovid.Refused, match="why") as raised:
+        flow.result(Flow.begin)
+    assert raised.type is cls
 
 
 def test_a_query_has_no_effects():
