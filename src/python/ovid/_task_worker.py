@@ -89,6 +89,8 @@ class TaskWorker:
             declared = self._application.task(attempt.request["name"])
             values = declared.signature.decode(attempt.request["arguments"])
             value = declared.signature.apply(declared.function, attempt.task, values)
+            if inspect.iscoroutinefunction(declared.function):  # This is the loop's thread.
+                return self._await(attempt, value)
             if issubclass(type(value), Awaitable):
                 return self._loop.call(self._await, attempt, value)
         except BaseException as error:
