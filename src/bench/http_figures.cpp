@@ -467,8 +467,11 @@ void measure_workflows(const Choice& choice, Table& table) {
   if (!serves_python(choice, "workflows", table)) return;
   const Folder code(choice.folder);
   std::vector<HttpContender> restate = restate_contenders(choice, [&](int partitions) {
-    return measure_steps(choice, RestateCluster(choice, partitions, std::chrono::seconds(0)),
-                         restate_steps);
+    const RestateCluster cluster(choice, partitions, std::chrono::seconds(0));
+    // Restate repeats a request to a partition that is starting, and then rejects it as a second
+    // start. So calls of counters wait for the partitions first.
+    start_additions(cluster.ports(), false);
+    return measure_steps(choice, cluster, restate_steps);
   });
   HttpContender python{
       "ovid", [&] { return measure_steps(choice, start_workflow_grid(choice, code), ovid_steps); }};
