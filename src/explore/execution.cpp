@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "cluster/machine/tracer.hpp"
 #include "core/base/shown.hpp"
@@ -16,6 +17,33 @@ namespace {
 using Event = observe::AgentEvent;
 
 constexpr std::size_t kDescribedBytesMax = 200;
+
+/// Spells the name of an application's move as 0.5.0 did, whose schedules must still replay. Its
+/// Python escaped all that is not ASCII, and no library kept the zone in brackets after a time.
+std::string older_spelling(std::string_view name) {
+  const auto is_ascii = [](unsigned char byte) { return byte < 0x7f; };
+  std::string spelled;
+  while (!name.empty()) {
+    const auto foreign =
+        static_cast<std::size_t>(std::ranges::find_if(name, is_ascii) - name.begin());
+    const bool follows_time =
+        !spelled.empty() &&
+        (spelled.back() == 'Z' || (spelled.back() >= '0' && spelled.back() <= '9'));
+    const std::size_t quote = follows_time && name.front() == '[' ? name.find('"') : name.npos;
+    if (foreign > 0) {
+      const std::string quoted = nlohmann::json(name.substr(0, foreign))
+                                     .dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+      spelled.append(quoted, 1, quoted.size() - 2);
+      name.remove_prefix(foreign);
+    } else if (quote != name.npos && name[quote - 1] == ']') {
+      name.remove_prefix(quote);
+    } else {
+      spelled += name.front();
+      name.remove_prefix(1);
+    }
+  }
+  return spelled;
+}
 
 }  // namespace
 
@@ -78,6 +106,10 @@ std::optional<Move> Execution::find_move(const Step& step) const {
     auto found = std::ranges::find_if(all, [&](const Timer& each) {
       return each.action == step.action && each.name == step.text;
     });
+    if (found == all.end())
+      found = std::ranges::find_if(all, [&, wanted = older_spelling(step.text)](const Timer& each) {
+        return each.action == step.action && older_spelling(each.name) == wanted;
+      });
     // Other arguments may stand in, and so may another value in the reply to a workflow.
     const std::size_t reply_end = step.text.find(": ");
     const std::size_t name_end = step.text.find('(');
@@ -97,9 +129,10 @@ std::optional<Move> Execution::find_move(const Step& step) const {
 
 bool Execution::is_exact(const Step& step) {
   const auto move = find_move(step);
-  return move && allows(state_, *move) &&
-         (step_of(state_, *move).text == step.text ||
-          (is_message(step.action) && describe(move->subject) == step.text));
+  if (!move || !allows(state_, *move)) return false;
+  const std::string text = step_of(state_, *move).text;
+  return text == step.text || (is_message(step.action) && describe(move->subject) == step.text) ||
+         (is_pending(step.action) && older_spelling(text) == older_spelling(step.text));
 }
 
 MessageId Execution::oldest_copy(MessageId id) const {
