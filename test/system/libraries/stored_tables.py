@@ -26,16 +26,14 @@ def changed(tables: Tables, changes: list[list[Any]], version: int) -> Tables:
     tables = {name: dict(entries) for name, entries in tables.items()}
     for name, *change in changes:
         entries = tables.setdefault(name, {})
-        match change:
-            case []:
-                entries.clear()
-            case [key]:
-                entries.pop(_key(key), None)
-            case [key, value]:
-                json.loads(value)
-                entries[_key(key)] = value, version
-            case _:
-                raise AssertionError(f"malformed change {change!r}")
+        if not change:
+            entries.clear()
+        elif len(change) == 1:
+            entries.pop(_key(change[0]), None)
+        else:
+            key, value = change
+            json.loads(value)
+            entries[_key(key)] = value, version
     return tables
 
 
