@@ -48,7 +48,7 @@ storage = _storage.get
 
 def without_zones(warn: Warn | None = None) -> Storage:
     """Returns the storage of what clients and Ovid 0.5.0 read."""
-    return Storage(int, warn)
+    return Storage(lambda: 0, warn)
 
 
 @functools.cache

@@ -60,7 +60,7 @@ class Dialect:
         return dataclasses.is_dataclass(cls)
 
     def doubt(self) -> None:
-        """Hears that the value which is being written may come back equal, but not the same."""
+        """Records that the value which is being written may come back changed."""
 
     def compare(self, value: Any, plain: Any, copy: Any) -> None:
         """Gets a value whose class does not prove that it fits, and its equal copy."""

@@ -60,6 +60,11 @@ class NoCalls(list[Any]):
     __getitem__ = _refuse  # type: ignore[assignment]
 
 
+def _default_item(type_name: str, key: str) -> _Item:
+    """Returns the item of an entity or a fake that has stored nothing."""
+    return type_name, key, "", b"{}", 0, "", "", b"", None
+
+
 def _call(application: "Application", item: _Item) -> Invocation:
     """A call that the code before an upgrade has recorded is history, and need not fit any more."""
     type_name, key, name, text, _, _, _, reply, _ = item
@@ -133,7 +138,7 @@ class _Entities(dict[str, Any]):
 
     def __missing__(self, key: str) -> Any:
         return _decode(self._application, ItemKind.ENTITY,
-                       (self._type_name, check_key(key), "", b"{}", 0, "", "", b"", None))
+                       _default_item(self._type_name, check_key(key)))
 
 
 class EntityView:
@@ -159,8 +164,7 @@ class EntityView:
     def fake(self, cls: type) -> Any:
         name = fake_type(cls).name
         application, read = self._owner(cls)
-        items = self._read(read, ItemKind.FAKE, name) or [
-            (name, "", "", b"{}", 0, "", "", b"", None)]
+        items = self._read(read, ItemKind.FAKE, name) or [_default_item(name, "")]
         return _decode(application, ItemKind.FAKE, items[0])
 
     def states(self, cls: type) -> Mapping[str, Any]:

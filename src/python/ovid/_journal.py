@@ -161,9 +161,9 @@ class Journal:
         self.passed += 1
         return entry
 
-    def disagreement(self, deed: str) -> StepError:
+    def disagreement(self, action: str) -> StepError:
         """Returns the error for code that does this in place of the next entry."""
         known = _shown(self.entries[self.passed])
-        return StepError(f"entry {self.passed} of the journal is `{known}`, but the code {deed}; "
+        return StepError(f"entry {self.passed} of the journal is `{known}`, but the code {action}; "
                          "if it has changed, raise code_version and guard the change with "
                          f"`self.version > {self.version}`; otherwise it is not deterministic")

@@ -158,7 +158,7 @@ class Form:
     """
 
     def __init__(self, hint: Any, label: str = "a value") -> None:
-        self.hint, self.label = hint, label
+        self.label = label
         origin, classes = _parts(hint)[0], _classes_in(hint)
         models = [each for each in classes if is_model(each) and _ENTITIES.own(each)]
         self.schema = _schema(hint, ())

@@ -35,6 +35,7 @@ _KIND_OF_QUESTION = {Question.NOW: "now", Question.UNIX_TIME: "unix_time",
 _muted_random = random.Random(0)
 _FOREIGN = ("a workflow can await only its own handles, sleep, receive, gather and first; use "
             "those in place of asyncio's, and a task for other work")
+_UNRETURNED = "restart needs `return` before it"
 
 
 class TimedOut(Refused):
@@ -296,9 +297,10 @@ class Replay(Reading):
             if asyncio:
                 asyncio._set_running_loop(loop)
             if self.is_abandoned:
-                raise StepError(f"{self.start.label} catches the end of a replay in a loop; write "
-                                "`except ovid.Refused` in place of a bare `except` or `except "
-                                "BaseException`" + _at("", _place_of(coroutine)))
+                raise StepError(_at(
+                    f"{self.start.label} catches the end of a replay in a loop; write `except "
+                    "ovid.Refused` in place of a bare `except` or `except BaseException`",
+                    _place_of(coroutine)))
 
     def _advance(self, coroutine: Coroutine[Any, Any, Any]) -> Outcome | Restart | None:
         try:
@@ -333,14 +335,14 @@ class Replay(Reading):
             raise StepError(_at(f"{each.name} is never awaited; write `await` before it",
                                 each.place))
         if self._restart and not self._restart[0]():
-            raise StepError(_at("restart needs `return` before it", self._restart[1]))
+            raise StepError(_at(_UNRETURNED, self._restart[1]))
 
     def _check_end(self, value: object) -> None:
         if self._stop is not None:
             self._refuse_second_await()
         self._check_stop()
         if self._restart and self._restart[0]() is not value:
-            raise StepError(_at("restart needs `return` before it", self._restart[1]))
+            raise StepError(_at(_UNRETURNED, self._restart[1]))
         if self.journal.passed < self._known:
             raise self.journal.disagreement(f"of {self.start.label} ends before it")
         for name, place in self._unread.values():
@@ -462,7 +464,7 @@ class Replay(Reading):
     def restart(self, values: Sequence[Any], named: Mapping[str, Any]) -> Restart:
         try:
             if self._restart and not self.is_muted:
-                raise StepError("restart needs `return` before it")
+                raise StepError(_UNRETURNED)
             restart = Restart(self.start.signature.encode(values, named))
         except Exception as error:
             raise self.mistake(error)
@@ -476,7 +478,7 @@ class Replay(Reading):
         self.unawaited.append(made := _Awaitable(self, name, function, arguments))
         return cast(Coroutine[Any, Any, Any], made)
 
-    # The other methods are the awaits. None is resumed after it has yielded.
+    # The other methods implement the awaits. No await is resumed after it has yielded.
 
     def _begin(self, name: str, handles: Sequence[Handle[Any]] = ()) -> bool:
         """Returns false if the await must yield at once."""
@@ -575,7 +577,7 @@ class Replay(Reading):
     def sleep(self, seconds: object) -> _Steps:
         if not self._begin("sleep"):
             yield self
-        yield from self._wait("sleep", {"kind": "sleep"}, seconds, str)
+        yield from self._wait("sleep", {"kind": "sleep"}, seconds, lambda: "")
 
     def receive(self, workflow: object, signal: object, timeout: object) -> _Steps:
         if not self._begin("receive"):
@@ -590,18 +592,20 @@ class Replay(Reading):
                                         timeout, lambda: f"the signal {name}")
         return self._value(outcome, handler.returned)
 
-    def first(self, handles: Sequence[Handle[Any]], timeout: object, name: str = "first") -> _Steps:
+    def first(self, handles: Sequence[Handle[Any]], timeout: object,
+              is_within: bool = False) -> _Steps:
+        name = "within" if is_within else "first"
         if not self._begin(name, handles):
             yield self
         if not handles:
             raise self.mistake(TypeError("first needs at least one handle"))
         new = {"kind": "first", "name": ",".join([str(each._position) for each in handles])}
         outcome = yield from self._wait(name, new, timeout, lambda: _listed(handles, "or"),
-                                        is_optional=name == "first")
+                                        is_optional=not is_within)
         return next(each for each in handles if each._position == outcome["result"])
 
     def within(self, handle: Handle[Any], seconds: object) -> _Steps:
-        yield from self.first((handle,), seconds, "within")
+        yield from self.first((handle,), seconds, is_within=True)
         self._read((handle,))
         return self._value(self._outcome(handle), handle._form)
 

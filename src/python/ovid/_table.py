@@ -47,10 +47,10 @@ class TableField:
                             f"tuple[int, str], not {arguments[0]!r}")
         self._form = Form(arguments[1], f"{self.label}[*]")
 
-    def key(self, given: Any, what: str = "key") -> Any:
+    def key(self, given: Any, bound: str = "") -> Any:
         """Returns the key without subclasses, or raises TypeError or ValueError.
 
-        Anything but a "key" is a bound, whose tuple may be shorter.
+        `bound` names the keyword if this is a bound of a range, whose tuple may be shorter.
         """
         if type(given) is self._key_type and (
                 type(given) is int and -2**63 <= given < 2**63
@@ -63,13 +63,13 @@ class TableField:
             parts = given
             types = self._item_types * len(given) if self._has_any_length else self._item_types
         else:
-            raise self._mismatch(given, what)
-        if len(parts) > len(types) or what == "key" and len(parts) < len(types):
-            raise self._mismatch(given, what)
-        size, exact = 0, list[Any]()
+            raise self._mismatch(given, bound)
+        if len(parts) > len(types) or not bound and len(parts) < len(types):
+            raise self._mismatch(given, bound)
+        what, size, exact = bound or "key", 0, list[Any]()
         for part, cls in zip(parts, types):
             if not isinstance(part, cls) or type(part) is bool:
-                raise self._mismatch(given, what)
+                raise self._mismatch(given, bound)
             if cls is int:
                 exact.append(int.__int__(part))
                 size += 8
@@ -87,12 +87,12 @@ class TableField:
                              f"the limit is {_KEY_BYTES_MAX}")
         return tuple(exact) if self._key_type is tuple else exact[0]
 
-    def _mismatch(self, given: Any, what: str) -> TypeError:
+    def _mismatch(self, given: Any, bound: str) -> TypeError:
         names = [each.__name__ for each in self._item_types] + ["..."] * self._has_any_length
         expected = f"tuple[{', '.join(names)}]" if names else self._key_type.__name__
-        shorter = ", or a shorter tuple" if names and what != "key" else ""
-        return TypeError(f"invalid {what} {given!r:.40} for {self.label}; expected {expected}"
-                         + shorter)
+        shorter = ", or a shorter tuple" if names and bound else ""
+        return TypeError(f"invalid {bound or 'key'} {given!r:.40} for {self.label}; expected "
+                         f"{expected}{shorter}")
 
     def selection(self, start: Any, before: Any, prefix: Any) -> dict[str, Any]:
         if prefix is not None and self._key_type is int:

@@ -1,4 +1,7 @@
-"""Validates a workflow class, and runs its steps: each records an event, and may then replay."""
+"""Validates a workflow class, and runs its steps: each records an event, and may then replay.
+
+`entity_type` and `is_served` are here too, because they know both entities and workflows.
+"""
 import functools
 import sys
 from typing import Any
@@ -104,7 +107,7 @@ class WorkflowType(EntityType):
 
 
 class _WorkflowStep:
-    """`fields` is JSON. Results are JSON too."""
+    """One step of a workflow. `_fields`, the state and the results are JSON."""
 
     def __init__(self, kind: WorkflowType, step: Step, state: str | None, old_version: int | None,
                  version: int) -> None:
@@ -180,8 +183,8 @@ class _WorkflowStep:
         if not is_awaited:
             if len(journal.signals) >= SIGNALS_MAX:
                 raise Refused(f"the workflow has {SIGNALS_MAX} signals that it has not received")
-            values = [value, *(each["value"] for each in journal.signals)]
-            if sum(len(to_json(each).encode()) for each in values) > SIGNAL_BYTES_MAX:
+            queued = [value, *(each["value"] for each in journal.signals)]
+            if sum(len(to_json(each).encode()) for each in queued) > SIGNAL_BYTES_MAX:
                 raise Refused(f"the workflow would have over {SIGNAL_BYTES_MAX >> 10} KiB of "
                               "signals that it has not received")
         journal.signals.append({"name": handler.stored_name, "value": value})
