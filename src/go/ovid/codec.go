@@ -24,7 +24,7 @@ type codec struct {
 	schema         object
 	custom         bool       // whether the type marshals itself
 	recursive      bool       // whether a schema inside of its own has only its name
-	flat           bool       // whether its values have no pointers, maps or slices, apart from those of a time
+	flat           bool       // whether it has no pointers, maps or slices, but for a time's
 	holdsTables    bool       // whether it is an entity's struct with tables
 	table          *tableType // nil unless it is a Table
 	key, elem      *codec

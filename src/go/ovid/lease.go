@@ -112,8 +112,8 @@ func (l *lease) isStray() bool {
 	if l.program == nil || !l.program.isWorker {
 		return false
 	}
-	stack := make([]uintptr, depthMax)
-	if stack = stack[:runtime.Callers(0, stack)]; isReplay(stack) {
+	stack := callers(nil)
+	if isReplay(stack) {
 		return false
 	}
 	frames := runtime.CallersFrames(stack)

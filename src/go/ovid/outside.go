@@ -227,11 +227,12 @@ func (a *testAttempt) callFake(service AnyOutside, method, args any, call func(a
 	label := fmt.Sprint(typ)
 	defer func() {
 		if value := recover(); !hasReturned {
-			failure := reply{Error: "panic"}
-			failure.describePanic(value)
+			text, ok := describePanic(value)
+			if !ok {
+				text = "panic"
+			}
 			// The reply keeps the mistake even if Func recovers.
-			rep.Mistake = orDefault(rep.Mistake,
-				label+": "+strings.TrimPrefix(failure.Error, "panic: "))
+			rep.Mistake = orDefault(rep.Mistake, label+": "+text)
 			panic(mistake{errors.New(rep.Mistake)})
 		}
 	}()

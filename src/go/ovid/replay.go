@@ -21,13 +21,12 @@ import (
 // recover cannot prevent that.
 type WorkflowContext struct {
 	lease
-	step    *workflowStep
-	record  *record
-	entity  *loadedEntity
-	version int
+	step   *workflowStep
+	record *record
+	entity *loadedEntity
 
 	position   int  // counts the entries that the function has passed
-	awaits     int  // counts those that it has begun
+	awaits     int  // counts the awaits that it has begun
 	hasEntered bool // whether it has added an entry
 	handles    []*handle
 	restart    *restart
@@ -99,10 +98,10 @@ func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, do
 		defer c.mutex.Unlock()
 		if c.results = results; results == nil && (!c.hasStopped || c.isPanicking && value != nil) {
 			failure := &tracedError{fmt.Sprintf("panic: a value of type %T", value), traceback()}
-			described := reply{Error: failure.text}
 			c.failure = failure
-			described.describePanic(value)
-			failure.text = described.Error
+			if text, ok := describePanic(value); ok {
+				failure.text = "panic: " + text
+			}
 		}
 	}()
 	name <- goroutineName()

@@ -23,7 +23,7 @@ type Sandbox[E any] struct {
 	Exists  bool   // whether a step has stored the entity, and none has deleted it since
 	Awaited string // what a workflow waits for, as in "the task charge (trip.go:31)"
 
-	fired   map[string]time.Duration // when each timer has last fired in this Advance
+	fired   map[string]time.Duration // by arguments, when a timer last fired in this Advance
 	owner   *entityType
 	tables  memoryTables
 	shown   *loadedEntity // has the tables that State was given

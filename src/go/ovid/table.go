@@ -295,9 +295,10 @@ func (t *table) upgraded(stored storedEntry, key reflect.Value) (text string, er
 	}
 	defer func() {
 		if value := recover(); value != nil {
-			var failure reply
-			failure.describePanic(value)
-			err = errors.New(orDefault(failure.Error, "panic"))
+			err = errors.New("panic")
+			if described, ok := describePanic(value); ok {
+				err = errors.New("panic: " + described)
+			}
 		}
 	}()
 	var value any

@@ -356,22 +356,27 @@ func (w *worker) tryWrite(message any) bool {
 
 func (p *program) supports(feature string) bool { return contains(p.features, feature) }
 
-func (p *program) hello(req *request) object {
-	p.features = req.Features
+// checkFeatures returns an error if the application declares something that the box lacks.
+func (p *program) checkFeatures() error {
 	for _, declared := range p.Tasks {
 		if t := declared.erased(); t.mayGiveUp() && !p.supports(taskLimits) {
-			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
-				"task %s has Attempts or GiveUpAfter, which %s", t.name, needsNewerBox)}
+			return fmt.Errorf("task %s has Attempts or GiveUpAfter, which %s", t.name, needsNewerBox)
 		}
 	}
 	for _, name := range sortedKeys(p.types) {
 		if t := p.types[name]; len(t.tables) > 0 && !p.supports(tablesFeature) {
-			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
-				"%s.%s is a table, which %s", t.name, t.tables[0].goName, needsNewerBox)}
+			return fmt.Errorf("%s.%s is a table, which %s", t.name, t.tables[0].goName, needsNewerBox)
 		} else if t.function != nil && !p.supports(workflowsFeature) {
-			return object{"id": req.ID, "protocol": protocol, "error": fmt.Sprintf(
-				"%s is a workflow, which %s", t.name, needsNewerBox)}
+			return fmt.Errorf("%s is a workflow, which %s", t.name, needsNewerBox)
 		}
+	}
+	return nil
+}
+
+func (p *program) hello(req *request) object {
+	p.features = req.Features
+	if err := p.checkFeatures(); err != nil {
+		return object{"id": req.ID, "protocol": protocol, "error": err.Error()}
 	}
 	var hash uint32
 	if executable, err := os.ReadFile("/proc/self/exe"); err == nil {
@@ -403,7 +408,9 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	defer func() {
 		if value := recover(); !returned {
 			rep.Error, rep.Traceback = fmt.Sprintf("panic: a value of type %T", value), traceback()
-			rep.describePanic(value)
+			if text, ok := describePanic(value); ok {
+				rep.Error = "panic: " + text
+			}
 			if m, ok := value.(mistake); ok && req.Type == "attempt" {
 				rep.Mistake = orDefault(rep.Mistake, m.Error())
 			}
@@ -430,22 +437,22 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	returned = true
 }
 
-// describePanic prints no container, because fmt overflows the stack if one contains itself.
-func (r *reply) describePanic(value any) {
+// describePanic describes no container, because fmt overflows the stack if one contains itself.
+func describePanic(value any) (text string, ok bool) {
 	switch described := value.(type) {
 	case nil:
-		r.Error = "panic: nil, or a call of runtime.Goexit"
+		return "nil, or a call of runtime.Goexit", true
 	case error:
-		r.Error = "panic: " + described.Error()
+		return described.Error(), true
 	case fmt.Stringer:
-		r.Error = "panic: " + described.String()
-	default:
-		v := reflect.ValueOf(value)
-		if v.Kind() == reflect.String || v.Kind() == reflect.Bool || v.CanInt() || v.CanUint() ||
-			v.CanFloat() {
-			r.Error = fmt.Sprint("panic: ", value)
-		}
+		return described.String(), true
 	}
+	v := reflect.ValueOf(value)
+	if v.Kind() == reflect.String || v.Kind() == reflect.Bool || v.CanInt() || v.CanUint() ||
+		v.CanFloat() {
+		return fmt.Sprint(value), true
+	}
+	return "", false
 }
 
 // adapt fits a reply to the features of the box, and bounds its texts. It runs none of the

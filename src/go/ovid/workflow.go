@@ -122,7 +122,7 @@ func (c *WorkflowContext) Key() string {
 // what open workflows have done already.
 func (c *WorkflowContext) Version() int {
 	defer c.enter("WorkflowContext.Version").Unlock()
-	return c.version
+	return c.record.Version
 }
 
 // Now is like [Context.Now]. Each call adds an entry to the journal, from which replays read it.
@@ -382,7 +382,7 @@ func (c *WorkflowContext) race(timeout time.Duration, handles []*handle) (int, e
 	return -1, err
 }
 
-// Sleep waits without a thread. Its error is [ErrCancelled]. A negative duration is due at once.
+// Sleep waits without a goroutine. Its error is [ErrCancelled]. A negative duration is due at once.
 func (c *WorkflowContext) Sleep(d time.Duration) error {
 	return c.sleep(func() time.Duration { return d })
 }

@@ -372,7 +372,7 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 		return false, fmt.Errorf("cannot read its stored arguments: %w", err)
 	}
 	c := &WorkflowContext{lease: lease{program: s.program, request: s.request}, step: s,
-		record: s.record, version: s.record.Version}
+		record: s.record}
 	if c.entity, err = s.loadFields(s.program.Version); err != nil {
 		return false, err
 	}
