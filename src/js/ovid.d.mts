@@ -214,7 +214,7 @@ export class Table<K extends TableKey = any, V = any> {
 /** Declines a call or ends a task on purpose. The message is the reason. */
 export class Refused extends Error {}
 
-/** The timeout of a workflow's `receive`, `within` or `first` has passed. */
+/** The timeout of a `receive`, `within` or `first` has passed, or a child has ended with this. */
 export class TimedOut extends Refused {}
 
 /** The `sleep` and `receive` of a cancelled workflow throw this, and so does a cancelled child. */

@@ -13,8 +13,8 @@ export const constraint = (holds) => ({ kind: "constraint", holds, isCondition: 
 export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCondition: true });
 
 /**
- * What a check sees. It adds the name of each list that it uses to `read`, and each kind of call
- * to `callsRead`, and the tables of each entity to `sessions`.
+ * What a check sees. It adds the name of each list that it uses to `read`, each kind of call to
+ * `callsRead`, and the tables of each entity to `sessions`.
  */
 export function worldOf(application, lists, { read, callsRead, sessions }, readTable) {
   const list = (name) => {

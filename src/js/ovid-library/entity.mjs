@@ -90,6 +90,7 @@ export function randomFrom(choices, bounds, fraction = Math.random) {
 /** The inputs and the effects of one handler. */
 export class Step {
   isOpen = false;
+  isQuery = false; // This is also true while the handler of a signal runs.
   usedTime = false;
   deletes = false;
   hasDeferred = false;
@@ -339,6 +340,7 @@ export class Method {
   /**
    * Runs one step. Returns its result as a `value` and as JSON, its `state` and `tableChanges`.
    * The JSON for a workflow is a stored value. The methods of workflows may return a promise.
+   * `role` says what a handler that may only read is: a "query" or a "signal".
    */
   run(step, args, stored, role = "query") {
     const entity = this.type.decode(step, stored);

@@ -32,11 +32,8 @@ const served = new WeakMap(); // This has the `name` and the `codeVersion` of ea
 
 /** A test that imports a program runs its `ovid.serve`, which alone knows these facts. */
 export function noteServed({ entities, tasks, codeVersion }) {
-  for (const [name, member] of Object.entries({ ...entities }).concat(
-    Object.entries({ ...tasks }),
-  )) {
-    served.set(member, { name, codeVersion });
-  }
+  const members = [entities, tasks].flatMap((each) => Object.entries(each ?? {}));
+  for (const [name, member] of members) served.set(member, { name, codeVersion });
 }
 
 const nameOf = (member) =>

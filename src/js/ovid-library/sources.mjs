@@ -15,7 +15,7 @@ const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
 const realPath = realpathSync.native;
 
 /** Returns whether a file belongs to a package or to this library. */
-export const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
+const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
 
 const sourceMaps = new Map();
 
@@ -100,6 +100,7 @@ export class Sources {
     const text = readFileSync(source, "utf8");
     this.#hashed += text;
     if ([".json", ".node"].includes(extname(source))) return;
+    // A bundle has this library within it, whose numbers must not count as the application's.
     const isLibrary = isLibraryFile(source) || text.includes(String(numbersIn));
     if (!isLibrary) this.texts.push(text);
     const scope = packageOf(source);

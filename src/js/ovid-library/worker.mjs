@@ -148,13 +148,7 @@ async function work(file, definition) {
   }
 }
 
-function hasSocket() {
-  try {
-    return fstatSync(DESCRIPTOR).isSocket();
-  } catch {
-    return false;
-  }
-}
+const hasSocket = () => unlessThrown(() => fstatSync(DESCRIPTOR).isSocket());
 
 export function serve(main, definition) {
   if (typeof main !== "string") fail("serve expects import.meta.url as its first argument");
