@@ -99,6 +99,14 @@ test("an answer and the result keep the type of a refusal", async () => {
   }
 });
 
+test("an answer may have one object twice, as the result of a real call may", async () => {
+  const flow = sandboxOf(async (w) => await w.call(w.constructor, "child").go());
+  await flow.call.go();
+  const seat = { row: 7 };
+  await flow.answer(flow.calls[0][0], "child", "go", [seat, seat]);
+  assert.deepEqual(await flow.call.result(), [{ row: 7 }, { row: 7 }]);
+});
+
 test("helpers that overlap or lack an await fail the step", async () => {
   for (const [message, body] of [
     [SEVERAL, async (w) => await Promise.all([w._pay(1), w._pay(2)])],
