@@ -41,10 +41,10 @@ const nameOf = (member) =>
 const names = { nameOf, storedNameOf: nameOf };
 
 /** Returns the outcome that a workflow gets for a result or a `Refused`. */
-const outcomeOf = (result, path, options) =>
+const outcomeOf = (result, path) =>
   result instanceof Refused
     ? outcomeOfRefusal(result)
-    : { result: decode(encodeResult(result, path, options)) };
+    : { result: decode(encodeResult(result, path)) };
 
 export class Sandbox {
   sends = [];
@@ -182,7 +182,7 @@ export class Sandbox {
       const label = `${Class?.name}/${key}/${property}`;
       const call = this.#calls.filter(isMeant)[index];
       if (!call) fail(`there is no open call of ${label} with index ${index}`, RangeError);
-      const outcome = outcomeOf(result, `the result of ${label}`, { copies: true });
+      const outcome = outcomeOf(result, `the result of ${label}`);
       this.#calls = this.#calls.filter((each) => each !== call);
       return this.#reply(outcome, call.context);
     });

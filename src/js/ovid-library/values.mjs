@@ -176,13 +176,19 @@ export const encodeForClient = (value, path) => new ClientEncoder().encode(value
 export const withoutOmitted = (args) =>
   args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
 
-/** Encodes the result of a task or a call. It stops at the limit, before the memory is full. */
-export function encodeResult(value, path, { copies } = {}) {
+/**
+ * Encodes the result of a task or a call. It stops at the limit, before the memory is full. A shared
+ * object becomes copies, because the work is done, and rejecting it would park the task.
+ */
+export function encodeResult(value, path) {
   const check = (bytes) =>
     bytes <= RESULT_BYTES_MAX ||
     fail(`${path} has over ${RESULT_BYTES_MAX} bytes of JSON`, Unstorable);
   let total = 0;
-  const text = encode(value ?? null, path, { copies, count: (bytes) => check((total += bytes)) });
+  const text = encode(value ?? null, path, {
+    copies: true,
+    count: (bytes) => check((total += bytes)),
+  });
   check(Buffer.byteLength(text));
   return text;
 }

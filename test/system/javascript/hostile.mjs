@@ -55,6 +55,7 @@ const recurse = async () => recurse();
 
 const ACTIONS = {
   return: (_, name) => UNSTORABLE[name](),
+  share: () => Array(2).fill([1]),
   throw: (_, name) => raise(THROWN[name]()),
   refuse: () => raise(withGetter(new ovid.Refused(), "message", null)),
   delay: (_, seconds) => raise(new ovid.RetryAfter(seconds, "busy")),

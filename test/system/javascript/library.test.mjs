@@ -212,6 +212,10 @@ test("nothing that a task returns, throws or leaves behind ends the worker", asy
     }
   });
 
+  await t.test("an object that a result has twice becomes copies", async () => {
+    assert.equal((await run(["share"])).result, "[[1],[1]]");
+  });
+
   await t.test("any thrown value is an error, and a refusal stays one", async () => {
     for (const name of Object.keys(THROWN)) {
       const { error, traceback } = await run(["throw", name]);
