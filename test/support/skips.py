@@ -16,3 +16,11 @@ def pytest_terminal_summary(terminalreporter):
     """This hook makes the module a plugin of pytest."""
     for each in terminalreporter.stats.get("skipped", ()):
         report(each.nodeid.rpartition("::")[2], each.longrepr[2].removeprefix("Skipped: "))
+
+
+def pytest_sessionfinish(session, exitstatus):
+    """A module that skips itself has no tests, which pytest would report as a failure."""
+    no_tests_collected, skipped_for_meson = 5, 77
+    reporter = session.config.pluginmanager.get_plugin("terminalreporter")
+    if exitstatus == no_tests_collected and reporter.stats.get("skipped"):
+        session.exitstatus = skipped_for_meson

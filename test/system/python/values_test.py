@@ -345,7 +345,7 @@ def test_no_zone_is_stored_below_its_level():
         assert returned(book, NINE).text == '"2031-03-29T09:00:00+01:00"'
 
     step, state, warned = effects(action, level=4)
-    stored = [state, step.sends[0][3], step.tasks[0].arguments, *(each[1] for each in step.timers)]
+    stored = [state, step.sends[0][2], step.tasks[0].arguments, *(each[1] for each in step.timers)]
     assert len(stored) == 4 and all("+01:00\"" in each for each in stored)
     assert {each.partition(" loses its time zone")[0] for each in warned} == {
         "Diary.due", "Diary.ring: the argument when", "task book: the argument when",
