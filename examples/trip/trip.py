@@ -28,7 +28,7 @@ provider = ovid.outside(payments, fake=FakePayments)
 
 @ovid.task(timeout=10, attempts=3, uses=[provider])
 def charge(task: ovid.Task, trip: str, cents: int) -> str:
-    receipt = provider.charge(trip, cents)  # The trip's key is the idempotency key.
+    receipt: str | None = provider.charge(trip, cents)  # The trip's key is the idempotency key.
     if receipt is None:
         raise ovid.Refused("declined")
     return receipt
