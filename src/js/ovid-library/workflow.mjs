@@ -261,7 +261,12 @@ function methodOf(type, property, body) {
     if (kind) fail(`the ${access} ${label} is async or a generator; it cannot wait`);
     return new (access === "signal" ? Signal : Method)(type, property, body);
   }
-  if (kind === "AsyncFunction") return new Start(type, property, body);
+  if (kind === "AsyncFunction") {
+    const start = new Start(type, property, body);
+    // A parent finds its child's type by cutting the journal's name at the last period.
+    if (start.storedName.includes(".")) fail(`the stored name of ${label} cannot have a period`);
+    return start;
+  }
   const hint = 'declare it with ovid.signal or ovid.query, or begin its name with "#" or "_"';
   fail(`${label} is not the async function of its workflow; ${hint}`);
 }

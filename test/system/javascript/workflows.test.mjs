@@ -311,6 +311,12 @@ test("an invalid class is rejected with the reason", () => {
       },
     ],
     [
+      /cannot have a period/,
+      class extends Base {
+        static storedNames = { go: "old.go" };
+      },
+    ],
+    [
       /ovid.signal or ovid.query/,
       class extends Base {
         plain() {}
