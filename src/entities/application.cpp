@@ -56,8 +56,8 @@ class EffectLimits {
       reject(fmt::format("the context of the call of {} is not a JSON array", send.method));
     if (send.method == kReplyMethod && send.arguments.size() > kJsonBytesMax)
       reject(oversized("the result for the workflow", send.arguments.size(), kJsonBytesMax));
-    add("the message to", send.method,
-        send.context.empty() ? send.arguments : send.arguments + send.context);
+    if (send.context.empty()) return add("the message to", send.method, send.arguments);
+    add("the message to", send.method, send.arguments + send.context);
   }
   void add(const TimerChange& timer) {
     if (timer.delay > kDelayMax)
