@@ -21,7 +21,8 @@ from ._fake import Fake, outside
 from ._handlers import on
 from ._native import VERSION
 from ._peer import Peer
-from ._replay import Cancelled, GaveUp, Handle, TimedOut
+from ._outcomes import Cancelled, GaveUp, TimedOut
+from ._replay import Handle
 from ._sandbox import Sandbox
 from ._search import constraint, leads_to, sometimes
 from ._signature import InvalidCall

@@ -16,7 +16,7 @@ from ._errors import reason_of
 from ._fake import F, fake_type
 from ._json_form import from_json, to_json
 from ._native import Access, Question, Tables, TaskEnd
-from ._replay import FORGET, REPLY, TIMEOUT, outcome_of
+from ._outcomes import FORGET, REPLY, TIMEOUT, outcome_of
 from ._source import version_of
 from ._step import StepError
 from ._table import TABLES_LEVEL, TableField

@@ -9,7 +9,8 @@ from typing import (TYPE_CHECKING, Any, ClassVar, Concatenate, Generic, ParamSpe
 from ._entity import Addressed, E, NotYet, declare_handlers, public, query, reserved_names
 from ._entity_step import Handler, handler_of
 from ._json_form import Form
-from ._replay import Handle, Reading, Replay, Time, value_of
+from ._outcomes import value_of
+from ._replay import Handle, Reading, Replay, Time
 from ._signature import Signature
 from ._step import StepError
 from ._task import DELAY_SECONDS_MAX, TaskFunction, checked_seconds

@@ -13,8 +13,8 @@ from ._entity_type import EntityType, freeze
 from ._journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from ._json_form import from_json, to_json
 from ._native import JSON_BYTES_MAX, Access, Question
-from ._replay import (CANCEL, FORGET, REPLY, TIMEOUT, Reading, Replay, Restart, value_of,
-                      watch_coroutines)
+from ._outcomes import CANCEL, FORGET, REPLY, TIMEOUT, value_of
+from ._replay import Reading, Replay, Restart, watch_coroutines
 from ._step import StepError, severity_of
 from ._table import TABLES_LEVEL, Read
 from ._task import Refused

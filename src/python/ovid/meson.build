@@ -40,6 +40,7 @@ package_files = [
   '_native.pyi',
   '_models.py',
   '_needs.py',
+  '_outcomes.py',
   '_outside.py',
   '_own_modules.py',
   '_peer.py',

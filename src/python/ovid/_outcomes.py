@@ -1,0 +1,84 @@
+"""The outcomes in a journal as values and exceptions, and the hidden handlers of workflows."""
+import functools
+from collections.abc import Callable
+from typing import Any
+
+from ._codec import DecodeError
+from ._entity_step import Handler
+from ._errors import reason_of
+from ._journal import Outcome
+from ._json_form import MISMATCHES, Form, from_json, to_json
+from ._task import Refused
+
+_REASON_BYTES_MAX = 4096  # A box cuts the refusal of a call to the same size.
+
+
+class TimedOut(Refused):
+    """The timeout of `Workflow.receive`, `Workflow.first` or `Handle.within` has passed.
+
+    A child that has ended with it raises it in its parent too.
+    """
+
+
+class Cancelled(Refused):
+    """The workflow was cancelled, or the child that it awaits has ended by cancellation."""
+
+    def __init__(self, reason: object = "cancelled") -> None:
+        super().__init__(reason)
+
+
+_MARKS = {"cancelled": Cancelled, "timed_out": TimedOut}  # These keep the type of a refusal.
+
+
+class GaveUp(Exception):
+    """An awaited task has given up. This is no `Refused`, because the work may have happened.
+
+    A task that an operator has dropped raises it too, and so does a child that one has terminated.
+    """
+
+    @property
+    def reason(self) -> str:
+        """A text with the name of the task or the child, and the cause."""
+        return str(self)
+
+
+def _hidden(name: str) -> Callable[[Callable[..., None]], Handler]:
+    """The function only declares the parameters. _workflow_type.py has what the handler does."""
+    return functools.partial(Handler, object, name)
+
+
+@_hidden("#reply")
+def REPLY(_: object, outcome: Any, position: int, label: str) -> None: ...
+
+
+@_hidden("#timeout")
+def TIMEOUT(_: object, position: int, label: str) -> None: ...
+
+
+@_hidden("#cancel")
+def CANCEL(_: object, type: str, key: str, position: int) -> None: ...
+
+
+@_hidden("#forget")
+def FORGET(_: object) -> None: ...
+
+
+def outcome_of(refusal: Refused) -> Outcome:
+    if len(data := (reason := reason_of(refusal)).encode()) > _REASON_BYTES_MAX:
+        reason = data[:_REASON_BYTES_MAX].decode(errors="ignore") + "..."
+    outcome: Outcome = {"refusal": reason}
+    return outcome | {mark: True for mark, cls in _MARKS.items() if isinstance(refusal, cls)}
+
+
+def value_of(outcome: Outcome, form: Form) -> Any:
+    """Returns a copy of the result. Raises the refusal, or DecodeError."""
+    if "result" not in outcome:
+        cls = next((cls for mark, cls in _MARKS.items() if outcome.get(mark)), Refused)
+        raise cls(outcome["refusal"])
+    if type(plain := outcome["result"]) is form.exact:
+        return plain
+    try:
+        return form.read(from_json(to_json(plain)) if type(plain) in (list, dict) else plain)
+    except MISMATCHES as error:
+        raise DecodeError(f"{form.label} that is stored does not fit its annotation: {error}"
+                          ) from None
