@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <functional>
 #include <sstream>
 #include <string>
@@ -14,7 +13,6 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include "bench/http_clients.hpp"
 #include "bench/restate_cluster.hpp"
@@ -70,20 +68,6 @@ class Board(ovid.Entity):
     def add(self, player: int, score: int) -> int:
         self.scores[player] += score
         return self.scores[player]
-)py";
-
-/// This follows kPythonCounter in `listeners`. Each run of the query adds a byte to the file `runs`
-/// beside the module's directory.
-constexpr std::string_view kPythonCountedQuery = R"py(
-    @ovid.query
-    def watched(self) -> int:
-        RUNS.write(b".")
-        return self.count
-
-
-import pathlib
-
-RUNS = open(pathlib.Path(__file__).resolve().parents[1] / "runs", "ab", buffering=0)
 )py";
 
 constexpr std::string_view kPythonWorkflows = R"py(import ovid
@@ -390,13 +374,6 @@ void add_restate_rows(const std::vector<HttpContender>& restate, const HttpConte
                   better_restate_row(restate[0].rows[index], restate[1].rows[index]));
 }
 
-/// If the program cannot run Python behind HTTP, it skips the figure and returns false.
-bool serves_python(const Choice& choice, const char* figure, Table& table) {
-  if (has_feature(choice, "http") && has_feature(choice, "python")) return true;
-  table.skip(figure, "it needs the features http and python; see `ovid features`");
-  return false;
-}
-
 /// One kind of write, which a single client repeats.
 struct RepeatedWrite {
   RepeatedWrite(const ServiceGrid& grid, const std::string& of, HttpLoad::Job job)
@@ -471,66 +448,12 @@ void measure_writes(const Choice& choice, const std::string& name, const StoreSh
     }
 }
 
-/// Raises this process's limit as far as it may, as a box does with its own. Returns the limit.
-std::uint64_t raise_descriptor_limit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) fail("getrlimit");
-  limit.rlim_cur = limit.rlim_max;
-  if (setrlimit(RLIMIT_NOFILE, &limit) != 0) fail("setrlimit");
-  return limit.rlim_cur;
-}
-
-/// The streams are at all boxes, or else at one follower. The leader gets the changes.
-void measure_streams(const Choice& choice, int listeners, bool is_spread, Table& table) {
-  // The figures of a change include what the boxes still do after its last event.
-  constexpr std::chrono::milliseconds kAftermath{100};
-  const Folder code(choice.folder);
-  const std::string directory = code.make("counter");
-  app::write_file(directory + "/counter.py",
-                  fmt::format("{}{}", kPythonCounter, kPythonCountedQuery));
-  const auto count_runs = [&] { return std::filesystem::file_size(code.path() + "/runs"); };
-  const ServiceGrid grid(choice, {.application = "python:counter", .code = directory});
-  const int leader = grid.leader();
-  const int follower = leader == 0 ? 1 : 0;
-  HttpStreams streams(is_spread ? grid.ports() : std::vector<int>{grid.gateway_port(follower)},
-                      listeners, "/Counter/0/watched", "0");
-  const auto change_to = [&](int count) {
-    const Seconds time = streams.change(grid.gateway_port(leader),
-                                        {"/Counter/0/add", kAddOne, std::to_string(count)});
-    std::this_thread::sleep_for(kAftermath);
-    return time;
-  };
-  const std::string of = fmt::format("ovid, {} at {}", listeners, is_spread ? "3 boxes" : "1 box");
-  Row latency{"change, last listener", of, 3, 0, "ms", {}};
-  Row processor{"change, servers", of, 3, 0, "ms CPU", {}};
-  Row runs{"change, handler", of, 3, 0, "runs", {}};
-  change_to(1);
-  for (int round = 0; round < choice.rounds; ++round) {
-    const Seconds time_before = grid.usage().processor_time;
-    const auto runs_before = count_runs();
-    latency.samples.push_back(1e3 * change_to(round + 2).count());
-    runs.samples.push_back(static_cast<double>(count_runs() - runs_before));
-    processor.samples.push_back(1e3 * (grid.usage().processor_time - time_before).count());
-  }
-  for (const Row& row : {latency, processor, runs}) table.add(row);
-}
-
 }  // namespace
 
-void measure_listeners(const Choice& choice, Table& table) {
-  constexpr std::int64_t kKeysPerListener = 100;
-  // A box needs fewer than this many descriptors for itself.
-  constexpr int kOtherDescriptors = 1000;
-  if (!serves_python(choice, "listeners", table)) return;
-  const auto listeners = static_cast<int>(choice.keys / kKeysPerListener);
-  const int needed = listeners + kOtherDescriptors;
-  if (const auto limit = raise_descriptor_limit(); std::cmp_less(limit, needed)) {
-    table.skip("listeners", fmt::format("{} streams need {} file descriptors, but the hard limit "
-                                        "is {}; raise `ulimit -Hn`, or decrease --keys",
-                                        listeners, needed, limit));
-    return;
-  }
-  for (const bool is_spread : {true, false}) measure_streams(choice, listeners, is_spread, table);
+bool serves_python(const Choice& choice, const char* figure, Table& table) {
+  if (has_feature(choice, "http") && has_feature(choice, "python")) return true;
+  table.skip(figure, "it needs the features http and python; see `ovid features`");
+  return false;
 }
 
 void measure_tables(const Choice& choice, Table& table) {

@@ -13,6 +13,7 @@
 #include "bench/gateway_figures.hpp"
 #include "bench/grid_figures.hpp"
 #include "bench/http_figures.hpp"
+#include "bench/listener_figures.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/recovery_figures.hpp"
 #include "bench/redis_figures.hpp"

@@ -21,6 +21,7 @@ bench_files = files(
   'http_figures.cpp',
   'inbox.cpp',
   'keepers.cpp',
+  'listener_figures.cpp',
   'loopback.cpp',
   'measure.cpp',
   'nats_rate.cpp',

@@ -20,6 +20,7 @@ struct JournalEntry {
   std::string name{};
   std::string outcome{};  ///< a JSON object; empty while there is none
 
+  bool may_still_reply() const { return (kind == "call" || kind == "child") && outcome.empty(); }
   static auto fields(auto& self) {
     return std::tie(self.kind, self.receiver, self.name, self.outcome);
   }

@@ -23,10 +23,6 @@ Send reply_to_caller(const ReplyAddress& caller, const TaskResult& end) {
           event_after(caller.entity, {"", "", reply, reply}, end).value().arguments};
 }
 
-bool may_still_reply(const JournalEntry& entry) {
-  return (entry.kind == "call" || entry.kind == "child") && entry.outcome.empty();
-}
-
 void release_parked_events(ShardStep& step, const EntityId& entity) {
   const table::Table before = step.records.table();
   before.scan(prefix_of(Space::Parked, entity), {}, [&](table::Table::Entry entry) {
@@ -58,7 +54,8 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
   // The fields keep their version, because they may still need an upgrade.
   step.records.put(key, StoredState{state.version, refused_workflow_state(state.json, end.text)});
-  if (std::ranges::none_of(record.journal, may_still_reply)) release_key(step, workflow);
+  if (std::ranges::none_of(record.journal, &JournalEntry::may_still_reply))
+    release_key(step, workflow);
   step.effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(workflow))});
   release_parked_events(step, workflow);
 }

@@ -53,12 +53,8 @@ void check_stack() {
 
 void allow_descriptors(int nodes) {
   const int needed = descriptors_needed(nodes);
-  rlimit limit{};
-  getrlimit(RLIMIT_NOFILE, &limit);
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
   // Inherited descriptors count too, and some may lie beyond the limit.
-  const auto all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, kDescriptorsMax));
+  const auto all = static_cast<int>(std::min<rlim_t>(raise_descriptor_limit(), kDescriptorsMax));
   const int open = net::open_descriptors(all);
   if (all - open < needed)
     throw base::CannotStart(
@@ -132,6 +128,13 @@ void try_memory(int nodes) {
 /// The others are the node's own and those of a few clients.
 int descriptors_needed(int nodes) {
   return 61 + 6 * nodes;
+}
+
+std::uint64_t raise_descriptor_limit() {
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const rlimit raised{limit.rlim_max, limit.rlim_max};
+  return setrlimit(RLIMIT_NOFILE, &raised) == 0 ? raised.rlim_cur : limit.rlim_cur;
 }
 
 bool can_throw() {

@@ -2,6 +2,7 @@
 // What a process needs of the system: checks before a node starts (libzmq aborts if it gets no
 // thread, memory or epoll descriptor), and the allocator's habits.
 
+#include <cstdint>
 #include <string>
 
 namespace ovid::app {
@@ -17,6 +18,9 @@ void log_into(const std::string& path);
 
 /// How many file descriptors a node of a grid of this size needs.
 int descriptors_needed(int nodes);
+
+/// Raises the soft limit on open files to the hard one, and returns it.
+std::uint64_t raise_descriptor_limit();
 
 /// Raises soft limits, or throws CannotStart with what is missing for a grid of this size. Call it
 /// before the first thread starts.

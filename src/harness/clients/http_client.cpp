@@ -215,14 +215,14 @@ void HttpClient::receive(Connection& connection) {
   if (!connection.session) return;
   constexpr std::string_view kLength = "Content-Length: ";
   for (std::string_view output; !(output = connection.session->output()).empty();) {
-    if (!connection.latest_event.empty()) break;
+    if (connection.is_streaming) break;
     if (connection.open.empty())
       return run_.fail("an HTTP response has no request: " + base::shown(output));
     const std::string head(output.substr(0, output.find("\r\n\r\n") + 4));
     const int status = std::stoi(head.substr(head.find(' ')));
     if (head.find(http::kEventStreamType) != std::string::npos) {
       connection.session->sent(head.size());
-      connection.latest_event = head;
+      connection.is_streaming = true;
       break;
     }
     const std::size_t length = std::stoul(head.substr(head.find(kLength) + kLength.size()));
@@ -235,7 +235,7 @@ void HttpClient::receive(Connection& connection) {
     else
       end_wait(connection, request, status, body);
   }
-  if (!connection.latest_event.empty()) receive_events(connection);
+  if (connection.is_streaming) receive_events(connection);
   if (connection.session->finished()) disconnect(connection);
 }
 
@@ -262,8 +262,7 @@ void HttpClient::check_event(Connection& connection, const std::string& event) {
     if (!box_.stopping_since && !pass_read(connection, ends)) fail("ended without a cause");
     return;
   }
-  if (connection.latest_event.starts_with("data"))
-    ++run_.coverage.states[HttpChecker::kStreamChanged];
+  if (!connection.latest_event.empty()) ++run_.coverage.states[HttpChecker::kStreamChanged];
   if (event == std::exchange(connection.latest_event, event)) return fail("repeated an event");
   if (!pass_read(connection, [&](const auto& read) { return event_of(read) == event; }))
     fail("went back to the result of an earlier read");
@@ -334,7 +333,7 @@ std::optional<std::string> HttpClient::pending() const {
                              reads.empty() ? 0 : reads.back().moment))
       return fmt::format("{}: the waiting query {} was not read again after its entity had changed",
                          agent_, base::shown(each.text));
-    if (each.latest_event.empty()) continue;
+    if (!each.is_streaming) continue;
     if (const std::string event = event_of(reads.back());
         !event.empty() && event != each.latest_event)
       return fmt::format("{}: the stream of {} lacks its latest result", agent_,

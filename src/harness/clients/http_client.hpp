@@ -44,9 +44,10 @@ class HttpClient {
     std::string unsent{};
     std::deque<Request> open{};
     // These describe a connection that waits or streams.
-    std::string text{};          // of its call, as the gateway spells it
-    std::size_t next_read = 0;   // It may get no result of an earlier read of that call.
-    std::string latest_event{};  // is empty until its stream has begun
+    std::string text{};         // of its call, as the gateway spells it
+    std::size_t next_read = 0;  // It may get no result of an earlier read of that call.
+    bool is_streaming = false;  // Its stream has begun.
+    std::string latest_event{};
     base::Time stalled_until{};
   };
 

@@ -53,8 +53,7 @@ std::vector<entities::Item> parked_calls_of(const entities::Item& stored, const 
   if (!stored.workflow) return {};
   std::set<entities::EntityId> receivers;
   for (const entities::JournalEntry& entry : stored.workflow->journal)
-    if ((entry.kind == "call" || entry.kind == "child") && entry.outcome.empty() &&
-        receivers.size() < kAskedReceiversMax)
+    if (entry.may_still_reply() && receivers.size() < kAskedReceiversMax)
       receivers.insert(entry.receiver);
   receivers.erase(stored.entity);
   std::vector<entities::Item> parked;
