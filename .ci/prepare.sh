@@ -53,9 +53,9 @@ can_be_had() {
         echo "$@"
         return
     fi
-    for package; do
-        ! LC_ALL=C apt-cache policy "$package" | grep -q 'Candidate: [^(]' || echo "$package"
-    done
+    # Without its binary cache, as in container images, each call of apt-cache takes a second.
+    [ $# -eq 0 ] || LC_ALL=C apt-cache policy "$@" |
+        awk '/^[^ ]/ { name = $1; sub(/:$/, "", name) } /^ +Candidate: [^(]/ { print name }'
 }
 
 # install_packages <section>...: asks for what is missing of these sections, as root or through

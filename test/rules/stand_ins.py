@@ -40,7 +40,10 @@ done
 APT_CACHE = """#!/bin/sh
 case "$*" in
 policy) echo " 500 http://mirror/debian stable/main" ;;
-policy*) grep -qxF "$2" "$TOOLS/unknown" && echo "Candidate: (none)" || echo "Candidate: 1" ;;
+policy*) shift && for package; do
+    grep -qxF "$package" "$TOOLS/unknown" && candidate='(none)' || candidate=1
+    printf '%s:\\n  Installed: (none)\\n  Candidate: %s\\n' "$package" "$candidate"
+    done ;;
 depends*) echo "  Depends: clang-$(cat "$TOOLS/clang")" ;;
 esac
 """
