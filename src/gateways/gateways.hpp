@@ -68,7 +68,7 @@ class Gateways {
   std::map<std::string, entities::ReplyCounts> http_replies() const;
   /// Whether every gateway listens, if only with its previous settings.
   bool all_open() const { return running_.size() == wanted_.size(); }
-  /// As for one Gateway. Do not call configure() afterwards.
+  /// As for one Gateway. Do not call configure() after shut_down().
   void drain();
   void shut_down();
   bool has_requests() const;

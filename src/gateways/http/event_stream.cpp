@@ -57,7 +57,14 @@ void EventStream::offer(std::shared_ptr<const Answer> answer) {
   begin_next();
 }
 
+void EventStream::end(const Response& problem) {
+  next_.reset();
+  ending_ = framed(event_chunk("event: problem\n", problem.body));
+  if (is_chunked_) ending_ += chunk_of({});
+}
+
 void EventStream::sent(std::size_t bytes) {
+  if (unsent_.empty()) ending_.erase(0, bytes);
   unsent_.remove_prefix(std::min(bytes, unsent_.size()));
   begin_next();
 }
@@ -71,20 +78,16 @@ void EventStream::begin_next() {
 
 std::size_t EventStream::buffered_bytes() const {
   const auto share = [](const std::shared_ptr<const Answer>& answer) {
-    return answer ? (answer->result.text.size() + answer->event.size()) /
-                        static_cast<std::size_t>(answer.use_count())
-                  : 0;
+    if (!answer) return std::size_t{0};
+    // The query holds its latest answer too, but only streams are charged for it.
+    const auto streams = static_cast<std::size_t>(std::max(1L, answer.use_count() - 1));
+    return (answer->result.text.size() + answer->event.size()) / streams;
   };
-  return share(current_) + share(next_);
+  return share(current_) + share(next_) + ending_.size();
 }
 
 std::string EventStream::heartbeat() const {
   return std::string(framed(chunk_of(":\n\n")));
-}
-
-std::string EventStream::ending(const Response& problem) const {
-  return fmt::format("{}{}{}", unsent_, framed(event_chunk("event: problem\n", problem.body)),
-                     is_chunked_ ? chunk_of({}) : "");
 }
 
 std::string_view EventStream::framed(std::string_view chunk) const {

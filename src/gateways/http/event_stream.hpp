@@ -39,15 +39,15 @@ class EventStream {
   /// The answer replaces any that has not begun to be sent. It is dropped if it repeats the latest
   /// event.
   void offer(std::shared_ptr<const Answer> answer);
-  std::string_view output() const { return unsent_; }
+  /// The problem follows the event that is being sent, and ends the response.
+  void end(const Response& problem);
+  std::string_view output() const { return unsent_.empty() ? std::string_view(ending_) : unsent_; }
   void sent(std::size_t bytes);
   /// Returns this stream's share of the memory of its answers.
   std::size_t buffered_bytes() const;
 
   /// Returns a comment, which may be sent while output() is empty.
   std::string heartbeat() const;
-  /// Returns all that is left to send if the stream ends now, with this problem.
-  std::string ending(const Response& problem) const;
 
  private:
   std::string_view framed(std::string_view chunk) const;
@@ -57,6 +57,7 @@ class EventStream {
   std::shared_ptr<const Answer> current_;
   std::string_view unsent_;  // points into current_
   std::shared_ptr<const Answer> next_;
+  std::string ending_;  // what is left to send of the problem
 };
 
 /// Returns whether the value of an Accept header prefers server-sent events to JSON.

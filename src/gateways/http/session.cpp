@@ -96,7 +96,8 @@ bool Session::can_run() const {
     case State::Reading:
       return is_starved_ ? !takes_input() : output().size() < kUnreadBytesMax;
     case State::Waiting:
-      return latest_ && (must_stop_waiting() || server_.now_ >= wait_until_);
+      return is_stream_revoked() ||
+             (latest_ && (must_stop_waiting() || server_.now_ >= wait_until_));
     case State::Streaming:
       return must_stop_waiting();
     case State::Calling:
@@ -110,7 +111,7 @@ void Session::run(bool /*has_more_input*/) {
   for (int left = kRequestsPerTurn; left > 0 && can_run(); --left) {
     if (state_ == State::Reading)
       is_starved_ ? end_input() : read();
-    else if (state_ == State::Waiting)
+    else if (state_ == State::Waiting && !invocation_.is_stream)
       continue_waiting();
     else
       revoke_stream();
@@ -258,7 +259,7 @@ void Session::revoke_stream() {
 }
 
 void Session::end_stream(const Response& problem) {
-  output_.bytes += stream_->ending(problem);
+  stream_->end(problem);
   state_ = State::Closing;
   end_request();
 }
@@ -278,7 +279,6 @@ void Session::end_request() {
   if (query_) server_.queries_.leave(*query_, id_);
   query_.reset();
   latest_.reset();
-  stream_.reset();
   invocation_ = {};
   began_at_ = base::kNever;
   active_at_ = server_.now_;
@@ -317,7 +317,7 @@ void Session::on_timer() {
   timer_at_ = base::kNever;
   if (deadline() > server_.now_) {
     if (can_run()) on_output_();
-  } else if (stream_) {
+  } else if (state_ == State::Streaming) {
     // A stream that is stalled stays open, since it holds little. The gateway recounts its memory.
     if (output().empty()) output_.bytes += stream_->heartbeat();
     active_at_ = server_.now_;
@@ -329,6 +329,7 @@ void Session::on_timer() {
   } else {
     state_ = State::Closing;
     output_ = {};
+    stream_.reset();
     on_output_();
   }
   set_timer();

@@ -115,7 +115,7 @@ class Session final : public StreamSession {
   std::shared_ptr<const Answer> latest_;     // is null until a Waiting session has its first answer
   base::Time wait_until_{};                  // is kNever once the last read has been requested
   base::Time last_read_from_{};              // A read that begins then or later is the last.
-  std::optional<EventStream> stream_;        // is set while the session is Streaming
+  std::optional<EventStream> stream_;        // is set once a stream has begun
   std::string credentials_;                  // of a stream, which may outlive its token
   base::Time failing_since_ = base::kNever;  // when the first of a stream's failed reads began
 

@@ -141,6 +141,42 @@ TEST_F(HttpStream, EndsAfterAWholeEventWhenItsBoxStopsAndDoesNotWaitLongForTheRe
   }
 }
 
+TEST_F(HttpStream, StreamsShareTheMemoryOfAnEventAlsoWhenTheyEnd) {
+  constexpr std::size_t kBytes = 100'000;
+  const auto buffered = [this] {
+    std::size_t sum = 0;
+    for (const auto& each : others) sum += each->buffered_bytes();
+    return sum;
+  };
+  for (const std::size_t streams : {1U, 20U}) {
+    for (others.clear(); others.size() < streams;) connect(stream_request());
+    pass({});
+    reply("ok 1" + std::string(kBytes, ' '));
+    EXPECT_GT(buffered(), 2 * kBytes);  // An answer has the result and its event.
+    EXPECT_LT(buffered(), 3 * kBytes);
+    change();
+    reply("refused closed");
+    EXPECT_LT(buffered(), 3 * kBytes);
+    const std::string bytes = read_from(*others.back());
+    EXPECT_TRUE(bytes.size() > kBytes && bytes.ends_with("}\n\n\r\n0\r\n\r\n"));
+  }
+}
+
+TEST_F(HttpStream, ADrainDoesNotWaitForTheFirstRead) {
+  send(stream_request());
+  server.drain();
+  EXPECT_EQ(pass({}), 503);
+  EXPECT_EQ(server.waiting_queries(), 0U);
+}
+
+TEST_F(HttpStream, AListenerThatJoinsDuringAReadGetsItsFailure) {
+  send(stream_request());
+  StreamSession& during = connect(stream_request());
+  pass({});
+  EXPECT_EQ(reply("no majority", cluster::Outcome::NotExecuted), 503);
+  EXPECT_TRUE(during.output().starts_with("HTTP/1.1 503"));
+}
+
 TEST_F(HttpStream, ADrainEndsStreamsAndRefusesNewOnesButLetsOtherRequestsGoOn) {
   StreamSession& waiting = connect(http_get("/Order/17/result?wait=9"));
   send(stream_request());
