@@ -50,13 +50,15 @@ void HttpChecker::settle(const std::string& agent, const std::string& text) {
 }
 
 bool HttpChecker::has_changed(const std::string& agent, const entities::Call& call,
-                              std::uint64_t since) const {
+                              std::string_view notice, std::uint64_t since) const {
   const Application& application = applications_.at(agent);
   const entities::EntityId entity{application.schema.type_named(call.entity.type)->stored_name,
                                   call.entity.key};
-  const auto found = application.changed_at.find(prefix_of(entities::Space::Entity, entity));
-  return application.restored_at > since ||
-         (found != application.changed_at.end() && found->second > since);
+  const bool awaits_end = notice == entities::end_notice_of(entity);
+  const auto& moments = awaits_end ? application.notified_at : application.changed_at;
+  const auto found =
+      moments.find(awaits_end ? std::string(notice) : prefix_of(entities::Space::Entity, entity));
+  return application.restored_at > since || (found != moments.end() && found->second > since);
 }
 
 void HttpChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machine,
@@ -71,10 +73,12 @@ void HttpChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machine
   if (const auto* call = std::get_if<agent::Delivery>(event))
     follow_call(agent, std::string(call->contents), step);
   if (run_.world().now() > base::Time(run_.scenario.length + kLateChangesMax)) return;
-  auto& changed_at = applications_.at(agent).changed_at;
+  Application& application = applications_.at(agent);
+  auto& changed_at = application.changed_at;
   for (const cluster::Operation& each : step.operations) {
     if (each.kind == Kind::Put) changed_at[each.text.substr(0, each.id)] = ++moment_;
     if (each.kind == Kind::Erase) changed_at[each.text] = ++moment_;
+    if (each.is_notice()) application.notified_at[each.text] = ++moment_;
   }
 }
 

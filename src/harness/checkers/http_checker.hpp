@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "entities/call.hpp"
@@ -30,8 +31,10 @@ class HttpChecker final : public Plugin {
                 const std::string& body);
   /// Counts the changes of entities.
   std::uint64_t moment() const { return moment_; }
-  /// Returns whether the call's entity has changed, or been restored, after that moment.
-  bool has_changed(const std::string& agent, const entities::Call& call, std::uint64_t since) const;
+  /// Returns whether the call's entity has changed, or been restored, after that moment. If the
+  /// call awaits the notice of a workflow's end, no other change counts.
+  bool has_changed(const std::string& agent, const entities::Call& call, std::string_view notice,
+                   std::uint64_t since) const;
 
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
@@ -47,8 +50,9 @@ class HttpChecker final : public Plugin {
   };
   struct Application {
     const entities::Schema& schema;
-    std::map<std::string, Posts> posts{};               // by the text of the call
-    std::map<std::string, std::uint64_t> changed_at{};  // by the key of the record
+    std::map<std::string, Posts> posts{};                // by the text of the call
+    std::map<std::string, std::uint64_t> changed_at{};   // by the key of the record
+    std::map<std::string, std::uint64_t> notified_at{};  // by notice
     std::uint64_t restored_at = 0;
   };
 

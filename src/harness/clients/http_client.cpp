@@ -152,6 +152,7 @@ void HttpClient::listen_to(const entities::Call& query, bool is_stream) {
   if (waiting_.size() == kWaitingQueriesMax) waiting_.pop_front();
   Connection& connection = waiting_.emplace_back();
   connection.text = std::get<http::Invocation>(routed).text;
+  if (!is_stream) connection.notice = std::get<http::Invocation>(routed).notice;
   // With HTTP/1.0, a stream has no chunks.
   enqueue(connection, {query, true, is_stream ? base::kNever : run_.world().now() + wait},
           is_stream
@@ -169,7 +170,9 @@ void HttpClient::send() {
   if (!box_.stopping_since && !box_.serves(agent_)) waiting_.clear();
   send(main_);
   for (Connection& each : waiting_) send(each);
+  const std::size_t calls_before = box_.open_calls;
   reads_.record({checker_.moment(), run_.world().now()}, [this] { server_.end_turn(); });
+  if (box_.open_calls > calls_before && !waiting_.empty()) disconnect_by_chance(waiting_.back());
 }
 
 void HttpClient::send(Connection& connection) {
@@ -188,7 +191,10 @@ void HttpClient::send(Connection& connection) {
   }
   const std::size_t calls_before = box_.open_calls;
   while (session.can_run()) session.run(false);
-  if (box_.open_calls == calls_before) return;
+  if (box_.open_calls > calls_before) disconnect_by_chance(connection);
+}
+
+void HttpClient::disconnect_by_chance(Connection& connection) {
   if (run_.world().idle() || !run_.world().has_had_fault() || !one_in(24)) return;
   ++run_.coverage.states[HttpChecker::kDisconnected];
   disconnect(connection);
@@ -329,7 +335,7 @@ std::optional<std::string> HttpClient::pending() const {
   for (const Connection& each : waiting_) {
     if (each.open.empty()) continue;
     const auto& reads = reads_.of(each.text);
-    if (checker_.has_changed(agent_, *each.open.front().call,
+    if (checker_.has_changed(agent_, *each.open.front().call, each.notice,
                              reads.empty() ? 0 : reads.back().moment))
       return fmt::format("{}: the waiting query {} was not read again after its entity had changed",
                          agent_, base::shown(each.text));

@@ -45,6 +45,7 @@ class HttpClient {
     std::deque<Request> open{};
     // These describe a connection that waits or streams.
     std::string text{};         // of its call, as the gateway spells it
+    std::string notice{};       // that wakes a wait; empty for a stream
     std::size_t next_read = 0;  // It may get no result of an earlier read of that call.
     bool is_streaming = false;  // Its stream has begun.
     std::string latest_event{};
@@ -64,6 +65,7 @@ class HttpClient {
   /// Finds the first read that the connection may still get and that `matches`, and passes it.
   bool pass_read(Connection& connection,
                  const std::function<bool(const RecordedReads::Read&)>& matches) const;
+  void disconnect_by_chance(Connection& connection);
   void disconnect(Connection& connection);
 
   ServiceRun& run_;

@@ -4,13 +4,14 @@
 // queries share. What their listeners get is checked against those.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "cluster/layout/calls.hpp"
 
@@ -34,22 +35,22 @@ class RecordedReads final : public cluster::Calls {
     beginning_.reset();
   }
   /// Returns the reads of a call, oldest first.
-  const std::vector<Read>& of(const std::string& text) const { return reads_[text]; }
+  const std::deque<Read>& of(const std::string& text) const { return reads_[text]; }
 
   base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override {
     if (!beginning_) return calls_.connect(std::move(agent), std::move(on_result), timeout);
-    const std::size_t reader = texts_.size();
-    texts_.emplace_back();
-    const auto complete = [this, reader, on_result = std::move(on_result)](cluster::Result result) {
-      reads_.at(texts_[reader]).back().result = result;
+    const auto latest = std::make_shared<Read*>();
+    const auto complete = [latest, on_result = std::move(on_result)](cluster::Result result) {
+      (*latest)->result = result;
       on_result(std::move(result));
     };
     const base::ClientId client = calls_.connect(std::move(agent), complete, timeout);
-    readers_[client] = reader;
+    latest_reads_[client] = latest;
     return client;
   }
   void call(base::ClientId client, std::string_view request) override {
-    if (beginning_) reads_[texts_[readers_.at(client)] = request].push_back(*beginning_);
+    if (beginning_)
+      *latest_reads_.at(client) = &reads_[std::string(request)].emplace_back(*beginning_);
     calls_.call(client, request);
   }
   base::ClientId listen(std::string agent, OnNotice on_notice) override {
@@ -61,9 +62,9 @@ class RecordedReads final : public cluster::Calls {
  private:
   cluster::Calls& calls_;
   std::optional<Read> beginning_;
-  std::vector<std::string> texts_;  // by reader, which is the client of one shared query
-  std::map<base::ClientId, std::size_t> readers_;
-  mutable std::map<std::string, std::vector<Read>> reads_;
+  mutable std::map<std::string, std::deque<Read>> reads_;
+  // Each shared query is one client. Two of them may have the same text, but different notices.
+  std::map<base::ClientId, std::shared_ptr<Read*>> latest_reads_;
 };
 
 }  // namespace ovid::harness
