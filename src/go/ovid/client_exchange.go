@@ -43,7 +43,7 @@ type exchange struct {
 
 	address  int           // the index for the next attempt
 	patience time.Duration // doubles after each attempt that has outlasted it
-	open     int           // the attempts whose answer is still to be taken from late
+	open     []int         // the address of each attempt whose answer is still to be taken from late
 	inDoubt  bool          // whether an attempt that has ended may have been executed
 	outage
 }
@@ -67,10 +67,10 @@ type answer struct {
 	took    time.Duration // without the time for which the gateway was asked to wait
 }
 
-// settles returns whether the answer is a result or a refusal, which holds for all attempts.
+// settles returns whether the answer is a result, or a problem that no retry would change.
 func (a answer) settles() bool {
 	var p *problem
-	return a.err == nil || errors.As(a.err, &p) && p.name == "refused"
+	return a.err == nil || errors.As(a.err, &p) && !p.isTransient()
 }
 
 // begin checks a call. Unless it returns an error, the caller must cancel the exchange in the end.
@@ -152,7 +152,7 @@ func (x *exchange) complete() (string, error) {
 		case !time.Now().Before(waitEnd):
 			return "", ErrNotYet
 		default:
-			x.outage, sliceMax = outage{}, waitSliceMax
+			x.address, x.outage, sliceMax = got.address, outage{}, waitSliceMax
 			x.sleep(shorter(slice, pauseMax) - time.Since(began)) // in case the reply came early
 		}
 	}
@@ -211,7 +211,9 @@ func (x *exchange) attempt(slice, limit time.Duration) answer {
 			return got
 		case got := <-x.late:
 			if x.takeLate(got) {
-				x.gateways.leave(x.address) // This attempt is abandoned without a reply.
+				cancel() // This attempt is abandoned without a reply.
+				x.inDoubt = (<-own).wasSent || x.inDoubt
+				x.gateways.leave(x.address)
 				return got
 			}
 		case <-timer.C:
@@ -220,7 +222,7 @@ func (x *exchange) attempt(slice, limit time.Duration) answer {
 				got := <-own
 				return answer{err: x.noteSilence(limit), address: x.address, wasSent: got.wasSent}
 			}
-			x.open++
+			x.open = append(x.open, x.address)
 			go x.passOnLate(own)
 			return answer{err: x.noteSilence(limit), address: x.address}
 		}
@@ -236,7 +238,13 @@ func (x *exchange) passOnLate(pending <-chan answer) {
 
 // takeLate returns whether the answer of an open attempt settles the call.
 func (x *exchange) takeLate(got answer) bool {
-	if x.open--; !got.settles() {
+	for i, address := range x.open {
+		if address == got.address {
+			x.open = append(x.open[:i], x.open[i+1:]...)
+			break
+		}
+	}
+	if !got.settles() {
 		x.noteFailure(got)
 	}
 	return got.settles()
@@ -244,7 +252,7 @@ func (x *exchange) takeLate(got answer) bool {
 
 // awaitLate takes the answers of open attempts until one settles the call, or until the end.
 func (x *exchange) awaitLate(end time.Time) (got answer, isSettled bool) {
-	for x.open > 0 && !isSettled &&
+	for len(x.open) > 0 && !isSettled &&
 		(len(x.late) > 0 || x.ctx.Err() == nil && time.Now().Before(end)) {
 		timer := time.NewTimer(time.Until(end))
 		select {
@@ -351,6 +359,10 @@ func (x *exchange) noteFailure(got answer) {
 func (x *exchange) failOver(got answer, deadline time.Time) {
 	x.noteFailure(got)
 	x.address = x.gateways.leave(x.address)
+	// An address that still owes a reply is skipped, unless all of them do.
+	for i := 0; i < len(x.gateways.urls) && contains(x.open, x.address); i++ {
+		x.address = x.gateways.leave(x.address)
+	}
 	if x.failures++; x.failures%len(x.gateways.urls) != 0 || !x.goesOn(deadline) {
 		return
 	}
@@ -407,7 +419,7 @@ func (x *exchange) errorAtEnd() error {
 
 // unsettled returns an error of this kind, unless an attempt may have changed the entity.
 func (x *exchange) unsettled(kind, cause error) error {
-	if (x.inDoubt || x.open > 0) && !x.call.isQuery {
+	if (x.inDoubt || len(x.open) > 0) && !x.call.isQuery {
 		kind = ErrOutcomeUnknown
 	}
 	return x.errorOfKind(kind, cause)

@@ -164,6 +164,9 @@ func (p *problem) Error() string {
 
 // isTransient returns whether another attempt may succeed.
 func (p *problem) isTransient() bool {
+	if p.name == "not-yet" {
+		return false // A gateway may be configured to give it the status 429.
+	}
 	return p.name == "not-executed" || p.leavesDoubt() || contains([]int{http.StatusRequestTimeout,
 		http.StatusTooManyRequests, http.StatusServiceUnavailable}, p.status)
 }

@@ -42,9 +42,9 @@ export function problemIn({ error, stream, status, isJson, body }) {
 /** A proxy that sends a reply of its own may have passed the request on, whatever the status. */
 const leavesDoubt = ({ status, name }) => status === 504 || !name;
 
-/** Returns whether the same address may have a better reply later. */
+/** Returns whether a retry may succeed. A gateway may be configured to say "not yet" with 429. */
 export const isTemporary = ({ status, name }) =>
-  RETRIED_STATUSES.includes(status) || (!name && status >= 500);
+  (RETRIED_STATUSES.includes(status) && name !== "not-yet") || (!name && status >= 500);
 
 /** A gateway words some problems in terms of HTTP, which a client's user does not see. */
 function explanationOf({ body }, { status, name, detail }) {

@@ -106,7 +106,7 @@ export class Stream {
       for (let deadline = now() + timeout; ; ) {
         const attempt = await exchange.reply(deadline);
         const began = now();
-        const { why, hasServed } = await this.#read(attempt);
+        const { why, hasServed } = await this.#read(attempt, deadline);
         stop.throwIfAborted();
         if (hasServed) deadline = now() + timeout;
         const hasLasted = hasServed && now() - began > LASTING_SECONDS;
@@ -120,8 +120,11 @@ export class Stream {
     }
   }
 
-  /** Throws the problem that ends the stream for good, or returns why another box is needed. */
-  async #read(attempt) {
+  /**
+   * Throws the problem that ends the stream for good, or returns why another box is needed.
+   * The first event is due at the deadline.
+   */
+  async #read(attempt, deadline) {
     const { stream } = attempt;
     if (!stream) {
       const problem = problemIn(attempt);
@@ -131,6 +134,7 @@ export class Stream {
     const stop = this.#stop.signal;
     const remove = onAbort(stop, () => stream.destroy());
     if (stop.aborted) stream.destroy();
+    const overdue = setTimeout(() => stream.destroy(), Math.max(0, deadline - now()) * 1000);
     let hasServed = false;
     try {
       for await (const { name, data } of eventsOf(stream)) {
@@ -141,12 +145,14 @@ export class Stream {
           return { why: problem.detail, hasServed };
         }
         hasServed = true;
+        clearTimeout(overdue);
         if (name !== "") continue;
         this.#latest = data;
         this.#onChange?.();
       }
       return { why: "the stream has ended or fallen silent", hasServed };
     } finally {
+      clearTimeout(overdue);
       remove();
     }
   }

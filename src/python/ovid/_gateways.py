@@ -262,7 +262,7 @@ class Gateways(Transport):
 
 
 def _events_in(connection: Connection, url: str) -> Events:
-    """Reads server-sent events. The first one is due at the connection's deadline."""
+    """Reads server-sent events. The caller limits the time until the first one."""
     rest, name, data, has_begun = b"", b"", bytearray(), False
     while part := (yield from connection.body_part()):
         *lines, rest = (rest + part).split(b"\n")

@@ -155,16 +155,23 @@ class Attempts(Generic[T]):
 
 def answer_to(request: Request, transport: Transport, wait: float, timeout: float) -> Steps[str]:
     """Returns the JSON of the result. A query is repeated while it raises NotYet, for `wait`."""
+    def make(attempt: Attempt) -> Steps[str]:
+        if wait > 0 and request.is_http_query:
+            transport.prepare(request)  # raises if the client has been closed during the wait
+        return transport.call(attempt)
+
+    transport.prepare(request)
     wait_end, pause = time.monotonic() + wait, _POLL_SECONDS_MIN
     may_hold = False  # A held first request would hide a frozen box, and delay a ready result.
     while True:
-        transport.prepare(request)  # raises if the client has been closed during the wait
         began = time.monotonic()
+        left = min(timeout, wait_end + timeout - began)
         try:
-            attempts = Attempts(request, transport, transport.call, timeout, wait_end, may_hold)
+            attempts = Attempts(request, transport, make, left, wait_end, may_hold)
             return (yield from attempts.settle())[0]
         except NotYet as error:
-            if began >= wait_end:  # An earlier read may have missed a result.
+            # A read from before the end of the wait may have missed a result.
+            if began >= wait_end or time.monotonic() >= wait_end + timeout:
                 raise NotYet(str(error) or f"{request.path} has no answer after {wait:g} s; "
                              "with_options(wait=SECONDS) sets how long to wait") from None
         yield from sleep_until(min(began + pause, wait_end))

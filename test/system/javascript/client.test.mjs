@@ -174,17 +174,6 @@ test("a slow reply counts although later attempts have begun", async (context) =
   assert.equal(await client.call(Mirror, "k").ownKey(), "first");
 });
 
-test("a silent address is asked only once while another one replies", async (context) => {
-  const requests = [];
-  const handle = ({ headers }, response) => {
-    if (requests.push(headers.host) === 1) return;
-    response.writeHead(requests.length < 4 ? 503 : 200).end("1");
-  };
-  const addresses = [await serve(context, handle), await serve(context, handle)];
-  assert.equal(await ovid.connect(addresses, { timeout: 60 }).call(Mirror, "k").ownKey(), 1);
-  assert.equal(requests.lastIndexOf(requests[0]), 0);
-});
-
 test("a call to a server with an untrusted certificate is not executed", async (context) => {
   const handle = ({ headers }, response) => response.end(JSON.stringify(headers.authorization));
   const url = `https://${await serve(context, handle, https.createServer({ cert, key }))}`;

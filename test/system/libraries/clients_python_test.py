@@ -4,6 +4,7 @@ import gc
 import os
 import pathlib
 import shutil
+import socket
 import ssl
 import subprocess
 import time
@@ -191,8 +192,29 @@ def test_addresses_and_options_of_the_wrong_type_are_clear_errors():
         ovid.connect(ADDRESS).with_options(wait="3")
 
 
-def test_closing_a_client_ends_a_wait_after_its_slice():
-    with Gateways([lambda handler: (client.close(), problem(202, "not-yet")(handler)), ok(1)],
+def test_a_connection_that_the_gateway_has_closed_leaves_no_doubt():
+    def reply_and_close(handler):
+        ok(1)(handler)
+        handler.connection.shutdown(socket.SHUT_RDWR)
+        gateways.hung_up.set()
+
+    with Gateways([reply_and_close, problem(400, "bad-request")], count=1, dead=0) as gateways:
+        client = ovid.connect(gateways.addresses)
+        assert client.call(Counter.add, "k", 1) == 1 and gateways.hung_up.wait(TIMEOUT)
+        with pytest.raises(ovid.InvalidCall):
+            client.call(Counter.add, "k", 1)
+
+
+def test_the_last_read_of_a_wait_gets_only_the_rest_of_the_timeout():
+    with Gateways([late(1, problem(202, "not-yet")), late(1.5, ok(1))], 1, 0) as gateways:
+        client = ovid.connect(gateways.addresses).with_options(wait=0.1, timeout=2)
+        with pytest.raises((ovid.NotExecuted, ovid.NotYet)):
+            client.call(Counter.total, "k", 0)
+
+
+@pytest.mark.parametrize("status, name", [(202, "not-yet"), (503, "not-executed")])
+def test_closing_a_client_ends_a_wait_after_its_slice(status, name):
+    with Gateways([lambda handler: (client.close(), problem(status, name)(handler)), ok(1)],
                   count=1, dead=0) as gateways:
         client = ovid.connect(gateways.addresses)
         with pytest.raises(ValueError, match="closed"):

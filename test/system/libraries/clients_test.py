@@ -161,7 +161,7 @@ def test_a_final_problem_is_not_retried(driver, serve, status, name, kind):
     assert kind != "refused" or answer["text"] == "the détail"
 
 
-@pytest.mark.parametrize("status", [202, 425])
+@pytest.mark.parametrize("status", [202, 425, 429])
 def test_not_yet_is_recognized_by_its_type(driver, serve, status):
     serve(problem(status, "not-yet"))
     assert driver.total()["error"] == "not-yet"
@@ -222,6 +222,22 @@ def test_a_retry_repeats_the_call_at_the_next_address_and_stays_there(driver, se
     first, second, third = requests
     assert (first.key, first.body) == (second.key, second.body)
     assert first.server != second.server == third.server
+
+
+def test_a_silent_address_is_asked_only_once_while_another_replies(driver, serve):
+    requests = serve(silent, NOT_EXECUTED, NOT_EXECUTED, ok(1)).requests
+    assert driver.add(timeout=30) == {"result": 1}
+    assert [each.server for each in requests].count(requests[0].server) == 1
+
+
+@pytest.mark.parametrize("method, answer, kind", [
+    ("total", NOT_YET, "not-yet"), ("add", problem(400, "bad-request"), "outcome-unknown")],
+    ids=["query", "method"])
+def test_a_late_problem_ends_the_call_but_says_nothing_of_an_open_attempt(
+        driver, serve, method, answer, kind):
+    gateways = serve(lambda handler: (pause(handler), answer(handler)),
+                     lambda handler: (gateways.resume(), silent(handler)))
+    assert getattr(driver, method)()["error"] == kind and len(gateways.requests) == 2
 
 
 def test_a_short_timeout_leaves_time_for_a_second_address(driver, serve):
@@ -379,8 +395,9 @@ def test_a_stream_outlasts_its_timeout_while_a_box_serves_it(driver, serve):
     (problem(409, "refused"), "refused"), (problem(401, "unauthorized"), "invalid"),
     (events(problem_event(409, "refused")), "refused"),
     (events(problem_event(500, "handler-failed")), "handler-failed"),
-    (NOT_EXECUTED, "not-executed"), (events(), "not-executed")],
-    ids=["409", "401", "later 409", "later 500", "503", "no event"])
+    (NOT_EXECUTED, "not-executed"), (events(), "not-executed"),
+    (events(late(10, lambda _: None), "data: 1\n\n"), "not-executed")],
+    ids=["409", "401", "later 409", "later 500", "503", "no event", "late event"])
 def test_a_stream_raises_its_problem(driver, serve, step, kind):
     gateways = serve(step)
     assert driver.stream(timeout=0.5)["error"] == kind and len(gateways.requests) < 40
