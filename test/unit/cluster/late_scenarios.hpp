@@ -129,6 +129,18 @@ OVID_SCENARIO(a_postponed_step_keeps_its_time_and_the_next_call_does_not) {
   require(grid.code->runs == 3, "a handler has run again");
 }
 
+OVID_SCENARIO(a_late_handler_does_not_delay_the_timer_that_it_sets) {
+  LateGrid grid;
+  grid.call('b', "Counter/k/arm");
+  grid.run(2000);  // Once a timer has fired, the host knows its next deadline.
+  const auto late = grid.begin_late('b', "arm");
+  grid.run(3000);
+  grid.runner->finish();
+  same(grid.await(late), "ok 3");
+  grid.run(500);
+  same(grid.call('b', "Counter/k/get"), "ok 4");
+}
+
 OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
   LateGrid grid;
   const auto late = grid.begin_late('b', "arm");

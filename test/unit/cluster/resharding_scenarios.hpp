@@ -332,17 +332,20 @@ OVID_SCENARIO(a_call_outlasts_a_slow_move) {
 
 OVID_SCENARIO(a_redirected_call_waits_for_its_new_shard) {
   ProbeGrid grid(kStore, false, "");
-  grid.spec.boxes["d"] = 3;
-  grid.start("abcd");
+  grid.place("abcde", 5);
+  grid.spec.boxes["f"] = 5;
+  grid.start("abcdef");
   grid.run(1500);
-  same(grid.call('d', "put a v"), "ok");  // its slot moves
+  same(grid.call('f', "put a v"), "ok");  // its slot moves
+  // Box f reaches both leaders but no majority, so it does not take a silent shard for a slow one.
+  for (const char follower : {'c', 'd', 'e'}) grid.cut('f', follower);
   // One round trip fits into kProgressTimeout, and two do not.
-  grid['d'].delay = std::chrono::milliseconds(650);
+  grid['f'].delay = std::chrono::milliseconds(650);
   grid.spec.agents["x"].shards = 2;
   grid.apply();
   std::vector<TestGrid::Pending> calls;
   grid.until([&] {
-    calls.push_back(grid.begin('d', "put a w"));
+    calls.push_back(grid.begin('f', "put a w"));
     return !grid.layout().change;
   });
   for (const TestGrid::Pending& call : calls) same(grid.await(call), "ok");
