@@ -97,9 +97,8 @@ def test_the_race_of_the_tutorial_is_found_recorded_and_replayed(language, tmp_p
     assert replayed["violation"] == found["violation"]
 
 
+@pytest.mark.parametrize("language", ["go"], indirect=True)
 def test_the_body_of_a_go_task_runs_against_a_fake(language, tmp_path):
-    if language.name != "go":
-        pytest.skip("the subject is in Go")
     file = service_of(tmp_path, bills=language.program("billing", GO_BILLING))
     search = (*SEARCH, "--calls", "2")
     assert result_of(file, search)["search"]["complete"]
