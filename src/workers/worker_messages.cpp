@@ -4,7 +4,6 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <iterator>
 #include <limits>
 #include <optional>
 #include <set>
@@ -64,7 +63,7 @@ void append_quoted(std::string& to, std::string_view text) {
     to.append(plain, special);
     if (special == text.end()) break;
     if (*special < ' ')
-      fmt::format_to(std::back_inserter(to), "\\u{:04x}", static_cast<int>(*special));
+      to += fmt::format("\\u{:04x}", static_cast<int>(*special));
     else
       (to += '\\') += *special;
     plain = special + 1;
@@ -294,10 +293,10 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
     append_quoted(to, state->json);
   else
     to += "null";
-  fmt::format_to(std::back_inserter(to),
-                 R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
-                 state ? state->version : 0, protocol_seconds(time.elapsed),
-                 protocol_seconds(time.unix_time), level);
+  to += fmt::format(
+      R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
+      state ? state->version : 0, protocol_seconds(time.elapsed), protocol_seconds(time.unix_time),
+      level);
 }
 
 entities::TableReader reader_of(const entities::HandlerInput& input) {

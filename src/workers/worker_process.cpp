@@ -6,7 +6,6 @@
 #include <chrono>
 #include <csignal>
 #include <fstream>
-#include <iterator>
 #include <utility>
 
 #include <fcntl.h>
@@ -151,7 +150,7 @@ void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_fi
 void WorkerProcess::end_request(OnReply on_reply, OnRead on_read) {
   open_.emplace_hint(open_.end(), ++last_id_, OpenRequest{std::move(on_reply), std::move(on_read)});
   unsent_.pop_back();
-  fmt::format_to(std::back_inserter(unsent_), ",\"id\":{}}}\n", last_id_);
+  unsent_ += fmt::format(",\"id\":{}}}\n", last_id_);
 }
 
 void WorkerProcess::kill(Lifecycle::Ending reason) {

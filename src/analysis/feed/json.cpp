@@ -4,7 +4,6 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <string_view>
 #include <type_traits>
@@ -69,9 +68,7 @@ class Fields {
   void append(base::ClientId id) { append_number(to_, id.value); }
   void append(base::Incarnation id) { append_digits(id.value); }
   void append(base::Epoch id) { append_digits(id.value); }
-  void append_digits(std::uint64_t id) {
-    fmt::format_to(std::back_inserter(to_), "\"{:016x}\"", id);
-  }
+  void append_digits(std::uint64_t id) { to_ += fmt::format("\"{:016x}\"", id); }
   /// Milliseconds, in whole microseconds: 600.213, 600.0.
   void append(base::Duration time) {
     const std::int64_t all = std::chrono::round<std::chrono::microseconds>(time).count();

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <iterator>
 #include <map>
 #include <span>
 #include <string_view>
@@ -115,20 +114,19 @@ void append(std::string& lines, const nlohmann::json& object) {
 
 std::string shiviz_log(const Timeline& timeline) {
   std::string log = "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n\n";
-  const auto to_log = std::back_inserter(log);
   VectorClocks clocks(timeline);
   for (std::uint32_t row = 0; row < timeline.rows.size(); ++row) {
     std::string line = timeline.text(row);
     // ShiViz would take a text of the form "word {...}" for a host and its clock.
     if (const std::size_t gap = line.find(" {"); gap < line.size() && gap == line.find(' '))
       line.insert(gap, 1, ' ');
-    fmt::format_to(to_log, "{}\n{} {{", line, timeline.columns[timeline.rows[row].column].host);
+    log += fmt::format("{}\n{} {{", line, timeline.columns[timeline.rows[row].column].host);
     const VectorClocks::Clock& clock = clocks.at(row);
     std::string_view separator;
     for (std::size_t node = 0; node < clock.size(); ++node) {
       if (clock[node] == 0) continue;
-      fmt::format_to(to_log, "{}\"{}\":{}", std::exchange(separator, ", "),
-                     timeline.columns[node].host, clock[node]);
+      log += fmt::format("{}\"{}\":{}", std::exchange(separator, ", "), timeline.columns[node].host,
+                         clock[node]);
     }
     log += "}\n";
   }

@@ -1,6 +1,5 @@
 #include "analysis/view/run.hpp"
 
-#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -17,7 +16,7 @@ namespace {
 std::string text(const record::Unknown& unknown) {
   std::string line;
   for (const auto& [name, value] : unknown.fields)
-    fmt::format_to(std::back_inserter(line), "{}{}={}", line.empty() ? "" : " ", name, value);
+    line += fmt::format("{}{}={}", line.empty() ? "" : " ", name, value);
   return base::on_one_line(line);
 }
 

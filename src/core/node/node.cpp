@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -122,9 +121,9 @@ std::string Node::ledger_line() const {
   std::string line = "ledger";
   for (const base::NodeId peer : links_.peers()) {
     const link::Ledger ledger = links_.state(peer).ledger;
-    fmt::format_to(std::back_inserter(line),
-                   " {}:offered={},acknowledged={},unacknowledged={},fate_unknown={}", peer.value,
-                   ledger.offered, ledger.acknowledged, ledger.unacknowledged, ledger.fate_unknown);
+    line += fmt::format(" {}:offered={},acknowledged={},unacknowledged={},fate_unknown={}",
+                        peer.value, ledger.offered, ledger.acknowledged, ledger.unacknowledged,
+                        ledger.fate_unknown);
   }
   return line += '\n';
 }

@@ -1,6 +1,5 @@
 #include "core/observe/text.hpp"
 
-#include <iterator>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -121,10 +120,9 @@ std::string text(const NotReached& e, const Names& names) {
   std::string line = fmt::format("not reached for {} s:",
                                  std::chrono::floor<std::chrono::seconds>(e.lasting).count());
   for (const NotReached::Peer& each : e.peers)
-    fmt::format_to(std::back_inserter(line), "{} {} ({}{}{})", &each == e.peers.data() ? "" : ",",
-                   names.of(each.peer), each.address, each.address.empty() ? "" : " ",
-                   each.failure);
-  if (e.more > 0) fmt::format_to(std::back_inserter(line), ", and {} more", e.more);
+    line += fmt::format("{} {} ({}{}{})", &each == e.peers.data() ? "" : ",", names.of(each.peer),
+                        each.address, each.address.empty() ? "" : " ", each.failure);
+  if (e.more > 0) line += fmt::format(", and {} more", e.more);
   return line;
 }
 
@@ -277,11 +275,10 @@ std::string_view zmq_type_of(SocketRole role) {
 std::string text(const SocketEvent& e) {
   std::string line =
       fmt::format("{} socket {}: {}", zmq_type_of(e.socket), text_of(e.socket), e.what);
-  const auto to_line = std::back_inserter(line);
   const std::string_view side = e.socket == SocketRole::Peer ? "remote" : "local";
-  if (!e.endpoint.empty()) fmt::format_to(to_line, ", {} {}", side, e.endpoint);
-  if (e.descriptor) fmt::format_to(to_line, ", descriptor {}", *e.descriptor);
-  if (!e.error.empty()) fmt::format_to(to_line, ": {}", e.error);
+  if (!e.endpoint.empty()) line += fmt::format(", {} {}", side, e.endpoint);
+  if (e.descriptor) line += fmt::format(", descriptor {}", *e.descriptor);
+  if (!e.error.empty()) line += fmt::format(": {}", e.error);
   return line;
 }
 

@@ -351,9 +351,9 @@ std::string ApplicationProcess::comparable_state(bool with_deadlines) const {
   std::string bytes = is_old_ ? "old" : "";
   for (const auto& each : state_.items()) {
     if (each->kind == ItemKind::Call && !model_.compares(*each)) continue;
-    fmt::format_to(std::back_inserter(bytes), " {:x}", names().number_of(*each));
+    bytes += fmt::format(" {:x}", names().number_of(*each));
     if (with_deadlines && each->kind == ItemKind::Timer)
-      fmt::format_to(std::back_inserter(bytes), "@{}", each->due.count());
+      bytes += fmt::format("@{}", each->due.count());
   }
   return bytes;
 }

@@ -1,6 +1,5 @@
 #include "gateways/http/response.hpp"
 
-#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -100,18 +99,18 @@ Response response_for(const cluster::Result& result, bool is_query, int not_yet_
 }
 
 void append_response(std::string& output, const Response& response, const Framing& framing) {
-  const auto end = std::back_inserter(output);
-  fmt::format_to(end, "HTTP/1.1 {} {}\r\n", response.status, reason_phrase(response.status));
+  output += fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason_phrase(response.status));
   // nginx buffers a stream unless it is told not to. A body ends with a line feed, for terminals.
   if (response.is_stream)
-    fmt::format_to(end, "Content-Type: {}\r\n{}X-Accel-Buffering: no\r\n", kEventStreamType,
-                   framing.is_http_10 ? "" : "Transfer-Encoding: chunked\r\n");
+    output += fmt::format("Content-Type: {}\r\n{}X-Accel-Buffering: no\r\n", kEventStreamType,
+                          framing.is_http_10 ? "" : "Transfer-Encoding: chunked\r\n");
   else
-    fmt::format_to(end, "Content-Type: application/{}\r\nContent-Length: {}\r\n",
-                   response.status == 200 ? "json" : "problem+json", response.body.size() + 1);
+    output +=
+        fmt::format("Content-Type: application/{}\r\nContent-Length: {}\r\n",
+                    response.status == 200 ? "json" : "problem+json", response.body.size() + 1);
   output += "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n";
-  if (!framing.date.empty()) fmt::format_to(end, "Date: {}\r\n", framing.date);
-  if (!response.allow.empty()) fmt::format_to(end, "Allow: {}\r\n", response.allow);
+  if (!framing.date.empty()) output += fmt::format("Date: {}\r\n", framing.date);
+  if (!response.allow.empty()) output += fmt::format("Allow: {}\r\n", response.allow);
   if (response.status == kUnauthorized.status) output += "WWW-Authenticate: Bearer\r\n";
   if (response.status == kNotExecuted.status) output += "Retry-After: 1\r\n";
   if (framing.closes)

@@ -1,7 +1,6 @@
 #include "labs/three_phase_commit/journal.hpp"
 
 #include <array>
-#include <iterator>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -124,8 +123,7 @@ void Journal::tidy(agent::Effects& effects) {
 
 void Journal::write_checkpoint(agent::Effects& effects) {
   std::string text = fmt::format("{} {} {}", life_, text_of(group_), text_of(last_));
-  for (const auto& [song, url] : playlist_.songs())
-    fmt::format_to(std::back_inserter(text), " {} {}", song, url);
+  for (const auto& [song, url] : playlist_.songs()) text += fmt::format(" {} {}", song, url);
   effects.checkpoint(text);
   appended_ = 0;
 }

@@ -1,7 +1,6 @@
 #include "labs/three_phase_commit/message.hpp"
 
 #include <array>
-#include <iterator>
 
 #include <fmt/format.h>
 
@@ -38,7 +37,7 @@ std::string fields_of(const Report& report) {
 std::string fields_of(const Songs& songs) {
   std::string text;
   for (const auto& [song, url] : songs.songs)
-    fmt::format_to(std::back_inserter(text), "{}{} {}", text.empty() ? "" : " ", song, url);
+    text += fmt::format("{}{} {}", text.empty() ? "" : " ", song, url);
   return text;
 }
 

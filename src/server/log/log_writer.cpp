@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
+#include <cstdio>
 #include <cstring>
 #include <vector>
 
@@ -98,10 +99,9 @@ class LogWriter::Output {
     if (failed_ == 0) return true;
     std::array<char, 64> buffer{};
     std::array<char, 128> why{};
-    const auto written =
-        fmt::format_to_n(why.data(), why.size(), "the log could not be written: {}",
-                         strerror_r(error_, buffer.data(), buffer.size()));
-    if (!tell(failed_, {why.data(), std::min(written.size, why.size())})) return false;
+    std::snprintf(why.data(), why.size(), "the log could not be written: %s",
+                  strerror_r(error_, buffer.data(), buffer.size()));
+    if (!tell(failed_, why.data())) return false;
     failed_ = 0;
     return true;
   }

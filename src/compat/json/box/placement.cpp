@@ -1,7 +1,6 @@
 #include "compat/json/box/placement.hpp"
 
 #include <cstdint>
-#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -47,10 +46,9 @@ std::string hosted_name(config::PhysicalId id, const config::AgentPlan& plan) {
 
 std::string grid_name(const config::Configuration& grid) {
   std::string places;
-  for (const config::Box& box : grid.boxes)
-    fmt::format_to(std::back_inserter(places), "{} ", box.name);
+  for (const config::Box& box : grid.boxes) places += fmt::format("{} ", box.name);
   for (const auto& [id, plan] : grid.agents)
-    fmt::format_to(std::back_inserter(places), "{} {} {} ", id.value, plan.type, plan.box);
+    places += fmt::format("{} {} {} ", id.value, plan.type, plan.box);
   return fmt::format("boxes-{:016x}", base::fnv1a(places));
 }
 
