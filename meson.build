@@ -61,6 +61,8 @@ endif
 # Here and not in src, so that they are build/ovid and, beside it, build/ovid-bench.
 ovid = executable('ovid', 'src/app/main.cpp', 'src/app/python_handover.cpp', cpp_args: python_args,
   link_whole: libraries, dependencies: app_dep, install: true)
+ovid_labs = executable('ovid-labs', 'src/app/labs_main.cpp',
+  link_whole: labs_libraries, include_directories: includes, dependencies: [fmt, threads, zmq])
 ovid_bench = executable('ovid-bench', 'src/bench/main.cpp',
   link_whole: libraries, dependencies: bench_dep, install: true)
 # What ./demo builds.

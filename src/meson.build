@@ -18,6 +18,7 @@ subdir('app/commands/monitor')
 subdir('app/commands/new')
 subdir('app/commands/operate')
 subdir('app/commands/sim')
+subdir('app/launch')
 subdir('bench')
 subdir('cli')
 subdir('cluster/box')
@@ -81,13 +82,16 @@ threads = dependency('threads')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
 cli11 = dependency('CLI11', include_type: 'system')
 
-# Each library is one translation unit made of whole directories. Most of the compile time goes
-# into instantiating the same templates, once per unit, so the units are few and large. A program
-# with planted bugs (test/support/planted) replaces a whole library, and uses the `*_sources` lists
-# for it.
+# Each library is one translation unit made of whole directories, except where ovid-labs needs only
+# a part of one. Most of the compile time goes into instantiating the same templates, once per unit,
+# so the units are few and large. A program with planted bugs (test/support/planted) replaces a
+# whole library, and uses the `*_sources` lists for it.
 
-# For code that is not on the path of a message.
-cold = get_option('optimization') == '2' ? ['optimization=1'] : []
+# Less optimization compiles faster: with g++, -O1 takes 0.76 of the time of -O2, and -Og 0.60.
+# `warm` is for code that is not on the path of a message, but may handle much data. `cold` is for
+# code that runs once for a command.
+warm = get_option('optimization') == '2' ? ['optimization=1'] : []
+cold = get_option('optimization') == '2' ? ['optimization=g'] : []
 
 core_sources = [
   core_agent_files,
@@ -99,11 +103,15 @@ core_sources = [
   core_store_files,
   core_table_files,
   core_wire_files,
+  config_address_files,
   labs_chatroom_files,
 ]
 core = static_library('ovid_core', core_sources,
   include_directories: includes, dependencies: [fmt, xxhash])
 core_dep = declare_dependency(link_with: core, include_directories: includes, dependencies: fmt)
+
+feed = static_library('ovid_feed', analysis_feed_event_files,
+  override_options: warm, dependencies: [core_dep, nlohmann_json])
 
 # The page of `ovid draw` is assembled from these files.
 page_files = files(
@@ -140,11 +148,11 @@ sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
   output: 'sequence_page.cpp', depend_files: 'analysis/view/page/sequence.js',
   command: [join_page, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
 analysis = static_library('ovid_analysis', page, sequence_page, analysis_feed_files, analysis_view_files,
-  override_options: cold, dependencies: [core_dep, nlohmann_json])
-view_dep = declare_dependency(link_with: analysis, dependencies: core_dep)
+  override_options: warm, dependencies: [core_dep, nlohmann_json])
+view_dep = declare_dependency(link_with: [analysis, feed], dependencies: core_dep)
 
 drivers_sources = [drivers_disk_files, drivers_net_files]
-drivers = static_library('ovid_drivers', drivers_sources, dependencies: [view_dep, threads, zmq])
+drivers = static_library('ovid_drivers', drivers_sources, dependencies: [core_dep, threads, zmq])
 net_dep = declare_dependency(link_with: drivers, dependencies: [view_dep, threads, zmq])
 disk_dep = net_dep
 
@@ -186,7 +194,7 @@ gateways = static_library('ovid_gateways', gateways_files, gateways_protocol_fil
 has_beast = cpp.has_header('boost/beast/http/parser.hpp', dependencies: nlohmann_json)
 http_args = has_beast ? ['-DOVID_HAS_BEAST'] : []
 http = static_library('ovid_http', gateways_http_files, cpp_args: http_args,
-  override_options: cold, dependencies: [core_dep, nlohmann_json])
+  override_options: warm, dependencies: [core_dep, nlohmann_json])
 
 ovid_version = static_library('ovid_version', 'os/version.cpp', include_directories: includes,
   cpp_args: '-DOVID_VERSION="@0@"'.format(meson.project_version()))
@@ -200,34 +208,28 @@ ncurses = dependency('ncursesw', include_type: 'system', required: false)
 # The web server of `ovid metrics`.
 prometheus = dependency('prometheus-cpp-pull', include_type: 'system', required: false)
 
-# The program without its main function, so that tests and libovid can use it.
-app_settings = {
-  'cpp_args': [
-    zlib.found() ? '-DOVID_HAS_ZLIB' : [],
-    libedit.found() ? '-DOVID_HAS_LIBEDIT' : [],
-    ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
-    prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
-  ],
-  'dependencies': [net_dep, cli11, libedit.partial_dependency(links: true, link_args: true), ncurses,
-    nlohmann_json, prometheus, zlib],
-}
-server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files, os_files,
-  server_log_files, server_node_files, server_options_files, server_service_files,
-  server_terminal_files,
-  kwargs: app_settings)
+# These two add the process around a node, and the commands `node`, `chat` and `watch`.
+node = static_library('ovid_node', os_files, server_log_files, server_node_files,
+  server_terminal_files, kinds_echo_files, kinds_node_files, dependencies: [core_dep, zmq])
+launch = static_library('ovid_launch', cli_files, server_node_options_files, server_node_keys_files,
+  app_commands_chat_files, app_commands_watch_files, app_launch_files,
+  cpp_args: libedit.found() ? '-DOVID_HAS_LIBEDIT' : [], override_options: cold,
+  dependencies: [core_dep, zmq, cli11, libedit.partial_dependency(links: true, link_args: true)])
+labs_libraries = [core, drivers, paxos, three_phase_commit, node, feed, launch, ovid_version]
+
+server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files,
+  server_options_files, server_service_files, dependencies: [net_dep, nlohmann_json])
 workers = static_library('ovid_workers', workers_files, dependencies: [net_dep, nlohmann_json])
 # The rest of compat/json is here, because it provides kinds of agents too.
 kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
   compat_json_files,
-  override_options: cold, dependencies: [net_dep, nlohmann_json])
+  override_options: warm, dependencies: [net_dep, nlohmann_json])
 harness = static_library('ovid_harness',
   harness_files, harness_checkers_files, harness_clients_files, harness_faults_files,
-  override_options: cold, dependencies: [net_dep, nlohmann_json])
+  override_options: warm, dependencies: [net_dep, nlohmann_json])
 # Ninja starts the units in this order, so the large ones come before the small ones.
 commands = static_library('ovid_commands',
   app_files,
-  cli_files,
-  app_commands_chat_files,
   app_commands_config_files,
   app_commands_doctor_files,
   app_commands_grid_files,
@@ -236,10 +238,16 @@ commands = static_library('ovid_commands',
   app_commands_new_files,
   app_commands_sim_files,
   app_commands_monitor_files,  # last, because curses.h defines many macros
-  override_options: cold, kwargs: app_settings)
+  cpp_args: [
+    zlib.found() ? '-DOVID_HAS_ZLIB' : [],
+    libedit.found() ? '-DOVID_HAS_LIBEDIT' : [],
+    ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
+    prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
+  ],
+  override_options: cold, dependencies: [net_dep, ncurses, nlohmann_json, prometheus, zlib])
 operator_sources = [operator_files, operator_salvage_files]
 operator = static_library('ovid_operator', operator_sources,
-  override_options: cold, dependencies: core_dep)
+  override_options: warm, dependencies: core_dep)
 search = static_library('ovid_search', analysis_history_files, explore_files,
   dependencies: [core_dep, nlohmann_json])
 # The web server and the pages of `ovid explore --serve` and `ovid status --serve`.
@@ -259,18 +267,19 @@ web = static_library('ovid_web', stepper_page, status_page, 'explore/stepper/ser
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
 # timer_create is in librt before glibc 2.34.
 exec = static_library('ovid_exec', exec_files,
-  override_options: cold, dependencies: [core_dep, cpp.find_library('rt', required: false)])
+  override_options: warm, dependencies: [core_dep, cpp.find_library('rt', required: false)])
 maelstrom = static_library('ovid_maelstrom', analysis_transactions_files, maelstrom_files,
   maelstrom_workloads_files, app_commands_maelstrom_files,
-  override_options: cold, dependencies: [core_dep, nlohmann_json])
+  override_options: warm, dependencies: [core_dep, nlohmann_json])
 tools = static_library('ovid_tools', server_security_files, app_commands_deploy_files,
   app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 
-# The linker keeps the first copy of an inline function, so the cold libraries come last.
-libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, server,
-  workers, gateways, http, kinds, harness, analysis, config, operator, exec, maelstrom, tools, web,
-  commands, ovid_version]
+# These make the program without its main function, so that tests and libovid can use it. The linker
+# keeps the first copy of an inline function, so the less optimized libraries come last.
+libraries = [core, search, drivers, paxos, cluster, kvs, entities, sim, three_phase_commit, node,
+  server, workers, gateways, http, kinds, harness, feed, analysis, operator, exec, maelstrom, config,
+  tools, web, launch, commands, ovid_version]
 app_dep = declare_dependency(link_with: libraries, dependencies: net_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -1,71 +1,21 @@
 #include "app/options.hpp"
 
 #include <algorithm>
-#include <array>
-#include <functional>
-#include <map>
-#include <memory>
+#include <any>
+#include <cstddef>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
-
 #include "app/commands/labs/paxos_compare.hpp"
 #include "app/commands/labs/paxos_config.hpp"
+#include "app/commands/monitor/feed_file.hpp"
 #include "app/features_command.hpp"
-#include "cli/arguments.hpp"
-#include "cli/help.hpp"
-#include "cli/suggestion.hpp"
-#include "core/base/shown.hpp"
-#include "os/version.hpp"
+#include "app/launch/lab_commands.hpp"
+#include "cli/commands.hpp"
 
 namespace ovid::app {
 namespace {
-
-using ParsedOrError = std::variant<Parsed, std::string>;
-
-struct Command {
-  std::string name;
-  Help help;
-  std::function<void(CLI::App&)> declare;
-  /// After the parser has read the command line.
-  std::function<ParsedOrError(const CLI::App&, const AgentKinds&)> options;
-};
-
-/// Tells a command which agents there are, if it needs to know.
-template <typename Raw>
-void give_kinds([[maybe_unused]] Raw& raw, [[maybe_unused]] const AgentKinds& kinds) {
-  if constexpr (requires { raw.kinds = kinds; }) raw.kinds = kinds;
-}
-
-/// `options_of` makes options, or an error, of what has been typed; it may ask the parser what that
-/// was.
-template <typename Raw, typename OptionsOf>
-Command command(const char* name, const Help& help, void (*declare)(CLI::App&, Raw&),
-                OptionsOf options_of) {
-  const auto raw = std::make_shared<Raw>();
-  const auto options = [raw, options_of](const CLI::App& app) {
-    if constexpr (std::is_invocable_v<OptionsOf, const CLI::App&, Raw&>)
-      return options_of(app, *raw);
-    else
-      return options_of(*raw);
-  };
-  return {name, help, [raw, declare](CLI::App& app) { declare(app, *raw); },
-          [raw, options](const CLI::App& app, const AgentKinds& kinds) {
-            give_kinds(*raw, kinds);
-            auto made = options(app);
-            return std::visit([](auto& one) { return ParsedOrError(std::move(one)); }, made);
-          }};
-}
-
-/// Options that are right as typed.
-template <typename Options>
-std::variant<Options, std::string> as_typed(const Options& options) {
-  return options;
-}
 
 std::vector<Command> service_commands(const Surroundings& surroundings) {
   const auto box_options = [&surroundings](const CLI::App& run, RawBox& raw) {
@@ -155,20 +105,12 @@ std::vector<Command> monitoring_commands(const Surroundings& surroundings) {
     complete_node(doctor, surroundings.variable, raw.node);
     return doctor_options_of(raw);
   };
-  const auto watch_options = [&surroundings](const CLI::App& watch, WatchOptions& options) {
-    complete_watch(watch, surroundings, options);
-    return as_typed(options);
-  };
   const auto with_feeds = [&surroundings](const CLI::App& command, auto& options) {
-    complete_feeds(command, surroundings, options.feeds);
+    complete_feeds(command, surroundings, read_feed_file, options.feeds);
     return as_typed(options);
   };
   return {
-      command("watch",
-              {"[FILE] [id...] [options]", "print the events of running nodes",
-               "--messages --heartbeats --sockets --kind --json --for --nodes --base-port",
-               "1 --heartbeats --messages"},
-              declare_watch, watch_options),
+      watch_command(surroundings, read_feed_file),
       command("top",
               {"[FILE] [id...] [options]", "show live statistics of a grid",
                "--config --nodes --base-port --once", "examples/store.toml"},
@@ -267,23 +209,9 @@ std::vector<Command> inspection_commands(const Surroundings& surroundings) {
 }
 
 std::vector<Command> lab_commands(const Surroundings& surroundings) {
-  const auto node_options = [&surroundings](const CLI::App& node, RawNode& raw) {
-    complete_node(node, surroundings.variable, raw);
-    return node_options_of(raw, surroundings);
-  };
-  const auto chat_options = [&surroundings](const CLI::App& chat, RawNode& raw) {
-    complete_node(chat, surroundings.variable, raw);
-    return chat_options_of(raw, surroundings);
-  };
   return {
-      command("node",
-              {"<id> <n> <master-port> [options]", "run one node of a grid until SIGTERM or SIGINT",
-               "--base-port --host --agent --data --log-level --record", "0 3 10000"},
-              declare_node, node_options),
-      command("chat",
-              {"<id> <n> [options]", "join a chatroom from the terminal",
-               "--base-port --host --peer", "0 2"},
-              declare_chat, chat_options),
+      node_command(surroundings),
+      chat_command(surroundings),
       command("paxos-config",
               {"F CLIENTS manual|script", "generate a configuration for the Paxos lab", "",
                "1 2 manual"},
@@ -293,9 +221,7 @@ std::vector<Command> lab_commands(const Surroundings& surroundings) {
   };
 }
 
-/// Every heading ends in "commands", by which completion and manual pages recognize it.
-std::vector<std::pair<std::string, std::vector<Command>>> command_groups(
-    const Surroundings& surroundings) {
+std::vector<CommandGroup> command_groups(const Surroundings& surroundings) {
   return {{"Service commands", service_commands(surroundings)},
           {"Testing commands", testing_commands(surroundings)},
           {"Operator commands", operator_commands(surroundings)},
@@ -308,90 +234,50 @@ constexpr Help kProgramHelp{"COMMAND [options]",
                             "Ovid: build, simulate and run distributed services on ZeroMQ",
                             "--help --version", "grid examples/store.toml"};
 
-/// In the order in which the parser takes them: the last one first.
-std::vector<std::string> arguments_of(int argc, const char* const* argv) {
-  std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
-  if (!arguments.empty() && arguments.front() == "run")
-    std::transform(arguments.begin(), arguments.end(), arguments.begin(), usual_spelling);
-  std::reverse(arguments.begin(), arguments.end());
-  return arguments;
-}
-
 /// Every command answers these options, even one that passes all others on.
 bool is_question(std::string_view option) {
   return option == "--help" || option == "--help-all" || option == "--version";
 }
 
-/// Names the option that the first unknown one resembles, if there is any.
-std::string option_suggestion(const CLI::App& command) {
-  std::vector<std::string> names;
-  for (const CLI::Option* option : command.get_options())
-    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-  for (const std::string& extra : command.remaining())
-    if (extra.starts_with('-')) return suggestion_for(extra.substr(0, extra.find('=')), names);
-  return {};
+template <std::size_t Index = 0>
+Parsed as_parsed(std::any& options) {
+  using Options = std::variant_alternative_t<Index, Parsed>;
+  if constexpr (Index + 1 < std::variant_size_v<Parsed>)
+    if (options.type() != typeid(Options)) return as_parsed<Index + 1>(options);
+  return std::any_cast<Options>(std::move(options));
+}
+
+Parsed parse_words(const std::vector<std::string>& words, const Surroundings& surroundings) {
+  std::any options = read_command(words, kProgramHelp, command_groups(surroundings), surroundings);
+  return as_parsed(options);
+}
+
+Parsed parse_maelstrom(const std::vector<std::string>& words, const Surroundings& surroundings) {
+  // The parser would give what follows "--" to no command, because `test` has filled its list.
+  const auto end = std::find(words.begin(), words.end(), "--");
+  Parsed parsed = parse_words({words.begin(), end}, surroundings);
+  if (auto* answer = std::get_if<Answer>(&parsed); answer != nullptr && answer->exit_code != 0)
+    answer->exit_code = kMaelstromUsageStatus;
+  if (auto* run = std::get_if<MaelstromOptions>(&parsed); run != nullptr && end != words.end()) {
+    std::vector<std::string>& arguments = run->test.program.arguments;
+    arguments.insert(arguments.end(), end + 1, words.end());
+  }
+  return parsed;
 }
 
 }  // namespace
 
 Parsed parse(int argc, const char* const* argv, const Surroundings& surroundings) {
-  const std::string word = argc > 1 ? argv[1] : "";
-  if (word == "help") {
-    const bool has_topic = argc > 2 && argv[2] != word;
-    const std::array<const char*, 3> asked{argv[0], has_topic ? argv[2] : "--help", "--help"};
-    return parse(has_topic ? 3 : 2, asked.data(), surroundings);
-  }
-  if (word == "bench" && argv[argc - 1] != std::string_view("--version"))
-    return BenchOptions{std::vector<std::string>(argv + 2, argv + argc)};
-  if ((word == "test" || word == "python") && !(argc == 3 && is_question(argv[2])))
-    return PythonOptions{word == "test", std::vector<std::string>(argv + 2, argv + argc),
+  std::vector<std::string> words = command_words(argc, argv);
+  const std::string word = words.empty() ? "" : words[0];
+  if (word == "bench" && words.back() != "--version")
+    return BenchOptions{std::vector<std::string>(words.begin() + 1, words.end())};
+  if ((word == "test" || word == "python") && !(words.size() == 2 && is_question(words[1])))
+    return PythonOptions{word == "test", std::vector<std::string>(words.begin() + 1, words.end()),
                          surroundings.kinds};
-  CLI::App app("", surroundings.program);
-  app.require_subcommand(1);
-  add_help(app, kProgramHelp, std::string("ovid ") + ovid_version());
-  const auto groups = command_groups(surroundings);
-  std::map<std::string, const Command*> commands;
-  std::vector<std::string> names{"help", "--version"};
-  for (const auto& [heading, group] : groups)
-    for (const Command& each : group) {
-      CLI::App& parser = *app.add_subcommand(each.name)->group(heading);
-      each.declare(parser);
-      add_help(parser, each.help, std::string("ovid ") + ovid_version());
-      commands[each.name] = &each;
-      names.push_back(each.name);
-    }
-  const bool is_known = commands.contains(word);
-  const std::string usage = fmt::format(
-      "{0}{2} {3} (more: {1}{2} --help)", surroundings.program, surroundings.invocation,
-      is_known ? " " + word : "", (is_known ? commands.at(word)->help : kProgramHelp).arguments);
-  if (!is_known && argc > 1 && !word.starts_with('-'))
-    return usage_error("ovid", "unknown command: " + word + suggestion_for(word, names), usage);
-  const auto answer = [&](Answer made) {
-    for (int i = 1; i < argc && made.exit_code != 0; ++i)
-      if (const std::string mistake = dash_mistake(argv[i]); !mistake.empty())
-        made.text += "note: " + base::on_one_line(mistake) + "\n";
-    if (word == "maelstrom" && made.exit_code != 0) made.exit_code = kMaelstromUsageStatus;
-    return made;
-  };
-  try {
-    // The parser would give what follows "--" to no command, because `test` has filled its list.
-    const auto* const end =
-        word == "maelstrom" ? std::find(argv, argv + argc, std::string_view("--")) : argv + argc;
-    app.parse(arguments_of(static_cast<int>(end - argv), argv));
-    const CLI::App* parser = app.get_subcommands().front();
-    auto options = commands.at(parser->get_name())->options(*parser, surroundings.kinds);
-    if (const auto* what = std::get_if<std::string>(&options))
-      return answer(usage_error("ovid", *what, usage));
-    if (auto* run = std::get_if<MaelstromOptions>(&std::get<Parsed>(options));
-        run && end != argv + argc)
-      run->test.program.arguments.insert(run->test.program.arguments.end(), end + 1, argv + argc);
-    return std::get<Parsed>(std::move(options));
-  } catch (const CLI::ExtrasError& extras) {
-    const CLI::App& parser = is_known ? *app.get_subcommand(word) : app;
-    return answer(usage_error(app.get_name(), extras.what() + option_suggestion(parser), usage));
-  } catch (const CLI::ParseError& stopped) {
-    return answer(answer_to(app, stopped, usage));
-  }
+  if (word == "maelstrom") return parse_maelstrom(words, surroundings);
+  if (word == "run") std::ranges::transform(words, words.begin(), usual_spelling);
+  return parse_words(words, surroundings);
 }
 
 }  // namespace ovid::app

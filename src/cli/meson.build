@@ -1,6 +1,7 @@
 cli_files = files(
   'answer.cpp',
   'arguments.cpp',
+  'commands.cpp',
   'console.cpp',
   'editing_console.cpp',
   'help.cpp',

@@ -11,7 +11,7 @@
 namespace ovid::app {
 namespace {
 
-constexpr int kPortMax = 65535;
+constexpr int kKernelPortMax = 65535;
 
 }  // namespace
 
@@ -28,9 +28,9 @@ std::vector<PortRange> read_ports(std::string_view text) {
     const std::size_t end = std::min(text.find_first_of(",\n"), text.size());
     const std::string_view one = text.substr(0, end);
     const std::size_t dash = std::min(one.find('-'), one.size());
-    const auto first = base::read_integer(one.substr(0, dash), 0, kPortMax);
+    const auto first = base::read_integer(one.substr(0, dash), 0, kKernelPortMax);
     const auto last =
-        dash == one.size() ? first : base::read_integer(one.substr(dash + 1), 0, kPortMax);
+        dash == one.size() ? first : base::read_integer(one.substr(dash + 1), 0, kKernelPortMax);
     if (first && last && *first <= *last) ranges.push_back({*first, *last});
     text.remove_prefix(std::min(end + 1, text.size()));
   }

@@ -1,5 +1,8 @@
-config_files = files(
+# The program ovid-labs needs only these.
+config_address_files = files(
   'address_advice.cpp',
+)
+config_files = files(
   'attribute_reader.cpp',
   'box_reader.cpp',
   'complaints.cpp',

@@ -149,7 +149,8 @@ _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
 _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
-MAINS = ("src/app/main.cpp", "src/bench/main.cpp", "src/python/module.cpp")
+MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
+         "src/python/module.cpp")
 # These implement the seam, an installed header, the families of kvs/command.hpp, or half a class.
 _NO_HEADER = re.compile(r"src/compat/json/\w+\.cpp|src/kinds/agent_kinds\.cpp"
                         r"|src/kvs/\w+_commands\.cpp|src/gateways/protocol/resp_dispatch\.cpp"

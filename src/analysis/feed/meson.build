@@ -1,7 +1,10 @@
-analysis_feed_files = files(
+# The program ovid-labs needs only these.
+analysis_feed_event_files = files(
   'json.cpp',
-  'metrics.cpp',
-  'overview.cpp',
   'told.cpp',
   'topics.cpp',
+)
+analysis_feed_files = files(
+  'metrics.cpp',
+  'overview.cpp',
 )

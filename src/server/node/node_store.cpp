@@ -11,7 +11,6 @@
 #include "drivers/net/connection.hpp"
 #include "drivers/net/now.hpp"
 #include "server/node/box_directory.hpp"
-#include "server/options/box_options.hpp"
 
 namespace ovid::app {
 namespace {
@@ -60,7 +59,7 @@ bool Predecessor::gives_way(const std::function<std::string()>& obstacle) {
 }
 
 NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-                     Predecessor predecessor, std::function<void(const std::string&)> warn)
+                     Predecessor predecessor, std::optional<compat::MatchedStore> matched)
     : options_(options),
       predecessor_(predecessor),
       owner_(options.store),
@@ -71,14 +70,9 @@ NodeStore::NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions&
     if (needed_ && options.data.empty())
       throw base::CannotStart(fmt::format("agent {} needs a store; specify --data DIR", each.name));
   }
-  if (!options.box.matches_store) return;
-  const config::Configuration& grid = options.box.grid;
-  auto matched =
-      compat::match_store({grid, options.box.box, options.data, stores_in(options.data),
-                           [&grid](const std::string& address) { return find_box(grid, address); }},
-                          agents, std::move(warn));
-  path_ = std::move(matched.path);
-  adapt_ = std::move(matched.adapt);
+  if (!matched) return;
+  path_ = std::move(matched->path);
+  adapt_ = std::move(matched->adapt);
 }
 
 bool NodeStore::lock() {

@@ -41,8 +41,9 @@ class Predecessor {
 class NodeStore {
  public:
   /// Borrows the options. Throws base::CannotStart if an agent needs a store and --data is missing.
+  /// `matched` replaces the usual directory, for a box of a JSON configuration.
   NodeStore(const std::vector<node::Hosted>& agents, const NodeOptions& options,
-            Predecessor predecessor, std::function<void(const std::string&)> warn);
+            Predecessor predecessor, std::optional<compat::MatchedStore> matched);
 
   /// Waits until the previous process has released the directory and the ports. Does not sync.
   [[nodiscard]] bool reserve(const net::Address& mesh);

@@ -241,12 +241,6 @@ std::optional<std::size_t> find_box(const config::Configuration& grid, const std
       [&](const config::Box& each) { return each.port == port && resolved(each.host) == address; });
 }
 
-std::string names_of_boxes(const config::Configuration& grid) {
-  std::vector<std::string> names;
-  for (const config::Box& each : grid.boxes) names.push_back(each.name);
-  return fmt::format("{}", fmt::join(names, ", "));
-}
-
 std::string usual_spelling(std::string argument) {
   if (argument == "-log") return "--log=.";  // a switch there
   for (const std::string_view name : {"-master", "-loss", "-debug", "-log"})

@@ -30,8 +30,6 @@ struct RawBox {
 
 /// The place of a box in its configuration, by its name or another name for its address.
 std::optional<std::size_t> find_box(const config::Configuration& grid, const std::string& text);
-/// All of them, for people.
-std::string names_of_boxes(const config::Configuration& grid);
 
 void declare_run(CLI::App& run, RawBox& raw);
 /// The Go implementation of Ovid writes options with one dash, "-loss=0.1". With "-log", the log

@@ -1,8 +1,11 @@
-server_options_files = files(
+# The program ovid-labs needs only these.
+server_node_options_files = files(
   'address_options.cpp',
+  'feed_places.cpp',
+  'node_options.cpp',
+)
+server_options_files = files(
   'box_options.cpp',
   'configuration_file.cpp',
-  'feed_places.cpp',
   'file_advice.cpp',
-  'node_options.cpp',
 )

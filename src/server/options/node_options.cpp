@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "config/address_advice.hpp"
 #include "core/base/ip_address.hpp"
@@ -204,6 +205,12 @@ config::Configuration grid_of(const net::MeshConfig& mesh) {
     grid.boxes.push_back({std::to_string(id), at.host, static_cast<std::uint16_t>(at.port)});
   }
   return grid;
+}
+
+std::string names_of_boxes(const config::Configuration& grid) {
+  std::vector<std::string> names;
+  for (const config::Box& each : grid.boxes) names.push_back(each.name);
+  return fmt::format("{}", fmt::join(names, ", "));
 }
 
 void declare_grid(CLI::App& command, RawNode& raw) {

@@ -117,6 +117,8 @@ void complete_node(const CLI::App& command, const Environment& variable, RawNode
 std::variant<net::MeshConfig, std::string> mesh_of(const RawNode& raw);
 /// What the arguments of a node stand for: boxes that are named by their ids, without agents.
 config::Configuration grid_of(const net::MeshConfig& mesh);
+/// Lists the boxes for a message.
+std::string names_of_boxes(const config::Configuration& grid);
 /// The options as they were typed. They are not checked against each other.
 NodeOptions options_of(const RawNode& raw);
 /// The options, or an error that names the wrong value.

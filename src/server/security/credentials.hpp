@@ -1,10 +1,8 @@
 #pragma once
 
-// Finds the secret key of a box, a gateway or a command, and decides whom a box trusts. These
-// functions throw base::CannotStart with a message that names the remedy.
+// Finds the secret key of a box, a gateway or a command. These functions throw base::CannotStart
+// with a message that names the remedy.
 
-#include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -50,17 +48,5 @@ std::optional<net::KeyPair> gateway_key(const config::Configuration& service,
 
 net::Member member_of(const config::Box& box);
 std::vector<net::Member> members_of(const config::Configuration& service);
-
-/// Equal for service files that differ only in comments, formatting and addresses.
-std::string file_fingerprint(const config::Configuration& service);
-
-/// `applied` has the files that are in force, oldest first; it is empty before founding. Addresses
-/// come from the local file if it has the box. Keys come from the applied files, so that an
-/// outdated local file cannot bring a removed key back; the local keys count only if those files
-/// have none, or with `trust_local_keys`.
-net::Membership membership_of(const config::Configuration& local,
-                              const std::vector<config::Configuration>& applied,
-                              const std::map<std::string, std::uint16_t>& numbers,
-                              bool trust_local_keys);
 
 }  // namespace ovid::app

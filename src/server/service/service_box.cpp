@@ -20,6 +20,7 @@
 #include "os/version.hpp"
 #include "server/node/box_directory.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/membership.hpp"
 #include "server/security/secrets.hpp"
 #include "server/service/death_record_file.hpp"
 #include "server/service/group_figures.hpp"

@@ -4,10 +4,10 @@ plant = files('plant.py')
 plant_command = [python, '-B', plant, '@INPUT0@', '@OUTPUT@']
 planted_settings = {
   'cpp_args': '-w',
-  'override_options': cold,
+  'override_options': warm,
   'link_args': test_linker,
   'dependencies': [app_dep, nlohmann_json, scripting, xxhash],
 }
 planted_search = static_library('planted_search', 'planted.cpp',
   override_options: test_options, dependencies: core_dep, build_by_default: false)
-test('plant', python, args: ['-B', files('plant_test.py')], suite: 'rules')
+test('plant', python, args: ['-B', files('plant_test.py')], suite: ['rules', 'regular'])

@@ -20,6 +20,7 @@
 #include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
 #include "server/security/credentials.hpp"
+#include "server/security/membership.hpp"
 #include "server/security/node_keys.hpp"
 #include "server/service/grid_client.hpp"
 

@@ -30,17 +30,22 @@ namespace ovid::app {
 namespace {
 
 constexpr std::chrono::milliseconds kPatience{500};
+constexpr const char* kLabsProgram = "ovid-labs";
 
 std::string name_of(std::uint32_t user) {
   const passwd* entry = getpwuid(user);
   return entry != nullptr ? entry->pw_name : fmt::format("{}", user);
 }
 
-/// Known only for processes that run the same executable as this one.
+/// Known only for processes that run this executable, or the labs' program of the same build.
 int wire_version_of(const Process& process) {
   std::error_code gone;
   const std::string executable = fmt::format("/proc/{}/exe", process.id);
-  return std::filesystem::equivalent(executable, "/proc/self/exe", gone) ? wire::kVersion : 0;
+  const std::filesystem::path own = "/proc/self/exe";
+  const auto labs = std::filesystem::read_symlink(own, gone).replace_filename(kLabsProgram);
+  const bool is_same_build = std::filesystem::equivalent(executable, own, gone) ||
+                             std::filesystem::equivalent(executable, labs, gone);
+  return is_same_build ? wire::kVersion : 0;
 }
 
 /// The box that listens at the port of `id`, assumed to follow the plan until inspect_boxes().
@@ -60,7 +65,7 @@ std::optional<RunningNode> node_of(const Process& process, const GridPlan& plan,
                                    std::optional<base::NodeId> port_of = {}) {
   const auto is_program = [](const std::string& word) {
     const std::string name = word.substr(word.rfind('/') + 1);
-    return name == "ovid" || name == program_invocation_short_name;
+    return name == "ovid" || name == kLabsProgram || name == program_invocation_short_name;
   };
   const auto& words = process.arguments;
   const auto program = std::find_if(words.begin(), words.end(), is_program);

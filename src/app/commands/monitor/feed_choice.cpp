@@ -2,32 +2,19 @@
 
 #include <algorithm>
 #include <string>
-#include <variant>
 
 #include <fmt/format.h>
 
 #include "cli/arguments.hpp"
-#include "compat/json/interface.hpp"
 #include "core/base/numbers.hpp"
-#include "server/options/box_options.hpp"
-#include "server/options/configuration_file.hpp"
+#include "server/options/node_options.hpp"
 #include "server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {
 
-constexpr int kPortMin = 1024;
+constexpr int kFeedBasePortMin = 1024;
 constexpr int kFeedPortMax = 65535 - kFeedAbove - base::kNodesMax;
-
-void read_feed_file(const std::string& option, const AgentKinds& kinds, FeedChoice& choice) {
-  const auto file = read_addresses(choice.file, kinds);
-  if (std::holds_alternative<Unusable>(file)) refuse(option, choice.file, "cannot be used");
-  const auto& grid = std::get<config::Configuration>(file);
-  choice.nodes = static_cast<int>(grid.boxes.size());
-  choice.grid.name = compat::grid_name(grid);
-  choice.in_files = true;
-  if (grid.is_service()) choice.service = grid;
-}
 
 }  // namespace
 
@@ -60,7 +47,7 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
       .takes(0, base::kNodesMax);
   add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax,
               "number of nodes, or an upper bound");
-  add_integer(command, "--base-port", choice.grid.base_port, kPortMin, kFeedPortMax,
+  add_integer(command, "--base-port", choice.grid.base_port, kFeedBasePortMin, kFeedPortMax,
               "base port of the grid (or OVID_BASE_PORT)");
   add(command, "--feed", "tcp|ipc", take_choice(choice.in_files, kFeeds),
       "feed transport of the nodes")
@@ -72,12 +59,13 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
   add_text(command, "--key", "PATH", choice.key, kKeyOptionHelp);
 }
 
-void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice) {
+void complete_feeds(const CLI::App& command, const Surroundings& surroundings,
+                    FeedFileReader read_file, FeedChoice& choice) {
   const Environment& variable = surroundings.variable;
   constexpr const char* kBasePort = "OVID_BASE_PORT";
   const std::string text = variable(kBasePort);
   if (is_open(command, "--base-port") && !text.empty())
-    take_integer(choice.grid.base_port, kPortMin, kFeedPortMax)(kBasePort, {text});
+    take_integer(choice.grid.base_port, kFeedBasePortMin, kFeedPortMax)(kBasePort, {text});
   if (is_open(command, "--grid")) choice.grid.name = variable("OVID_GRID");
   choice.folder = feed_folder(variable);
   std::vector<std::string>& chosen = choice.arguments;
@@ -87,8 +75,7 @@ void complete_feeds(const CLI::App& command, const Surroundings& surroundings, F
     choice.file = chosen.front();
     chosen.erase(chosen.begin());
   }
-  if (!choice.file.empty())
-    read_feed_file(names_file ? "file" : "--config", surroundings.kinds, choice);
+  if (!choice.file.empty()) read_file(names_file ? "file" : "--config", surroundings.kinds, choice);
   if (const auto& service = choice.service) {
     choice.follows_service = chosen.empty();
     if (chosen.empty())

@@ -7,6 +7,7 @@
 
 #include "cli/arguments.hpp"
 #include "cli/surroundings.hpp"
+#include "drivers/net/feed_poller.hpp"
 #include "ovid/base/ids.hpp"
 #include "server/options/feed_places.hpp"
 
@@ -24,7 +25,8 @@ struct FeedChoice {
   // If `file` is a service file:
   std::string key{};
   std::optional<config::Configuration> service{};
-  std::map<base::NodeId, config::Box> boxes{};  ///< the chosen ones, by their rank in it
+  std::optional<net::BoxDirectory> directory{};  ///< This asks the boxes for the grid's members.
+  std::map<base::NodeId, config::Box> boxes{};   ///< the chosen ones, by their rank in it
   bool follows_service = false;  ///< none was named, so boxes that are added later count too
 
   /// Creates and validates the directory of socket files; throws as make_feed_folder does.
@@ -35,9 +37,13 @@ struct FeedChoice {
 base::NodeId rank_of(const config::Configuration& service, const std::string& option,
                      const std::string& box);
 
+/// Fills in the choice from its `file`, which `option` has named. Stops the parsing if it cannot.
+using FeedFileReader = void (*)(const std::string& option, const AgentKinds&, FeedChoice&);
+
 void declare_feeds(CLI::App& command, FeedChoice& choice);
 /// Sets what was not given from the environment variables of nodes, and reads the configuration if
 /// there is one. Stops the parsing if that cannot be used.
-void complete_feeds(const CLI::App& command, const Surroundings& surroundings, FeedChoice& choice);
+void complete_feeds(const CLI::App& command, const Surroundings& surroundings,
+                    FeedFileReader read_file, FeedChoice& choice);
 
 }  // namespace ovid::app

@@ -4,50 +4,8 @@
 
 #include "cli/results.hpp"
 #include "server/security/credentials.hpp"
-#include "server/service/grid_client.hpp"
-#include "server/service/service_files.hpp"
 
 namespace ovid::app {
-namespace {
-
-/// The members of the grid, and the boxes of the local file that may yet become members.
-class ServiceBoxes {
- public:
-  explicit ServiceBoxes(const config::Configuration& local) : local_(local) {}
-
-  std::optional<std::vector<net::Member>> operator()(const net::Response& response) {
-    const auto members = rpc::decode<rpc::Join>(delivery_of(response)).reply;
-    if (!members || members->grid == 0 || (members->grid == grid_ && members->version <= version_))
-      return std::nullopt;
-    grid_ = members->grid;
-    version_ = members->version;
-    std::vector<net::Member> boxes;
-    // The local file may lack new keys, and has the addresses that work from here.
-    for (const auto& [id, box] :
-         membership_of(local_, parse_applied(members->files), members->boxes, true).members) {
-      admitted_.insert(box.name);
-      boxes.push_back(box);
-    }
-    for (const config::Box& box : local_.boxes)
-      if (!admitted_.contains(box.name)) boxes.push_back(member_of(box));
-    return boxes;
-  }
-
- private:
-  config::Configuration local_;
-  std::uint64_t grid_ = 0;
-  cluster::Version version_ = 0;
-  std::set<std::string> admitted_;  // at any time
-};
-
-net::BoxDirectory directory_of(const config::Configuration& service) {
-  const auto request = [name = service.name](const net::Member& box) {
-    return rpc::encode({name, box.name, rpc::Join{}});
-  };
-  return {request, ServiceBoxes(service)};
-}
-
-}  // namespace
 
 FeedNews::FeedNews(const FeedChoice& choice)
     : all_exist_(!choice.ids.empty() || !choice.boxes.empty()),
@@ -91,7 +49,7 @@ net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,
   std::map<base::NodeId, net::Member> boxes;
   for (const auto& [rank, box] : choice.boxes) boxes.emplace(rank, member_of(box));
   return {context, boxes, operator_key(*choice.service, {choice.file, choice.key}), subscriptions,
-          choice.follows_service ? std::optional(directory_of(*choice.service)) : std::nullopt};
+          choice.follows_service ? choice.directory : std::nullopt};
 }
 
 }  // namespace ovid::app

@@ -171,7 +171,6 @@ void declare_watch(CLI::App& watch, WatchOptions& options) {
 
 void complete_watch(const CLI::App& watch, const Surroundings& surroundings,
                     WatchOptions& options) {
-  complete_feeds(watch, surroundings, options.feeds);
   if (!options.peer.empty() && options.feeds.service) {
     rank_of(*options.feeds.service, "--peer", options.peer);
   } else if (!is_open(watch, "--peer")) {

@@ -30,7 +30,7 @@ struct WatchOptions {
 };
 
 void declare_watch(CLI::App& watch, WatchOptions& options);
-/// Sets what was not given from environment variables.
+/// Sets what was not given from environment variables. Call complete_feeds() first.
 void complete_watch(const CLI::App& watch, const Surroundings& surroundings, WatchOptions& options);
 
 /// Listens until it has printed so many events, or for so long. Exit status 0, or 1 if there was
