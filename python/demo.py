@@ -10,6 +10,7 @@ import contextlib
 import os
 import pathlib
 import select
+import shutil
 import signal
 import subprocess
 import sys
@@ -29,6 +30,9 @@ READING_SECONDS = 1.2
 HEARING_SECONDS_MAX = 20.0
 ENDING_SECONDS_MAX = 2.0
 PICTURE = checkout.REPOSITORY / "build" / "demo.html"
+# The recordings wait here between the two parts, until there is a program that draws them.
+RECORDINGS = checkout.REPOSITORY / "build" / "demo-recordings"
+CHATROOM_STEPS = 4
 
 
 class Failed(Exception):
@@ -38,12 +42,12 @@ class Failed(Exception):
 class Page:
     """Prints the demo; on a terminal in colours and with time to read."""
 
-    def __init__(self) -> None:
+    def __init__(self, earlier_steps: int) -> None:
         terminal = sys.stdout.isatty()
         self._pausing = terminal
         self._colours = terminal and "NO_COLOR" not in os.environ \
             and os.environ.get("TERM", "dumb") != "dumb"
-        self._steps = 0
+        self._steps = earlier_steps
 
     def _paint(self, code: int, text: str) -> str:
         return f"\033[{code}m{text}\033[0m" if self._colours else text
@@ -257,7 +261,7 @@ def show_store(boxes: store.Store, page: Page) -> None:
         reply = boxes.call(request)
         page.told(f"ovid call {store.FILE} kv '{request}'".ljust(42), reply)
         if reply != expected:
-            raise Failed(f"the reply to `{request}` should have been `{expected}`")
+            raise store.Failed(f"the reply to `{request}` should have been `{expected}`")
 
     page.step("A replicated store",
               f"One line of a service file, {store.FILE}, replicates any agent with Paxos:")
@@ -295,9 +299,10 @@ def show_election(page: Page, scratch: pathlib.Path) -> None:
         page.tell(f"The sequence diagram is in {election.PICTURE}.")
 
 
-def taken_ports(base_port: int) -> List[int]:
+def taken_ports(options: argparse.Namespace) -> List[int]:
     """Those of the demo's ports that other programs use."""
-    ports = [first + node for first in (MASTER_PORT, base_port) for node in range(NODES)]
+    masters = [] if options.part == "services" else [MASTER_PORT]
+    ports = [first + node for first in (*masters, options.base_port) for node in range(NODES)]
     return [port for port in ports if not checkout.port_is_free(port)]
 
 
@@ -307,30 +312,45 @@ def complain(*lines: str) -> int:
     return 1
 
 
+def show_chatroom(options: argparse.Namespace, page: Page, folder: pathlib.Path) -> bool:
+    """Returns False after it has reported a failure."""
+    page.title(f"Ovid {checkout.version()}: a chatroom, a replicated store, and a search for a bug")
+    master = Master(options.process, folder, options.base_port)
+    try:
+        Story(master, page).tell()
+        master.end()
+    except Failed as failure:
+        complain(f"{failure}.", *("  " + line for line in master.evidence()))
+        return False
+    finally:
+        master.stop()
+    return True
+
+
 def show(options: argparse.Namespace, page: Page) -> int:
-    taken = taken_ports(options.base_port)
+    taken = taken_ports(options)
     if taken:
         return complain(f"another program is using port {', '.join(map(str, taken))}.",
                         "`ss -ltnp` identifies it; python/stopall kills this checkout's nodes; "
                         f"{arguments.BASE_PORT}=20000 ./demo uses 20000-20002 instead of "
                         f"{options.base_port}-{options.base_port + NODES - 1}.")
-    page.title(f"Ovid {checkout.version()}: a chatroom, a replicated store, and a search for a bug")
-    with tempfile.TemporaryDirectory(prefix="ovid-demo-") as folder:
-        master = Master(options.process, pathlib.Path(folder), options.base_port)
+    with tempfile.TemporaryDirectory(prefix="ovid-demo-") as name:
+        folder = pathlib.Path(name)
+        if options.part != "services" and not show_chatroom(options, page, folder):
+            return 1
+        if options.part == "chatroom":
+            shutil.rmtree(RECORDINGS, ignore_errors=True)
+            with contextlib.suppress(OSError):  # The second part reports that it has no diagram.
+                shutil.copytree(folder / "recordings", RECORDINGS)
+            return 0
+        no_picture = picture.draw(RECORDINGS if options.part else folder / "recordings", PICTURE)
         try:
-            Story(master, page).tell()
-            master.end()
-            no_picture = picture.draw(pathlib.Path(folder, "recordings"), PICTURE)
-            with contextlib.closing(store.Store(pathlib.Path(folder), options.base_port)) as boxes:
+            with contextlib.closing(store.Store(folder, options.base_port)) as boxes:
                 show_store(boxes, page)
-            show_election(page, pathlib.Path(folder))
+            show_election(page, folder)
         except (store.Failed, election.Failed) as failure:
             return complain(*str(failure).splitlines())
-        except Failed as failure:
-            return complain(f"{failure}.", *("  " + line for line in master.evidence()))
-        finally:
-            master.stop()
-    left = taken_ports(options.base_port)
+    left = taken_ports(options)
     if left:
         return complain(f"the nodes have exited, but the ports {left} are still in use")
     page.step("The end",
@@ -349,6 +369,9 @@ def parse_arguments() -> argparse.Namespace:
     parser = arguments.Parser("demo.py", __doc__)
     parser.add_argument("--process", metavar="DIR", default=str(checkout.PYTHON_DIR),
                         help="directory containing the executable `process` (default: python/)")
+    parser.add_argument("--part", choices=("chatroom", "services"),
+                        help="show only the chatroom, which needs no more than build/ovid-labs, "
+                             "or only what follows it")
     arguments.add_base_port(parser)
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
     options = parser.parse_args()
@@ -362,7 +385,7 @@ def main() -> int:
     child.adopt_orphans()
     child.on_ending_signals(child.interrupt)
     try:
-        return show(options, Page())
+        return show(options, Page(CHATROOM_STEPS if options.part == "services" else 0))
     except child.Interrupted as interrupted:
         child.end_descendants()
         tool.say("\ndemo", "interrupted; nothing is left running")

@@ -195,19 +195,28 @@ def extras_among(scripts: List[pathlib.Path]) -> Dict[str, str]:
             if script.stem not in required}
 
 
-def build(process_dir: pathlib.Path) -> bool:
-    """Run ./build if there is one; its output is printed only if it fails."""
+def build(process_dir: pathlib.Path, draws: bool) -> bool:
+    """Run ./build if there is one. Ovid's own shows its progress; the output of any other is
+    printed only if it fails."""
     if not os.access(process_dir / "build", os.X_OK) or (process_dir / "build").is_dir():
         return True
     if not has_interpreter(process_dir / "build"):
         return False
+    command = ["./build"]
+    errors: Optional[int] = subprocess.STDOUT
+    if checkout.builds_own_nodes(process_dir):
+        labs_only = [] if draws or process_dir == checkout.BOXES_DIR else ["--labs"]
+        command = [str(checkout.PYTHON_DIR / "build"), "--progress", *labs_only]
+        errors = None if sys.stderr else errors  # Standard error may be closed.
+    elif os.isatty(2):
+        tool.say("grading", f"running {process_dir}/build")
     try:
-        result = subprocess.run(["./build"], cwd=process_dir, stdin=subprocess.DEVNULL,
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        result = subprocess.run(command, cwd=process_dir, stdin=subprocess.DEVNULL,
+                                stdout=subprocess.PIPE, stderr=errors, check=False)
     except OSError as error:
         tool.show(f"grading: {process_dir}/build cannot be run: {tool.reason(error)}")
         return False
-    if result.returncode != 0:
+    if result.returncode != 0 and errors is not None:
         lines = [line.decode("utf-8", "backslashreplace") for line in result.stdout.splitlines()]
         failure = f"grading: {process_dir}/build failed with status {result.returncode}"
         for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
@@ -352,7 +361,8 @@ def verdicts(options: argparse.Namespace, progress: Progress
 
 
 def grade_all(options: argparse.Namespace) -> int:
-    if not build(options.process) or not has_interpreter(options.process / "process"):
+    if (not build(options.process, draws=options.pictures is not None)
+            or not has_interpreter(options.process / "process")):
         return 1
     progress = Progress(len(options.scripts) * options.repeat,
                         {} if options.strict else extras_among(options.scripts))

@@ -15,9 +15,9 @@ import tempfile
 from typing import Dict, Iterator
 
 from . import arguments, tool
-from .checkout import PORT_MAX, PYTHON_DIR, Address
+from .checkout import BOXES_DIR, PORT_MAX, PYTHON_DIR, Address
 
-PROCESS_DIR = PYTHON_DIR / "ovid"
+PROCESS_DIR = BOXES_DIR
 DATA_DIR = "OVID_DATA_DIR"  # the environment variable that tells ./process where durable values go
 
 Boxes = Dict[str, Address]  # by name

@@ -203,10 +203,11 @@ is_writable() {
     done
 }
 
-# is_current <folder> [<target>...]: whether the targets are up to date and ovid can be run. Writes
-# nothing. A dry run of ninja prints NINJA_STATUS before each step that it would take.
+# is_current <folder> [<target>...]: whether the targets are up to date and their program can be
+# run. Writes nothing. A dry run of ninja prints NINJA_STATUS before each step that it would take.
 is_current() {
-    [ -x "$1/ovid" ] && is_ours "$1" &&
+    case ${2-} in ovid-labs) program=$2 ;; *) program=ovid ;; esac
+    [ -x "$1/$program" ] && is_ours "$1" &&
         steps=$(NINJA_STATUS='<step>' ninja -n -C "$@" 2>/dev/null 3>&- 9>&-) || return 1
     case $steps in *'<step>'*) return 1 ;; esac
 }

@@ -12,11 +12,14 @@ Address = Tuple[str, int]  # where a program listens: numeric address and port
 
 PYTHON_DIR = pathlib.Path(__file__).resolve().parent.parent
 REPOSITORY = PYTHON_DIR.parent
+BOXES_DIR = PYTHON_DIR / "ovid"
 MASTER_COMMAND = [sys.executable, *(["-I"] if sys.flags.isolated else []),
                   *(["-B"] if sys.dont_write_bytecode else []), str(PYTHON_DIR / "master.py")]
 OVID = REPOSITORY / "build" / "ovid"
+OVID_LABS = REPOSITORY / "build" / "ovid-labs"
 HOST = "127.0.0.1"
 PORT_MAX = 65535
+_BUILDS_OVID = re.compile(rb'\$here/lab/build_folder\.sh|\$\{here%/\*\}(/\.\.)+/build"')
 _RUNS_OVID = re.compile(rb"\$here/\.\./(process|build/ovid)")
 
 
@@ -30,15 +33,32 @@ def version() -> str:
     return call.group(1) if call else "unknown"
 
 
+def runs_own_nodes(folder: pathlib.Path) -> bool:
+    """Whether the folder's `process` runs a program of this checkout. Users may have put a
+    `process` of their own into the checkout."""
+    return (folder.is_relative_to(PYTHON_DIR)
+            and _RUNS_OVID.search((folder / "process").read_bytes()) is not None)
+
+
+def builds_own_nodes(folder: pathlib.Path) -> bool:
+    """Whether the folder's `build` is this checkout's script, and not a user's replacement."""
+    return (folder.is_relative_to(PYTHON_DIR) and os.access(folder / "build", os.R_OK)
+            and _BUILDS_OVID.search((folder / "build").read_bytes()) is not None)
+
+
 def missing_build(folder: pathlib.Path) -> str:
-    """An error message if the folder's `process` needs this checkout's build/ovid and cannot run
-    it, else empty. Users may have put a `process` of their own into the checkout."""
-    if (os.access(OVID, os.X_OK) or not folder.is_relative_to(PYTHON_DIR)
-            or not _RUNS_OVID.search((folder / "process").read_bytes())):
+    """An error message if the folder's `process` needs a program of this checkout and cannot run
+    it, else empty."""
+    programs = (OVID,) if folder == BOXES_DIR else (OVID, OVID_LABS)
+    if any(os.access(path, os.X_OK) for path in programs) or not runs_own_nodes(folder):
         return ""
-    if any(os.path.exists(path) and not os.access(path, os.X_OK) for path in (OVID.parent, OVID)):
+    if any(os.path.exists(path) and not os.access(path, os.X_OK)
+           for path in (OVID.parent, *programs)):
         return f"{OVID}: permission denied; run ./demo in a clone of your own"
-    return f"Ovid is not built; run ./demo in {shlex.quote(str(REPOSITORY))} first"
+    where = shlex.quote(str(REPOSITORY))
+    if os.access(OVID_LABS, os.X_OK):
+        return f"boxes need build/ovid; run python/build in {where} first"
+    return f"Ovid is not built; run ./demo in {where} first"
 
 
 def port_is_free(port: int, host: str = HOST) -> bool:

@@ -75,17 +75,17 @@ hides_others() {
     esac
 }
 
-# own_ovids: the paths of the node's program in the build folders of this checkout, one a line; a
+# own_ovids: the paths of the node's programs in the build folders of this checkout, one a line; a
 # folder, or the file, may be a link.
 own_ovids() {
     for built in "$repo"/build "$repo"/build-*; do
-        readlink -m -- "$built/ovid"
+        readlink -m -- "$built/ovid" "$built/ovid-labs"
     done
 }
 
 # is_ovid <path>: whether that is one of `ovids`, or was in a build folder that is gone.
 is_ovid() {
-    case $1 in "$repo"/build/ovid | "$repo"/build-*/ovid) return 0 ;; esac
+    case ${1%-labs} in "$repo"/build/ovid | "$repo"/build-*/ovid) return 0 ;; esac
     case "
 $ovids
 " in *"
@@ -107,12 +107,12 @@ sees_checkout() {
 # by its command line: `.../ovid node` or `.../ovid run`, unless that is the full path of another
 # file.
 may_be_node() {
-    says "$1" ovidnode || says "$1" ovidrun || return 1
+    says "$1" ovidnode || says "$1" ovid-labsnode || says "$1" ovidrun || return 1
     argument_lines "$1" | {
         read -r first && read -r second && is_node_command "$second" || return 1
         case $first in
         /*) is_ovid "$(readlink -m -- "$first")" ;;
-        ovid | */ovid) ;;
+        ovid | */ovid | ovid-labs | */ovid-labs) ;;
         *) return 1 ;;
         esac
     }

@@ -19,6 +19,8 @@ def draw(recordings: pathlib.Path, page: pathlib.Path) -> str:
     """Draw them all on one page; returns why that is impossible, or nothing."""
     if not recordings.is_dir():
         return "the nodes wrote no recordings"
+    if not checkout.OVID.exists():
+        return f"drawing needs {checkout.OVID}; run {checkout.PYTHON_DIR / 'build'}"
     try:
         page.parent.mkdir(parents=True, exist_ok=True)
         done = subprocess.run([checkout.OVID, "draw", recordings, "-o", page],

@@ -13,7 +13,7 @@ class Step(NamedTuple):
 
     @property
     def keeps_running(self):
-        return bool(re.search(r"build/ovid (chat|grid|watch)\b", self.command))
+        return bool(re.search(r"build/ovid(-labs)? (chat|grid|watch)\b", self.command))
 
 
 def sessions(text):

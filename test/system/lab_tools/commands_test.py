@@ -17,8 +17,10 @@ from support.processes import runs
 INTERPRETER = pathlib.Path(sys.executable).resolve()
 SLEEPING_NODE = "import signal\nwhile True:\n    signal.pause()\n"
 MESON_BUILD = f"""project('ovid', version: '7.8.9', meson_version: '>=0.50')
-custom_target('ovid', output: 'ovid', input: 'node.txt', command: ['sh', '-c',
-  'echo built >> "{{folder}}/builds" && cp "{INTERPRETER}" "$1"', 'sh', '@OUTPUT@'])
+foreach name : ['ovid', 'ovid-labs']
+  custom_target(name, output: name, input: 'node.txt', command: ['sh', '-c',
+    'echo "$1" >> "{{folder}}/builds" && cp "{INTERPRETER}" "$1"', 'sh', '@OUTPUT@'])
+endforeach
 """
 
 
@@ -42,9 +44,10 @@ class CheckoutTest(LabCase):
         (checkout / "python" / "node").write_text(SLEEPING_NODE)
         return checkout
 
-    def put_ovid(self, checkout: pathlib.Path, build: str = "build") -> pathlib.Path:
+    def put_ovid(self, checkout: pathlib.Path, build: str = "build",
+                 name: str = "ovid") -> pathlib.Path:
         (checkout / build).mkdir(exist_ok=True)
-        return pathlib.Path(shutil.copy(INTERPRETER, checkout / build / "ovid"))
+        return pathlib.Path(shutil.copy(INTERPRETER, checkout / build / name))
 
     def launch(self, *command: object, **options: object) -> "subprocess.Popen[bytes]":
         """A process that runs the file `node` by the time this returns."""
@@ -85,6 +88,22 @@ class ProcessCommandTest(CheckoutTest):
             self.assertEqual(os.path.realpath(words[0]), str(ovid))
             self.assertTrue(words[0].startswith("/"), words[0])
             self.assertNotIn("OVID_DIALECT=", self.environment(node.pid))
+
+    def test_it_runs_the_program_that_was_built_last(self) -> None:
+        def program_of(*arguments: object) -> str:
+            node = self.launch("./process", *arguments)
+            return os.path.basename(os.readlink(f"/proc/{node.pid}/exe"))
+
+        (self.checkout / "python" / "run").write_text(SLEEPING_NODE)
+        labs = self.put_ovid(self.checkout, name="ovid-labs")
+        self.assertEqual(program_of(0, 3, 10000), "ovid-labs")
+        self.assertIn("build/ovid not found",
+                      self.run_command(self.checkout / "python" / "process", "run", status=1))
+        ovid = self.put_ovid(self.checkout)
+        for age, (older, newer) in enumerate(((labs, ovid), (ovid, labs))):
+            os.utime(older, (100 - age,) * 2)
+            self.assertEqual(program_of(0, 3, 10000), newer.name)
+            self.assertEqual(program_of("run"), "ovid")
 
     def environment(self, pid: int) -> str:
         return pathlib.Path(f"/proc/{pid}/environ").read_text()
@@ -148,7 +167,8 @@ class StopallTest(CheckoutTest):
         other_build = self.put_ovid(self.checkout, "build-asan")
         nodes = [self.launch("./process", 0, 3, 10000), self.launch(ovid, "node", 1, 3, 10001),
                  self.launch(other_build, "node", 2, 3, 10002),
-                 self.launch("../build/ovid", "node", 3, 4, 10003)]
+                 self.launch("../build/ovid", "node", 3, 4, 10003),
+                 self.launch(self.put_ovid(self.checkout, name="ovid-labs"), "node", 4, 5, 10004)]
         nodes[2].send_signal(signal.SIGSTOP)
         ovid.unlink()
         self.put_ovid(self.checkout)
@@ -201,7 +221,8 @@ class KillallTest(CheckoutTest):
         (python / "grading.py").write_text(SLEEPING_NODE)
         (python / "editor.py").write_text(SLEEPING_NODE)
         node = self.launch("./process", 0, 2, 10000)
-        ended = [self.busy_master(self.checkout), node,
+        of_labs = self.launch(self.put_ovid(self.checkout, name="ovid-labs"), "node", 1, 2, 10001)
+        ended = [self.busy_master(self.checkout), node, of_labs,
                  self.busy_master(self.checkout, sys.executable, "-u", "-X", "dev", "master.py",
                                   cwd=python),
                  self.busy_master(self.checkout, "./master.py", "debug", cwd=python),
@@ -270,6 +291,40 @@ class BuildTest(CheckoutTest):
         os.utime(self.checkout / "node.txt", (time.time() + 60,) * 2)
         self.run_command(link)
         self.assertEqual(self.builds(), 2)
+
+    def built(self) -> "list[str]":
+        return (self.folder / "builds").read_text().splitlines()
+
+    def grade(self, *options: object) -> str:
+        """Grades a script that starts no node."""
+        (self.folder / "a.input").write_text("what\n")
+        (self.folder / "a.output").write_text("Invalid command: what\n")
+        return self.run_command(sys.executable, self.checkout / "python" / "grading.py",
+                                self.folder / "a.input", *options)
+
+    def test_the_labs_build_only_their_program(self) -> None:
+        for folder in ("chatroom", "2019", "threephase", "paxos/2016"):
+            self.assertEqual(self.run_command(self.checkout / "python" / folder / "build"), "")
+        self.run_command(self.checkout / "python" / "build", "--labs")
+        self.assertEqual(self.built(), ["ovid-labs"])
+        self.run_command(self.checkout / "python" / "ovid" / "build")
+        self.assertEqual(self.built(), ["ovid-labs", "ovid"])
+
+    def test_grading_shows_its_build_and_builds_ovid_only_for_pictures(self) -> None:
+        self.assertRegex(self.grade(), r"(?s)^build: building build/ovid-labs.*\[1/1\].*1 correct")
+        self.assertNotIn("build", self.grade())
+        self.assertEqual(self.built(), ["ovid-labs"])
+        self.assertIn("building build/ovid;", self.grade("--pictures", self.folder / "pictures"))
+        self.assertEqual(self.built(), ["ovid-labs", "ovid"])
+
+    def test_boxes_need_ovid_and_grading_builds_it(self) -> None:
+        boxes = self.folder / "boxes.json"
+        boxes.write_text('{"1": {"type": "dummy", "box": "127.0.0.1:5000"}}')
+        self.grade()
+        self.assertIn("boxes need build/ovid; run python/build", self.run_command(
+            sys.executable, self.checkout / "python" / "master.py", "--config", boxes, status=1))
+        self.grade("--config", boxes)
+        self.assertEqual(self.built(), ["ovid-labs", "ovid"])
 
     def test_what_fails_is_shown(self) -> None:
         (self.checkout / "meson.build").write_text("project('ovid')\nerror('a fault of mine')\n")

@@ -74,6 +74,15 @@ class DemoTest(LabCase):
             place = output.find(words, place + 1)
             self.assertNotEqual(place, -1, f"{words} is missing or too early in\n{output}")
 
+    def test_the_chatroom_needs_no_ovid_and_the_second_part_draws_it(self) -> None:
+        ovid = self.folder / "build" / "ovid"
+        ovid.unlink()
+        first, _ = self.demo("--part", "chatroom")
+        self.assertRegex(first, r"(?s)1\. Three nodes start.*4\. Node 1 comes back.*I am back\.\n$")
+        ovid.symlink_to(OVID)
+        second, _ = self.demo("--part", "services")
+        self.assertRegex(second, r"(?s)^\n5\. A replicated store.*The end.* build/demo.html\n$")
+
     def test_it_ends_by_finding_the_bug_in_the_election(self) -> None:
         if not support.has_feature("python"):
             self.skipTest("this build has no Python agents")

@@ -392,7 +392,7 @@ class TourTest(grid.SystemTest):
         for line in "".join(blocks).splitlines():
             if line.startswith("python3 "):
                 master = self.start_master(line)
-            elif line.startswith("build/ovid "):
+            elif line.startswith("build/ovid-labs "):
                 watch = self.own(Process([OVID, *line.split()[1:]]))
             elif event := re.fullmatch(r"[\d:.]+ (node (\d) .*)", line):
                 seen[event[2]] = self.await_event(watch, event[1], seen[event[2]])
