@@ -17,19 +17,25 @@ python = import('python').find_installation('python3')
 # `nightly` moves a test from ./check --ci, or from --release if it is long, to ./check --all.
 # docs/internals/tests.md says which suites each option of ./check runs.
 isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
-add_test_setup('quick', exe_wrapper: isolate, exclude_suites: ['long', 'lint'],
-  env: {'OVID_QUICK': '1'})
+# A setup can only exclude suites. So that plain `meson test` runs just the suite `quick`, every other
+# test is in one of these; the label `regular` is for the suites that also have quick tests.
+not_quick = ['bench', 'cable', 'faults', 'fuzz', 'lint', 'long', 'net', 'nightly', 'regular', 'view']
+add_test_setup('quick', exe_wrapper: isolate, exclude_suites: not_quick, env: {'OVID_QUICK': '1'},
+  is_default: true)
 add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint', 'nightly'])
-add_test_setup('regular', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], is_default: true)
+add_test_setup('regular', exe_wrapper: isolate, exclude_suites: ['long', 'lint'])
 add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint')
 quick_system = ['system', 'quick']
 long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
+regular_system = ['system', 'regular']
 nightly_system = ['system', 'nightly']
 long_nightly = ['long', 'nightly']
 planted_suites = ['long', 'planted']
 long_planted_test = long_test + {'suite': planted_suites}
 
-test_options = ['optimization=0']  # compiles fastest
+# These levels compile fastest. With g++, -Og also runs several times as fast as -O0.
+test_options = [cpp.get_id() == 'gcc' and get_option('optimization') != '0' ? 'optimization=g'
+  : 'optimization=0']
 test_linker = cpp.get_supported_link_arguments('-fuse-ld=lld')
 
 subdir('support')

@@ -1,10 +1,10 @@
 # The nodes of this build through a `process` that lies beside it; test/system/lab_tools has tests of
 # python/threephase/process.
-configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid.full_path()})
+configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid_labs.full_path()})
 # Two scripts that start with b cover total failure; those with t try each order of recovery.
 foreach name, part : {'': [quick_system, '[!t]*'], ' long': ['long', 't*']}
   test('grading threephase' + name, python,
     args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
       '--process', meson.current_build_dir(), '--strict', '--jobs', '4', '--only', part[1]],
-    depends: ovid, suite: [part[0], 'lab'], timeout: 300)
+    depends: ovid_labs, suite: [part[0], 'lab'], timeout: 300)
 endforeach

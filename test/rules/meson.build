@@ -1,8 +1,10 @@
 # suite rules: rules for every source file. A rule that cannot be checked here is skipped.
 foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_headers']
   test('rule ' + rule, python, args: ['-B', files(rule + '.py')], timeout: 120,
-    suite: rule == 'formatting' ? 'rules' : ['rules', 'quick'])
+    suite: rule == 'formatting' ? ['rules', 'regular'] : ['rules', 'quick'])
 endforeach
+test('rule suites', python, args: ['-B', files('suites_test.py'), meson.project_build_root()],
+  suite: ['rules', 'regular'], timeout: 120)
 compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
 test('rule headers', python, args: compile_headers, suite: ['rules', 'nightly'], timeout: 300)
 test('rule headers long', python, args: compile_headers, kwargs: long_test)
@@ -21,6 +23,8 @@ test('rules find what is planted', python, args: ['-B', files('rules_test.py')],
 test('packages', python, args: ['-B', files('packages_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
 test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py')],
+  suite: ['rules', 'nightly'], timeout: 300)
+test('check resumes', python, args: ['-B', files('resume_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
 test('checkout', python, args: ['-B', files('checkout_test.py')],
   suite: ['rules', 'nightly'], timeout: 600)

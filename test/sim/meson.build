@@ -27,24 +27,24 @@ test('scripts', python, args: ['-B', files('script_test.py'), ovid, scripts],
 
 # A short campaign: every promise holds, and the same seeds give the same runs.
 test('campaign', python, args: ['-B', files('campaign_test.py'), ovid],
-  suite: 'sim', timeout: 900)
+  suite: ['sim', 'regular'], timeout: 900)
 test('campaign long', python, args: ['-B', files('campaign_test.py'), ovid], kwargs: long_test)
 
 # A node of a recorded run, alone.
-test('replay', python, args: ['-B', files('replay_command_test.py'), ovid], suite: 'sim', timeout: 120)
+test('replay', python, args: ['-B', files('replay_command_test.py'), ovid], suite: ['sim', 'regular'], timeout: 120)
 
 # If results cannot be written, the program fails; success means that at least one seed was run.
 test('results', python, args: ['-B', files('results_test.py'), ovid],
   env: {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'},
-  suite: 'sim', timeout: 120)
+  suite: ['sim', 'regular'], timeout: 120)
 
 # Every command in docs/labs/troubleshooting.md is run, and its output is compared with the
 # page.
-test('page', python, args: ['-B', files('page_test.py'), ovid, '-v'], suite: 'sim',
+test('page', python, args: ['-B', files('page_test.py'), ovid, '-v'], suite: ['sim', 'regular'],
   timeout: 300, priority: 1)
 
 # Tests of the program that runs scripts.
-test('harness', python, args: ['-B', files('harness_test.py'), ovid], suite: 'sim', timeout: 60)
+test('harness', python, args: ['-B', files('harness_test.py'), ovid], suite: ['sim', 'regular'], timeout: 60)
 
 if get_option('b_sanitize') == 'none'
   # The later labs: what is promised holds.

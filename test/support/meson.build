@@ -1,3 +1,3 @@
 subdir('planted')
 test('system isolate', python, args: ['-B', files('isolate_test.py'), '-v'],
-  env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'system', timeout: 300)
+  env: {'OVID': ovid.full_path()}, depends: ovid, suite: regular_system, timeout: 300)

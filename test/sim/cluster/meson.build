@@ -3,7 +3,7 @@ tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/
 election = executable('election', meson.project_source_root() / 'examples/election/main.cpp',
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 stream = executable('stream', 'stream_main.cpp',
-  override_options: cold, link_args: test_linker, dependencies: app_dep)
+  override_options: warm, link_args: test_linker, dependencies: app_dep)
 simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
   'versions': stream, 'bank': stream}
 campaigns = []
@@ -16,7 +16,7 @@ foreach line : fs.read('campaigns.ini').split('\n')
       'bank draining changes']
     if name != 'next release'
       test('campaign ' + name, python, args: campaign, timeout: 600,
-        suite: is_slow ? 'sim' : ['sim', 'quick'])
+        suite: is_slow ? ['sim', 'regular'] : ['sim', 'quick'])
     endif
     test('campaign ' + name + ' long', python, args: campaign,
       kwargs: long_test + {'suite': long_nightly})
@@ -25,7 +25,7 @@ foreach line : fs.read('campaigns.ini').split('\n')
 endforeach
 test('fresh seeds', python, args: ['-B', files('fresh_seeds.py'), ovid, campaigns],
   suite: ['long', 'timed'], is_parallel: false, timeout: 0)
-test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], suite: 'sim')
+test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], suite: ['sim', 'regular'])
 
 # The libraries that may hold bugs of planted.txt. Only those that do are compiled again.
 plantable = [core_sources, cluster_sources, kvs_files, entities_files,

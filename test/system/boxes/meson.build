@@ -3,4 +3,4 @@ configure_file(input: 'process.in', output: 'process', configuration: {'ovid': o
 test('grading boxes', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py',
     meson.current_source_dir(), '--process', meson.current_build_dir(), '--jobs', '2'],
-  depends: ovid, suite: ['system', 'lab'], timeout: 300)
+  depends: ovid, suite: regular_system, timeout: 300)

@@ -1,10 +1,10 @@
 # The tests of suite long are skipped until `prepare` has run.
-foreach name, suite : {'files': 'system', 'commands': 'system', 'project': 'system',
-    'releases': 'system', 'apiserver': 'long', 'package': 'long'}
+foreach name, suite : {'files': regular_system, 'commands': regular_system,
+    'project': regular_system, 'releases': regular_system, 'apiserver': 'long', 'package': 'long'}
   test('deployment ' + name, python, args: ['-B', files(name + '_test.py')],
     env: faults_env, depends: [ovid, emulator], suite: suite, timeout: 600)
 endforeach
-foreach name, suite : {'Guide': 'system', 'Troubles': 'long'}
+foreach name, suite : {'Guide': regular_system, 'Troubles': 'long'}
   test('deployment rollout ' + name.to_lower(), python, args: ['-B', files('rollout_test.py'), name],
     env: faults_env, depends: [ovid, emulator, python_package], suite: suite, timeout: 600)
 endforeach

@@ -4,32 +4,32 @@ two_phase = executable('two_phase', 'two_phase_main.cpp',
 if python_package.length() > 0
   explore_test = [package_runner, files('command_test.py')]
   test('package explore', package_python, args: explore_test, env: package_env,
-    depends: [python_package, two_phase], suite: 'system', timeout: 300)
+    depends: [python_package, two_phase], suite: regular_system, timeout: 300)
   test('package leads-to', package_python, args: [package_runner, files('leads_to_test.py')],
     env: package_env, depends: python_package, suite: nightly_system, timeout: 300)
   test('package modelling', package_python, args: [package_runner, files('modelling_test.py')],
     env: package_env, depends: python_package, suite: nightly_system, timeout: 300)
   test('package explore applications', package_python,
     args: [package_runner, files('application_test.py')],
-    env: package_env, depends: python_package, suite: 'system', timeout: 300)
+    env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package application search', package_python,
     args: [package_runner, files('application_search_test.py')],
-    env: package_env, depends: python_package, suite: 'system', timeout: 300)
+    env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package explore workflows', package_python,
     args: [package_runner, files('workflow_test.py')],
-    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+    env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore applications long', package_python,
     args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],
     env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)
   reductions_test = [package_runner, files('reductions_test.py')]
   test('package explore reductions', package_python, args: reductions_test,
-    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+    env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore reductions long', package_python, args: reductions_test,
     env: package_env + {'OVID_LONG': '1'}, depends: [python_package, ovid], suite: 'long',
     timeout: 1800)
   upgrade_test = [package_runner, files('upgrade_test.py')]
   test('package explore upgrades', package_python, args: [upgrade_test, '-k', 'not go and not js'],
-    env: package_env, depends: [python_package, ovid], suite: 'system', timeout: 300)
+    env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore upgrades of workers', package_python,
     args: [upgrade_test, '-k', 'go or js'],
     env: package_env, depends: [python_package, ovid], suite: nightly_system, timeout: 600)

@@ -1,6 +1,6 @@
 # suite faults: real nodes, and faults of processes, machines and networks. The seed is 1, except
 # in the long forms and in ./check --all. To repeat the random choices of an earlier run:
-#   OVID_SEED=7 meson test -C build 'faults connections' --verbose
+#   OVID_SEED=7 meson test -C build --setup regular 'faults connections' --verbose
 faults_env = {
   'OVID': ovid.full_path(),
   'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',

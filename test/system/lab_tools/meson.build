@@ -5,8 +5,11 @@ foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'entry', 'en
   test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: part in ['arguments', 'boxes', 'commands', 'demo', 'entry', 'environment', 'master_end',
-      'pictures', 'submission'] ? nightly_system : 'system')
+      'pictures', 'submission'] ? nightly_system : regular_system)
 endforeach
+test('labs program', python, args: ['-B', files('labs_program_test.py')],
+  env: {'OVID': ovid.full_path(), 'OVID_LABS': ovid_labs.full_path()}, depends: [ovid, ovid_labs],
+  suite: quick_system, timeout: 120)
 test('python installed later', python, suite: nightly_system, timeout: 300,
   args: ['-B', files('build_folder_test.py'), 'InstalledLaterTest'])
 test('python build folder', python, suite: 'long', timeout: 300,

@@ -7,5 +7,5 @@ if python_package.length() > 0
   endforeach
   test('maelstrom workloads in python', package_python,
     args: [package_runner, files('workloads_test.py'), '-k', 'workloads and python'],
-    env: system_env, depends: ovid, timeout: 600, suite: 'system')
+    env: system_env, depends: ovid, timeout: 600, suite: regular_system)
 endif

@@ -4,7 +4,7 @@ foreach name : ['boxes', 'chat', 'configuration', 'data', 'doctor', 'feed', 'hos
     'resources', 'signals', 'start_and_end', 'verdicts']
   test('system ' + name.replace('_', ' '), python, args: ['-B', files(name + '_test.py'), '-v'],
     env: system_env, depends: ovid, timeout: 300,
-    suite: name in ['chat', 'options', 'verdicts'] ? quick_system : 'system')
+    suite: name in ['chat', 'options', 'verdicts'] ? quick_system : regular_system)
 endforeach
 
 # The long forms use the default failure timeout, so they run alone.

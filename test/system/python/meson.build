@@ -14,7 +14,7 @@ if python_package.length() > 0
       'streams', 'time', 'trace', 'tutorial', 'values',
       'transfers', 'trips', 'versions', 'workers', 'workflow_api', 'workflow_operations'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
-    suite = 'system'
+    suite = regular_system
     if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'pydantic', 'tables']
       suite = quick_system
     elif name in ['examples', 'versions']

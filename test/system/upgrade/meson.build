@@ -14,7 +14,7 @@ ovid_next = []
 if get_option('long_tests')
   ovid_next = executable('ovid_next', 'next_main.cpp', next_sources,
     cpp_args: ['-w', '-include', meson.current_source_dir() / 'old_release.hpp'],
-    override_options: cold + ['unity=off'], link_args: test_linker,
+    override_options: warm + ['unity=off'], link_args: test_linker,
     dependencies: [app_dep, scripting, xxhash])
   upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
   test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
@@ -36,4 +36,4 @@ endif
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
   link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
-test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: 'unit')
+test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'regular'])

@@ -11,7 +11,7 @@ foreach shard : range(gtest_shards)
   # The option --gtest_filter would override the filter that ./check sets for the sanitizers.
   shard_env.prepend('GTEST_FILTER', '-Scaling.*')
   shard_name = gtest_shards == 1 ? '' : ' @0@ of @1@'.format(shard + 1, gtest_shards)
-  test('unit cluster' + shard_name, program, env: shard_env, suite: 'unit', timeout: 600,
+  test('unit cluster' + shard_name, program, env: shard_env, suite: ['unit', 'regular'], timeout: 600,
     priority: 1)
 endforeach
 test('cluster scaling', program, args: '--gtest_filter=Scaling.*', suite: ['sim', 'nightly'],
