@@ -15,6 +15,8 @@ Where network namespaces are unavailable, a lock serializes the tests, except th
 TEST_USES_PORTS=0 in their environment. Waiting for the lock counts toward Meson's timeout, so
 --jobs prints 1 there.
 
+With OVID_REPORT_CPU=1, a last line on standard error has the CPU time of the test's processes.
+
 The test setups in test/meson.build make this the exe_wrapper of every test.
 """
 import contextlib
@@ -146,4 +148,9 @@ def main(arguments: List[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    reports_cpu = os.environ.pop("OVID_REPORT_CPU", "") == "1"
+    exit_status = main(sys.argv[1:])
+    if reports_cpu:
+        used = os.times()
+        print(f"\ncpu: {used.children_user + used.children_system:.1f} s", file=sys.stderr)
+    sys.exit(exit_status)

@@ -21,6 +21,11 @@ jobs:
       image: debian:12
       options: --privileged --init
     timeout-minutes: 120
+    env:
+      XDG_CACHE_HOME: /var/cache/ovid-ci
+      CCACHE_MAXSIZE: 1G
+      # Each run installs the compilers anew, so their times of modification may differ.
+      CCACHE_COMPILERCHECK: content
     steps:
       - name: Install git, so that the checkout is a clone
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
@@ -28,7 +33,19 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Restore the objects of ccache and the verdicts of the linters
+        uses: actions/cache/restore@v4
+        with:
+          path: ${{ env.XDG_CACHE_HOME }}
+          key: debian-12-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: debian-12-
       - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '--ci' }}
+      - name: Save both caches, also after a failed test
+        uses: actions/cache/save@v4
+        if: always()
+        with:
+          path: ${{ env.XDG_CACHE_HOME }}
+          key: debian-12-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

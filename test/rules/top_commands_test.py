@@ -52,21 +52,23 @@ command:      /usr/bin/python3 -B run.py
 
 
 class DemoTest(CommandsTest):
-    def test_it_builds_the_programs_and_then_runs_the_demo(self) -> None:
+    def test_it_shows_the_chatroom_before_it_builds_the_rest(self) -> None:
+        self.assertIn("The demo now builds build/ovid", self.run_command("demo"))
+        story = f"python3 {self.checkout}/python/demo.py --part "
+        steps = ["ninja -C build ovid-labs", story + "chatroom",
+                 "ninja -C build program", story + "services"]
+        self.assertEqual(self.calls(), ["meson setup build", *steps])
         self.run_command("demo")
-        story = f"python3 {self.checkout}/python/demo.py"
-        self.assertEqual(self.calls(), ["meson setup build",
-                                        "ninja -C build program", story])
-        self.run_command("demo")
-        self.assertEqual(self.calls(), ["ninja -C build program", story])
+        self.assertEqual(self.calls(), steps)
 
     def test_a_base_port_is_passed_on(self) -> None:
         self.run_command("demo")
         self.calls()
         for options in (["--base-port", "20000"], ["--base-port=20000"]):
             self.run_command("demo", *options)
-            self.assertEqual(self.calls()[-1], f"python3 {self.checkout}/python/demo.py "
-                                               + " ".join(options))
+            self.assertEqual(self.calls()[1::2],
+                             [f"python3 {self.checkout}/python/demo.py --part {part} "
+                              + " ".join(options) for part in ("chatroom", "services")])
 
     def test_a_wrong_base_port_is_reported_before_anything_is_built(self) -> None:
         for typed in ("", "x", "1023", "65534", "200000", "-3000"):
@@ -102,10 +104,11 @@ class CheckTest(CommandsTest):
         self.assertIn("sanitizers  20 passed, 0 failed", self.run_command(".ci/run"))
         build, tests, linters, setup, *rest = self.calls()[1:]
         self.assertEqual([build, tests], ["ninja -C build", self.stage("tests", "--setup ci")])
-        self.assertEqual(linters, self.stage("linters", "--no-rebuild --suite lint"))
+        self.assertEqual(linters, self.stage("linters", "--no-rebuild --setup regular --suite lint"))
         self.assertIn("-Db_sanitize=address,undefined", setup)
         self.assertEqual(rest, ["ninja -C build-asan build.ninja",
-                                self.stage("sanitizers", "--suite unit --suite fuzz", "build-asan")])
+                                self.stage("sanitizers", "--setup regular --suite unit --suite fuzz",
+                                           "build-asan")])
 
     def readme_ends_with(self, script: str) -> None:
         path = self.checkout / "test/system/bare/run"
@@ -133,7 +136,8 @@ class CheckTest(CommandsTest):
             "long", "--setup all --suite long --no-suite nightly --no-suite planted "
                     "--no-suite timed --no-suite upgrade"), calls)
         self.assertEqual(calls[-2:], ["ninja -C build-asan",
-                                      self.stage("sanitizers", "--no-rebuild", "build-asan")])
+                                      self.stage("sanitizers", "--no-rebuild --setup regular",
+                                                 "build-asan")])
 
     def test_all_divides_its_time_between_fuzzing_and_fresh_seeds(self) -> None:
         self.tool("date", "#!/bin/sh\necho 1000\n")
@@ -155,10 +159,11 @@ class CheckTest(CommandsTest):
     def test_the_time_of_each_stage_and_the_ten_slowest_tests_are_printed(self) -> None:
         log = self.tools / "testlog.txt"
         log.write_text("".join(f"=== {n}/9 ===\ntest:  case {n}\nduration:  {7 * n}.20s\n"
-                               "command:  x\nduration:  999s\n" for n in range(9)) + log.read_text())
+                               f"command:  x\nduration:  999s\ncpu: {n}.1 s\n" for n in range(9))
+                       + log.read_text())
         slowest, summary = self.run_command("check", "--ci").split("\n== ")[-2:]
-        self.assertEqual(re.findall(r"(\d+) s  \w+: case (\d)", slowest),
-                         [(str(7 * n), str(n)) for n in (8, 8, 8, 7, 7, 7, 6, 6, 6, 5)])
+        self.assertEqual(re.findall(r"(\d+) s +(\d) s  \w+: case (\d)", slowest),
+                         [(str(7 * n), str(n), str(n)) for n in (8, 8, 8, 7, 7, 7, 6, 6, 6, 5)])
         self.assertEqual(re.findall(r"(?m)^([\w-]+).* \d+ s$", summary),
                          ["summary", "packages", "build", "tests", "linters", "build-asan",
                           "sanitizers"])
