@@ -18,6 +18,7 @@ from support import skips
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
+NATIVE_OVID = OVID  # This stays when a test sets OVID to the command of the Python package.
 LONG = os.environ.get("OVID_LONG") == "1"
 SANITIZED = os.environ.get("OVID_SANITIZED") == "1"  # slower, and its use of memory says nothing
 TIMEOUT = 60  # seconds; only a failing test waits this long

@@ -17,6 +17,10 @@ from support.processes import Process
 CONFIGURATION = "grid.json"
 OPERATOR = "operator"  # the machine of every process that has none of its own
 
+# These commands are the same C++ code in each program, and tests poll them. So they skip the start
+# of an interpreter, which takes ten times as long as they do. The tutorials run them through Python.
+NATIVE_COMMANDS = ("backup", "call", "draw", "entities", "resume", "show", "status")
+
 
 class Lines:
     """A line protocol on two borrowed file objects."""
@@ -79,10 +83,13 @@ class Cluster(contextlib.ExitStack):
 
     def run(self, *arguments, stdin=""):
         """Runs an `ovid` command to completion."""
+        command = self.command(OPERATOR, arguments)
+        is_native = (command[0] == support.OVID and command[1] in NATIVE_COMMANDS
+                     and os.path.exists(support.NATIVE_OVID)) if arguments else False
         with self.on_machine(OPERATOR):
-            return subprocess.run(self.command(OPERATOR, arguments), input=stdin, text=True,
-                                  capture_output=True, cwd=self.directory, env=self.environment,
-                                  timeout=2 * TIMEOUT)
+            return subprocess.run(command, executable=support.NATIVE_OVID if is_native else None,
+                                  input=stdin, text=True, capture_output=True, cwd=self.directory,
+                                  env=self.environment, timeout=2 * TIMEOUT)
 
     def popen(self, name, *arguments, stderr=sys.stderr, **options):
         with self.on_machine(name):

@@ -12,6 +12,8 @@ if not importlib.util.find_spec("pytest"):
 isolate()
 with tempfile.TemporaryDirectory(prefix="ovid-test-") as directory:
     tempfile.tempdir = os.environ["TMPDIR"] = directory
+    # Without this, each `ovid` command imports the package twice; handover_test.py covers that.
+    os.environ["PYTHONHASHSEED"] = "0"
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     sys.exit(importlib.import_module("pytest").main(
         ["-p", "no:cacheprovider", "-o", "markers=nightly", "--tb=short",
