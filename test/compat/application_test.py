@@ -1,71 +1,25 @@
 """The applications of 0.5.0 run with today's `ovid`, and finish the work that they left pending.
 
-Each archive has a project, its data directories and a backup. The projects behave alike, and
-mail.py explains them. The entities whose keys begin with "snapshot" are in snapshots, and the
-others in logs. A handler fails if a stored value differs from what the program would send today.
-
-http.txt has requests, as `> PORT VERB PATH [BODY [HEADER...]]` in shell quoting. After each,
-`< STATUS [JSON]` is the reply, with the result or the name of the problem.
-
-$OVID_WRONG_DATE names the library of test/system/service/wrong_date.cpp."""
+The projects behave alike, and mail.py explains them. The entities whose keys begin with "snapshot"
+are in snapshots, and the others in logs. A handler fails if a stored value differs from what the
+program would send today."""
 import json
-import os
-import shlex
-import shutil
-import subprocess
 import sys
-import time
 import unittest
 
 from fixtures import frozen
+from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
 from services import (DAY, LEVEL_5, MAIL_SEARCH, V0_5, application_fields, entities,
                       entity_contents, pending_work, post, request, stored_work, unpacked)
-from support import ROOT, has_feature, isolate, wait_until
-
-PLACES = "snapshot", "log"
+from support import has_feature, isolate, wait_until
 
 
 def read(key, at_least=0):
     return request("GET", f"/Mailbox/{key}/read?at_least={at_least}&wait=60")[1]
 
 
-def set_date(service, unix_time):
-    service.environment.update(
-        LD_PRELOAD=os.environ["OVID_WRONG_DATE"], ASAN_OPTIONS="verify_asan_link_order=0",
-        OVID_DATE_SHIFT=str(round(unix_time - time.time())))
-
-
-class Application:
-    def setUp(self):
-        if not has_feature("http"):
-            self.skipTest("this build has no HTTP gateway")
-        self.unpack("application-" + self.language)
-        self.build()
-
-    def unpack(self, name):
-        """Ovid runs on the day after the data was written, because no idempotency key lasts longer
-        than a year. A failed search leaves its files in $TMPDIR."""
-        self.service, self.expected = self.enterContext(unpacked(name, V0_5))
-        set_date(self.service, self.expected["unix_time"] + DAY)
-        self.service.environment["TMPDIR"] = str(self.service.directory)
-
-    def build(self):
-        pass
-
-    def run_program(self, *command):
-        result = subprocess.run(command, cwd=self.service.directory, capture_output=True, text=True)
-        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-
-    def start_empty(self):
-        """Starts one box, and returns the directory to which the old data has moved."""
-        service, settings = self.service, self.service.settings()
-        for table in settings["boxes"], *(each["listen"] for each in settings["gateways"].values()):
-            del table["b"], table["c"]
-        settings["agents"]["it"]["replicas"] = 1
-        service.configure(settings)
-        old = (service.directory / "ovid-data").rename(service.directory / "old")
-        service.start_all()
-        return old / "mail"
+class Application(Project):
+    release, days_later, bug_variable = V0_5, 1, "MAIL_BUG"
 
     def check_work_is_done_once(self):
         service = self.service
@@ -121,11 +75,6 @@ class Application:
             self.service.check("upgrade", self.service.file, "--yes")
         self.check_work_is_done_once()
 
-    def result(self, command, *options):
-        done = self.service.run(command, self.service.file, *options, "--json")
-        self.assertEqual(done.returncode, "MAIL_BUG" in self.service.environment, done)
-        return json.loads(done.stdout)
-
     def test_its_directories_open(self):
         self.check_directories()
 
@@ -143,14 +92,7 @@ class Application:
 
     def test_it_keeps_its_replies(self):
         self.start_empty()
-        lines = frozen("http.txt")
-        self.assertTrue(lines)
-        for asked, answer in zip(lines[::2], lines[1::2], strict=True):
-            _, port, verb, path, *rest = shlex.split(asked)
-            _, status, *value = answer.split(" ", 2)
-            headers = dict(header.split(": ") for header in rest[1:])
-            reply = request(verb, path, rest[0] if rest else None, headers, int(port))
-            self.assertEqual(reply[:1 + len(value)], (int(status), *map(json.loads, value)), asked)
+        self.check_replies()
         paths = request("GET", "/openapi.json")[1]["paths"]
         self.assertIn("post", paths["/Mailbox/{key}/add"])
         self.assertIn("get", paths["/Mailbox/{key}/read"])
@@ -167,15 +109,6 @@ class Application:
         searched = self.result("explore", *MAIL_SEARCH)
         self.assertEqual(searched["result"], "passed", searched)
         self.assertTrue(searched["search"]["complete"], searched)
-
-    def test_its_bug_is_found_and_its_counterexample_replays_exactly(self):
-        self.service.environment["MAIL_BUG"] = "1"
-        for options in MAIL_SEARCH, ["--replay", "bug.schedule"]:
-            result = self.result("explore", *options)
-            self.assertIn("planted bug", result["violation"])
-            self.assertIn(("violation", "error"),
-                          [(each["kind"], each["severity"]) for each in result["findings"]])
-        self.assertEqual((result["skipped"], result["substituted"]), (0, 0))
 
 
 class Python(Application, unittest.TestCase):
@@ -309,29 +242,16 @@ class StateOfLevel5(unittest.TestCase):
 class Worker(Application):
     def test_with_todays_library_it_passes_its_unit_tests_and_opens_its_directories(self):
         self.renew_library()
-        self.build()
         self.run_program(*self.unit_tests)
         self.check_directories(is_upgraded=True)
 
 
-@unittest.skipUnless(shutil.which("go"), "go is not installed")
-class Go(Worker, unittest.TestCase):
-    language, unit_tests = "go", ["go", "test", "-vet=off"]
-
-    def build(self):
-        self.run_program("go", "build", "-buildvcs=false")
-
-    def renew_library(self):
-        shutil.rmtree(self.service.directory / "ovid")
-        shutil.copytree(ROOT / "src/go/ovid", self.service.directory / "ovid")
+class Go(GoProject, Worker, unittest.TestCase):
+    unit_tests = ["go", "test", "-vet=off", "-trimpath"]
 
 
-@unittest.skipUnless(shutil.which("node"), "node is not installed")
-class JavaScript(Worker, unittest.TestCase):
-    language, unit_tests = "js", ["node", "mail.test.mjs"]
-
-    def renew_library(self):
-        shutil.copytree(ROOT / "src/js", self.service.directory, dirs_exist_ok=True)
+class JavaScript(JavaScriptProject, Worker, unittest.TestCase):
+    unit_tests = ["node", "mail.test.mjs"]
 
 
 if __name__ == "__main__":

@@ -1,17 +1,21 @@
 # Suite system: the two compatibility promises of docs/reference/compatibility.md.
+compat_suites = regular_system + 'compat'
 # The slow tests have a priority, because they would otherwise start last, and run alone at the end.
 foreach name, programs : {
   'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
 }
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
-    env: {'OVID': ovid.full_path()}, depends: programs, suite: 'system', timeout: 300, priority: 1)
+    env: {'OVID': ovid.full_path()}, depends: programs, suite: compat_suites, timeout: 300, priority: 1)
 endforeach
 
 application_env = {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()}
 foreach case : ['Go', 'JavaScript']
   test('compat application ' + case.to_lower(), python,
     args: ['-B', files('application_test.py'), case], env: application_env,
-    depends: [ovid, wrong_date], suite: 'system', timeout: 300, priority: 1)
+    depends: [ovid, wrong_date], suite: compat_suites, timeout: 300, priority: 1)
+  test('compat workflows ' + case.to_lower(), python,
+    args: ['-B', files('workflow_test.py'), case], env: application_env,
+    depends: [ovid, wrong_date], suite: compat_suites, timeout: 300, priority: 1)
 endforeach
 
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
@@ -19,7 +23,7 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
     include_directories: '../../include', link_with: libovid, override_options: ['optimization=0'])
   test('compat program', python, args: ['-B', files('program_test.py')],
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
-    depends: frozen_program, suite: 'system', timeout: 300)
+    depends: frozen_program, suite: compat_suites, timeout: 300)
 
   foreach source, case : {
     '4413bac/program.cpp': 'Cpp', '04cb7be6/program.cpp': 'CppPeers',
@@ -31,7 +35,7 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
       override_options: ['optimization=0'])
     test('compat service_program ' + release, python,
       args: ['-B', files('service_program_test.py'), case],
-      env: {'OVID': frozen_service.full_path()}, depends: frozen_service, suite: 'system',
+      env: {'OVID': frozen_service.full_path()}, depends: frozen_service, suite: compat_suites,
       timeout: 300)
   endforeach
 endif
@@ -41,10 +45,13 @@ if python_package.length() > 0
     args: ['-B', files('service_program_test.py'), 'Python', 'PythonPeers', 'PythonChoices',
       'PythonApplication'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
-    suite: 'system', timeout: 300, priority: 1)
+    suite: compat_suites, timeout: 300, priority: 1)
+  test('compat workflows python', package_python, args: ['-B', files('workflow_test.py'), 'Python'],
+    env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
+    depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
   test('compat application python', package_python,
     args: ['-B', files('application_test.py'), 'Python', 'KeysOfLevel5', 'TasksOfLevel5',
       'StateOfLevel5'],
     env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
-    depends: [ovid, wrong_date, python_package], suite: 'system', timeout: 300, priority: 1)
+    depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
 endif

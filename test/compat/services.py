@@ -16,6 +16,7 @@ from support import TIMEOUT, configurations, wait_until
 from support.service import Service
 
 V0_2, V0_3, V0_4, V0_5 = (HERE / name for name in ("4413bac", "04cb7be6", "25aac058", "82039310"))
+V0_6 = HERE / "e00cf7eb"
 LEVEL_4, LEVEL_5 = HERE / "services-4", HERE / "services-5"
 DAY = 86400  # seconds
 CENTURY = 100 * 365 * DAY
@@ -125,9 +126,10 @@ def request(verb, path, body=None, headers=None, port=8081):
 
 
 def post(target, key=None, **arguments):
-    """Calls KEY/METHOD of a Mailbox. It repeats a call that was not executed."""
+    """Calls KEY/METHOD of a Mailbox, or a path. It repeats a call that was not executed."""
     def executed():
-        reply = request("POST", "/Mailbox/" + target, json.dumps(arguments),
+        reply = request("POST", target if target[0] == "/" else "/Mailbox/" + target,
+                        json.dumps(arguments),
                         key and {"Idempotency-Key": key})
         return reply[0] != 503 and reply
 
@@ -157,6 +159,17 @@ def application_fields(service):
         wait_until(lambda: "ovid_parked_events{" in scrape(), "the report of a leader")
         facts.update(fact for fact in metric_facts(scrape()) if APPLICATION_METRIC.match(fact))
     return facts
+
+
+def workflow_fields(service):
+    """The JSON fields that `ovid entities` has for the workflows, tables and tasks of 0.6.0."""
+    listed = entities(service, "keys")
+    shown = [entities(service, "show", f"{each['type']}/{each['key']}") for each in listed
+             if each["key"].startswith("log")]
+    facts = {fact for fact in fields("entities.show", shown) if ".state." not in fact}
+    for action in "workflows", "tasks", "parked", "timers":
+        facts.update(fields("entities." + action, entities(service, action)))
+    return without_nulls(facts)
 
 
 def program_settings(language, **attributes):
@@ -225,6 +238,6 @@ def result_fields(language):
 def use_python_package(directory):
     """Makes the tests run the `ovid` command of the package on $PYTHONPATH."""
     command = pathlib.Path(directory, "ovid")
-    command.write_text(f'#!/bin/sh\nexec "{sys.executable}" -B -m ovid "$@"\n')
+    command.write_text(f'#!/bin/sh\nPYTHONHASHSEED=0 exec "{sys.executable}" -B -m ovid "$@"\n')
     command.chmod(0o755)
     support.OVID = str(command)
