@@ -9,8 +9,8 @@ from support import OVID, ROOT, require_programs, skip
 from support.cluster import OPERATOR
 from support.service import Service
 
-PREVIOUS = "82039310561a0d6e91f3424160ae63daebddee7e"  # 0.5.0
-LEVELS = {"old": 4, "new": 5}
+PREVIOUS = "e00cf7ebcf966f62fb429404314661a6ce7fc811"  # 0.6.0
+LEVELS = {"old": 5, "new": 5}
 
 
 class MixedService(Service):
