@@ -26,7 +26,7 @@ def set_date(service, unix_time):
 
 
 class Project:
-    """A subclass sets `release`, `language`, `days_later`, and the `bug_variable` that plants a bug."""
+    """A subclass sets `release`, `language`, `days_later` and `bug_variable`."""
 
     def setUp(self):
         if not has_feature("http"):

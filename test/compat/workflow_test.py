@@ -6,6 +6,7 @@ are in snapshots, and the others in logs."""
 import http.client
 import sys
 import unittest
+from urllib.parse import quote
 
 from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project
@@ -31,7 +32,7 @@ class Desk(Project):
         for place in PLACES:
             self.assertEqual(post(f"/Order/{place}-receive/note", text="late"), (200, True))
             self.assertEqual(post(f"/Order/{place}-parent/cancel"), (200, True))
-            replies = {kind: request("GET", f"/Order/{place}-{kind}/result?wait=60".replace("+", "%2B"))
+            replies = {kind: request("GET", f"/Order/{place}-{quote(kind)}/result?wait=60")
                        for kind in (*RESULTS, *REFUSED)}
             self.assertEqual(replies, {**{kind: (200, result) for kind, result in RESULTS.items()},
                                        **dict.fromkeys(REFUSED, (409, "refused"))})
@@ -47,7 +48,7 @@ class Desk(Project):
                              (200, ["attempt 2", "attempt 2", "gave up", "slow"]))
             self.assertEqual(request("GET", f"/Shelf/{place}/listing"), (200, LISTING))
             self.assertEqual(post(f"/Shelf/{place}/put", name="c"), (200, 2))
-            self.assertEqual([self.total(f"{place}-{kind}") for kind in ("gather", "call")], [3, 10])
+            self.assertEqual((self.total(place + "-gather"), self.total(place + "-call")), (3, 10))
 
     def total(self, key):
         return entities(self.service, "show", "Shelf/" + key)["state"]["total"]

@@ -77,7 +77,7 @@ class ResumeTest(unittest.TestCase):
         self.assertEqual(self.ran(), ["third", "linter", "night", "rolling", "first one", "mutant",
                                       "fuzzers", "fresh seeds"])
         self.assertIn("3 passed, 0 failed, 1 skipped (3 in earlier pieces)", output)
-        self.assertTrue(output.endswith("check: everything passed\n10 passed, 0 failed, 1 skipped\n"))
+        self.assertRegex(output, "check: everything passed\n10 passed, 0 failed, 1 skipped\n$")
         self.assertRegex(output, r"skipped: .*skips \(there is no nats-server\)")
 
     def test_only_failed_tests_run_again_and_a_repair_is_reported(self):

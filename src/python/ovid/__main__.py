@@ -34,7 +34,7 @@ def main() -> int:
         os.execve(sys.executable, COMMAND + arguments, {**environment(), "PYTHONOPTIMIZE": ""})
     from ._runtime import Runtime  # not needed before the exec
 
-    gc.freeze()  # The modules stay, so no collection needs to visit them, not even that at the exit.
+    gc.freeze()  # The modules stay, so no collection needs to visit them, not even the last one.
     os.environ["OVID_PYTHON"] = sys.executable  # for exec_self()
     sys.dont_write_bytecode = True  # the cache misses an edit that keeps a file's size and second
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:

@@ -47,15 +47,18 @@ def test_the_commands_of_a_counterexample_can_be_pasted(shell, program):
 
 
 @pytest.mark.parametrize("command", [
-    "build/ovid check it.toml", "{python} -m ovid check it.toml", "{python} -O -m ovid check it.toml",
+    "build/ovid check it.toml", "{python} -m ovid check it.toml",
+    "{python} -O -m ovid check it.toml",
     "{python} -c 'import ovid; ovid.simulate(\"it.toml\", seeds=1, seconds=1)'"])
 def test_agents_get_repeatable_hashes_and_their_assertions_whatever_the_caller_has(shell, command):
     (shell.directory / "it.toml").write_text(
         'name = "it"\nboxes.a = "127.0.0.1:5401"\nagents.it.type = "python:it.It"\n')
     (shell.directory / "it.py").write_text(
         "import ovid, sys\nclass It(ovid.Agent): pass\n"
-        "print(sys.flags.hash_randomization, sys.flags.optimize, file=open('flags', 'a'), flush=True)")
-    shell("PYTHONHASHSEED=random PYTHONPATH=build/src/python " + command.format(python=sys.executable))
+        "with open('flags', 'a') as file:\n"
+        "    print(sys.flags.hash_randomization, sys.flags.optimize, file=file)\n")
+    shell("PYTHONHASHSEED=random PYTHONPATH=build/src/python "
+          + command.format(python=sys.executable))
     assert set((shell.directory / "flags").read_text().splitlines()) == {"0 0"}
 
 

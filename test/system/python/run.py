@@ -16,6 +16,6 @@ with tempfile.TemporaryDirectory(prefix="ovid-test-") as directory:
     os.environ["PYTHONHASHSEED"] = "0"
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     sys.exit(importlib.import_module("pytest").main(
-        ["-p", "no:cacheprovider", "-o", "markers=nightly", "--tb=short",
+        ["-p", "no:cacheprovider", "-o", "markers=nightly", "--tb=short", "--durations=5",
          f"--basetemp={directory}/pytest", *sys.argv[1:]],
         plugins=[skips]))
