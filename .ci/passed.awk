@@ -1,8 +1,12 @@
-# Reads test logs of Meson, and prints the entries of the tests that have passed or were skipped. An
-# entry that an interruption has cut short is left out, and so is a second entry of the same test.
-FNR == 1 || /^=+ [0-9]+\/[0-9]+ =+$/ { entry = test = ""; header = 1; passed = 0 }
+# Reads a test log of Meson in JSON, and then the same log as text. Prints the text's entries of the
+# tests that have passed without skipping a case. Only the JSON has Meson's verdict: a test that has
+# timed out can have the exit status 0. An entry that an interruption has cut short is left out.
+FILENAME ~ /\.json$/ {
+    if (index($0, "\", \"result\": \"OK\", ") && split($0, quoted, "\"") > 4) is_ok[quoted[4]]
+    next
+}
+/^=+ [0-9]+\/[0-9]+ =+$/ { entry = ""; header = 1; passed = 0 }
 { entry = entry $0 "\n" }
-header && /^test: / { test = $0 }
-header && /^result: +exit status (0|77)$/ { passed = 1 }
-/^command: / { header = 0 }
-/^=+$/ && length($0) == 78 && passed && !seen[test]++ { printf "%s\n", entry }
+header && sub(/^test: +/, "") { passed = $0 in is_ok; header = 0 }
+/^skipped: |^\[  SKIPPED \] / { passed = 0 }
+/^=+$/ && length($0) == 78 && passed { print entry; passed = 0 }

@@ -3,7 +3,7 @@
 #
 # A run consists of one or more pieces. build/meson-logs/check-progress has a line for each piece.
 # For each stage, earlier-<stage>.log there has Meson's entries of the tests that earlier pieces
-# have passed or skipped.
+# have passed.
 
 logs=build/meson-logs
 progress=$logs/check-progress
@@ -35,21 +35,17 @@ pieces_had_one_version() {
 }
 
 # keep_passed <stage> <build directory>: moves the passed tests from the stage's last log to the
-# file in `earlier`. Sets `earlier_passed` and `earlier_skipped` to the numbers of tests in it, and
-# leaves them in the form that .ci/run counts.
+# file in `earlier`. Sets `earlier_passed` to the number of tests in that file, and also leaves it in
+# the form that .ci/run counts.
 keep_passed() {
     earlier=$logs/earlier-$1.log
     touch "$earlier"
     for last in "$2/meson-logs/check-$1"*.txt; do
-        [ ! -f "$last" ] || {
-            awk -f .ci/passed.awk "$earlier" "$last" >"$earlier.new" &&
-                mv "$earlier.new" "$earlier" && rm "$last"
-        }
+        [ ! -f "$last" ] || awk -f .ci/passed.awk "${last%.txt}.json" "$last" >>"$earlier"
+        rm -f "$last"
     done
-    results=$(awk '/^=+ [0-9]+\/[0-9]+ =+$/ { header = 1 } /^command: / { header = 0 }
-        header && /^result: / { print $NF }' "$earlier")
-    earlier_passed=$(echo "$results" | grep -cx 0) earlier_skipped=$(echo "$results" | grep -cx 77)
-    printf 'Ok: %s\nSkipped: %s\n' "$earlier_passed" "$earlier_skipped" >"$logs/check-earlier-$1.txt"
+    earlier_passed=$(grep -cE '^=+ [0-9]+/[0-9]+ =+$' "$earlier")
+    echo "Ok: $earlier_passed" >"$logs/check-earlier-$1.txt"
 }
 
 # remaining_tests <build directory> <option of meson test>...: prints the names of the selected tests

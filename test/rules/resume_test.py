@@ -22,6 +22,7 @@ endforeach
 """
 NOTE = """#!/bin/sh
 echo "$1" >>ran
+trap 'exit 0' TERM  # An interrupted test has not passed, whatever its exit status.
 while [ -e "hang $1" ]; do sleep 0.01; done
 [ "$1" != skips ] || { echo "skipped: there is no nats-server"; exit 77; }
 [ ! -e "fail $1" ]
@@ -74,9 +75,9 @@ class ResumeTest(unittest.TestCase):
             process.communicate()
         (self.checkout / "hang third").unlink()
         output = self.check("--all", "--resume")
-        self.assertEqual(self.ran(), ["third", "linter", "night", "rolling", "first one", "mutant",
-                                      "fuzzers", "fresh seeds"])
-        self.assertIn("3 passed, 0 failed, 1 skipped (3 in earlier pieces)", output)
+        self.assertEqual(self.ran(), ["skips", "third", "linter", "night", "rolling", "first one",
+                                      "mutant", "fuzzers", "fresh seeds"])
+        self.assertIn("3 passed, 0 failed, 1 skipped (2 in earlier pieces)", output)
         self.assertRegex(output, "check: everything passed\n10 passed, 0 failed, 1 skipped\n$")
         self.assertRegex(output, r"skipped: .*skips \(there is no nats-server\)")
 
@@ -89,11 +90,11 @@ class ResumeTest(unittest.TestCase):
         (self.checkout / "fail lasting").touch()
         self.check("--release", status=1)
         self.check("--release", "--resume", status=1)
-        self.assertEqual(self.ran(), ["lasting"])
+        self.assertEqual(self.ran(), ["lasting", "skips"])
         (self.checkout / "fail lasting").unlink()
         commit()
         output = self.check("--resume", "--release")
-        self.assertEqual(self.ran(), ["lasting"])
+        self.assertEqual(self.ran(), ["lasting", "skips"])
         self.assertTrue(output.endswith("have changed between the pieces of this run\n"
                                         "6 passed, 0 failed, 1 skipped\n"), output)
         self.assertIn("no run of --all to resume", self.check("--all", "--resume", status=1))
