@@ -1,7 +1,8 @@
 # Grades this build's node through a generated `process`, so that no test starts a build. The
-# scripts run four at a time in network namespaces, or sequentially if those are unavailable.
+# scripts run four at a time in network namespaces, or sequentially if those are unavailable. They
+# mostly wait, so they start early.
 configure_file(input: 'process.in', output: 'process', configuration: {'ovid': ovid_labs.full_path()})
 test('grading', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py',
     '--process', meson.current_build_dir(), '--strict', '--jobs', '4'],
-  depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 600)
+  depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 600, priority: 1)

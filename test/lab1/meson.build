@@ -6,5 +6,5 @@ foreach name, part : {'': [quick_system, '[!t]*'], ' long': ['long', 't*']}
   test('grading threephase' + name, python,
     args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
       '--process', meson.current_build_dir(), '--strict', '--jobs', '4', '--only', part[1]],
-    depends: ovid_labs, suite: [part[0], 'lab'], timeout: 300)
+    depends: ovid_labs, suite: [part[0], 'lab'], timeout: 300, priority: 1)
 endforeach

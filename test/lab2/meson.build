@@ -4,4 +4,4 @@ configure_file(input: 'process.in', output: 'process', configuration: {'ovid': o
 test('grading paxos', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'paxos',
     '--process', meson.current_build_dir(), '--strict', '--jobs', '4'],
-  depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 300)
+  depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 300, priority: 1)

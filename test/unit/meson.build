@@ -52,5 +52,6 @@ foreach name : ['core', 'analysis', 'services', 'entities', 'app', 'bench', 'mae
     override_options: test_options, link_args: test_linker,
     dependencies: [name == 'bench' ? bench_dep : app_dep, gtest, rapidcheck, nlohmann_json])
   test('unit ' + name, program, env: property_env, protocol: 'gtest', timeout: 600,
+    priority: name == 'app' ? 1 : 0,  # With sanitizers, it would otherwise run alone at the end.
     suite: {'bench': ['bench', 'nightly'], 'sim': ['sim', 'quick']}.get(name, ['unit', 'quick']))
 endforeach

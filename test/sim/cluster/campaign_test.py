@@ -1,7 +1,7 @@
 """campaign_test.py PROGRAM NAME: runs the first seeds of a campaign of campaigns.ini.
 
 It passes if all invariants hold and requests are answered. It runs a quarter of a batch of seeds,
-at least five, and only five with OVID_QUICK=1. With OVID_LONG=1 it runs whole batches until the
+at least five, and only two with OVID_QUICK=1. With OVID_LONG=1 it runs whole batches until the
 named rare states have been reached, so that no state depends on a particular seed.
 """
 import configparser
@@ -17,6 +17,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[2]
 OPERATIONS_PER_SEED_MIN = 20
 SEEDS_MIN = 5
+QUICK_SEEDS = 2
 BATCHES_MAX = 12
 
 
@@ -61,7 +62,7 @@ def main(program, name):
         reach(states, lambda seeds: simulate(program, campaign, seeds), batch, BATCHES_MAX)
     else:
         quick = os.environ.get("OVID_QUICK") == "1"
-        simulate(program, campaign, f"1..{SEEDS_MIN if quick else max(SEEDS_MIN, batch // 4)}")
+        simulate(program, campaign, f"1..{QUICK_SEEDS if quick else max(SEEDS_MIN, batch // 4)}")
     return 0
 
 

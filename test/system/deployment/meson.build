@@ -6,7 +6,8 @@ foreach name, suite : {'files': regular_system, 'commands': regular_system,
 endforeach
 foreach name, suite : {'Guide': regular_system, 'Troubles': 'long'}
   test('deployment rollout ' + name.to_lower(), python, args: ['-B', files('rollout_test.py'), name],
-    env: faults_env, depends: [ovid, emulator, python_package], suite: suite, timeout: 600)
+    env: faults_env, depends: [ovid, emulator, python_package], suite: suite, timeout: 600,
+    priority: 1)  # It would otherwise run alone at the end.
 endforeach
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
   test('deployment lintian', python, args: ['-B', files('lintian_test.py')],

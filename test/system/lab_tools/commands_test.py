@@ -318,7 +318,7 @@ class BuildTest(CheckoutTest):
         self.assertEqual(self.built(), ["ovid-labs", "ovid"])
 
     def test_boxes_need_ovid_and_grading_builds_it(self) -> None:
-        boxes = self.folder / "boxes.json"
+        boxes = self.checkout / "boxes.json"
         boxes.write_text('{"1": {"type": "dummy", "box": "127.0.0.1:5000"}}')
         self.grade()
         self.assertIn("boxes need build/ovid; run python/build", self.run_command(
