@@ -43,6 +43,7 @@ std::vector<std::string> command_words(int argc, const char* const* argv) {
 std::any read_command(const std::vector<std::string>& words, const Help& program,
                       const std::vector<CommandGroup>& groups, const Surroundings& surroundings) {
   const std::string version = std::string("ovid ") + ovid_version();
+  const std::string word = words.empty() ? "" : words[0];
   CLI::App app("", surroundings.program);
   app.require_subcommand(1);
   add_help(app, program, version);
@@ -51,12 +52,14 @@ std::any read_command(const std::vector<std::string>& words, const Help& program
   for (const CommandGroup& group : groups)
     for (const Command& each : group.commands) {
       CLI::App& parser = *app.add_subcommand(each.name)->group(group.heading);
-      each.declare(parser);
-      add_help(parser, each.help, version);
+      // Declaring options is most of the work here, and only those of the named command count.
+      if (each.name == word || word.starts_with('-')) {
+        each.declare(parser);
+        add_help(parser, each.help, version);
+      }
       commands[each.name] = &each;
       names.push_back(each.name);
     }
-  const std::string word = words.empty() ? "" : words[0];
   const bool is_known = commands.contains(word);
   const std::string usage = fmt::format("{0}{2} {3} (more: {1}{2} --help)", surroundings.program,
                                         surroundings.invocation, is_known ? " " + word : "",

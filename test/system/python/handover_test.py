@@ -49,7 +49,8 @@ def test_the_commands_of_a_counterexample_can_be_pasted(shell, program):
 @pytest.mark.parametrize("command", [
     "build/ovid check it.toml", "{python} -m ovid check it.toml",
     "{python} -O -m ovid check it.toml",
-    "{python} -c 'import ovid; ovid.simulate(\"it.toml\", seeds=1, faults=\"none\")'"])
+    "{python} -c 'import ovid; ovid.simulate(\"it.toml\", seeds=1, faults=\"none\", "
+    "expect_replies=False)'"])
 def test_agents_get_repeatable_hashes_and_their_assertions_whatever_the_caller_has(shell, command):
     (shell.directory / "it.toml").write_text(
         'name = "it"\nboxes.a = "127.0.0.1:5401"\nagents.it.type = "python:it.It"\n')
