@@ -331,7 +331,7 @@ def parse_arguments() -> argparse.Namespace:
     labs.settle(parser, options, options.scripts)
     boxes.settle(parser, options)
     # Ovid's own nodes write only to OVID_DATA_DIR, which is new for each script.
-    options.in_place |= options.process in (options.lab.folder, boxes.PROCESS_DIR)
+    options.in_place |= options.process in (options.lab.folder, checkout.BOXES_DIR)
     processors = len(os.sched_getaffinity(0))
     # Masters of the later labs mostly sleep, for seconds.
     if (options.lab_timing and options.lab is labs.LABS["chatroom"]

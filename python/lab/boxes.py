@@ -17,7 +17,6 @@ from typing import Dict, Iterator
 from . import arguments, tool
 from .checkout import BOXES_DIR, PORT_MAX, PYTHON_DIR, Address
 
-PROCESS_DIR = BOXES_DIR
 DATA_DIR = "OVID_DATA_DIR"  # the environment variable that tells ./process where durable values go
 
 Boxes = Dict[str, Address]  # by name
@@ -89,7 +88,7 @@ def add_arguments(parser: arguments.Parser) -> None:
 
 def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
     """Sets `process` to a folder, and `boxes` to those of the configuration or to None."""
-    default = PROCESS_DIR if options.config else PYTHON_DIR
+    default = BOXES_DIR if options.config else PYTHON_DIR
     options.process = arguments.process_folder(
         parser, str(default) if options.process is None else options.process)
     options.boxes = None

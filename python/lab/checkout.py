@@ -33,24 +33,22 @@ def version() -> str:
     return call.group(1) if call else "unknown"
 
 
-def runs_own_nodes(folder: pathlib.Path) -> bool:
-    """Whether the folder's `process` runs a program of this checkout. Users may have put a
-    `process` of their own into the checkout."""
-    return (folder.is_relative_to(PYTHON_DIR)
-            and _RUNS_OVID.search((folder / "process").read_bytes()) is not None)
+def _is_own(script: pathlib.Path, mark: "re.Pattern[bytes]") -> bool:
+    """Users may have replaced a script of the checkout, so its place alone does not tell."""
+    return script.is_relative_to(PYTHON_DIR) and mark.search(script.read_bytes()) is not None
 
 
 def builds_own_nodes(folder: pathlib.Path) -> bool:
-    """Whether the folder's `build` is this checkout's script, and not a user's replacement."""
-    return (folder.is_relative_to(PYTHON_DIR) and os.access(folder / "build", os.R_OK)
-            and _BUILDS_OVID.search((folder / "build").read_bytes()) is not None)
+    """Whether the folder's `build` is this checkout's script."""
+    return os.access(folder / "build", os.R_OK) and _is_own(folder / "build", _BUILDS_OVID)
 
 
 def missing_build(folder: pathlib.Path) -> str:
     """An error message if the folder's `process` needs a program of this checkout and cannot run
     it, else empty."""
     programs = (OVID,) if folder == BOXES_DIR else (OVID, OVID_LABS)
-    if any(os.access(path, os.X_OK) for path in programs) or not runs_own_nodes(folder):
+    if (any(os.access(path, os.X_OK) for path in programs)
+            or not _is_own(folder / "process", _RUNS_OVID)):
         return ""
     if any(os.path.exists(path) and not os.access(path, os.X_OK)
            for path in (OVID.parent, *programs)):

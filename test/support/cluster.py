@@ -85,8 +85,8 @@ class Cluster(contextlib.ExitStack):
     def run(self, *arguments, stdin=""):
         """Runs an `ovid` command to completion."""
         command = self.command(OPERATOR, arguments)
-        is_native = (command[0] == support.OVID and command[1] in NATIVE_COMMANDS
-                     and os.path.exists(support.NATIVE_OVID)) if arguments else False
+        is_native = (arguments and command[0] == support.OVID and command[1] in NATIVE_COMMANDS
+                     and os.path.exists(support.NATIVE_OVID))
         with self.on_machine(OPERATOR):
             return subprocess.run(command, executable=support.NATIVE_OVID if is_native else None,
                                   input=stdin, text=True, capture_output=True, cwd=self.directory,
