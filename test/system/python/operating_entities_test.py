@@ -1,4 +1,5 @@
 """Operates an application on real boxes: calls, stuck work, backups, restores and salvages."""
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -96,6 +97,17 @@ def test_a_call_says_how_it_ended(operator):
     assert operator.entities("show", "Mailbox/a%2Fb%20c")["state"]["letters"] == ["sent hi"]
     operator.fails(1, "does not exist", "entities", "show", "Mailbox/a")
     operator.fails(2, "--all", "entities", "drop")
+
+
+def test_a_call_that_may_wait_outlasts_an_outage_that_began_before_it(operator):
+    service = operator.service
+    operator.call("a/post", to="b", text="hi")
+    service.kill("a", "b", "c")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        letters = pool.submit(operator.read, "b", 1)
+        operator.fails(1, "not executed", "call", "Mailbox/b/read", "--wait", "3")
+        service.start("a", "b", "c")
+        assert letters.result() == ["hi"]
 
 
 def test_stuck_work_is_reported_and_can_be_retried_or_dropped(operator):

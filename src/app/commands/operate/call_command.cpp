@@ -75,7 +75,7 @@ bool spell_for_level(entities::Call& call, const OperatorOptions& options) {
   return true;
 }
 
-int call_application(CallClient& client, const OperatorOptions& options) {
+int call_application(CallClient& client, const OperatorOptions& options, base::Time end) {
   auto parsed = entities::parse_call(options.text +
                                      (options.arguments.empty() ? "" : " " + options.arguments));
   if (const auto* why = std::get_if<std::string>(&parsed))
@@ -86,8 +86,7 @@ int call_application(CallClient& client, const OperatorOptions& options) {
   if (!options.idempotency_key.empty()) call.idempotency_key = options.idempotency_key;
   if (!spell_for_level(call, options))
     return report_result({cluster::Outcome::NotExecuted, "no box has reported the grid's level"});
-  for (const base::Time end = net::now() + from_seconds(options.wait_seconds);;
-       std::this_thread::sleep_for(kQueryPollInterval)) {
+  for (;; std::this_thread::sleep_for(kQueryPollInterval)) {
     // A read that begins earlier may miss a result that exists when the wait ends.
     const bool is_last = net::now() >= end;
     const cluster::Result result =
@@ -106,10 +105,15 @@ int call_application(CallClient& client, const OperatorOptions& options) {
 
 int run_call(const OperatorOptions& options) {
   CallClient client(options.file, options.key, options.box);
-  const auto kind = client.is_application(options.agent);
+  const base::Time end = net::now() + from_seconds(options.wait_seconds);
+  auto kind = client.is_application(options.agent);
+  while (std::holds_alternative<std::string>(kind) && net::now() < end) {
+    std::this_thread::sleep_for(kQueryPollInterval);
+    kind = client.is_application(options.agent);
+  }
   if (const auto* error = std::get_if<std::string>(&kind))
     return report_result({cluster::Outcome::NotExecuted, *error});
-  if (std::get<bool>(kind)) return call_application(client, options);
+  if (std::get<bool>(kind)) return call_application(client, options, end);
   if (!options.arguments.empty() || !options.idempotency_key.empty() || options.wait_seconds > 0)
     return fail_call(
         kExitBadRequest, "bad request",
