@@ -7,43 +7,22 @@ For an application, subclass `Entity` in a module, and name that in a service fi
 For a protocol, subclass `Agent`, name the class as ``type = "python:module.Class"``, test it with
 `simulate`, start it with ``ovid grid FILE``, and call it with `Client`.
 """
-from ._agent import Agent, Keys, Message, Saved, ShardedAgent
-from ._call_errors import CallError, HandlerFailed, NotExecuted, OutcomeUnknown
-from ._client import Client
-from ._cluster import Cluster, cluster
-from ._codec import DecodeError, Payload
-from ._durable import Durable
-from ._entity_view import Invocation
-from ._entity import Entity, NotYet, Started, public, query, stored_as
-from ._entity_client import ApplicationClient, AsyncApplicationClient, connect, connect_async
-from ._explore import Exploration, explore
-from ._fake import Fake, outside
-from ._handlers import on
-from ._native import VERSION
-from ._peer import Peer
-from ._outcomes import Cancelled, GaveUp, TimedOut
-from ._replay import Handle
-from ._sandbox import Sandbox
-from ._search import constraint, leads_to, sometimes
-from ._signature import InvalidCall
-from ._simulate import SimulationFailure, simulate
-from ._step import StepError
-from ._streams import AsyncStream, Stream
-from ._table import Table
-from ._task import Refused, RetryAfter, Task, TaskFunction, task
-from ._workflow import Workflow, signal
-from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
-                     invariant)
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from ._api import *  # noqa: F401, F403
+    from ._api import __version__ as __version__  # noqa: F401
+else:
+    def __getattr__(name: str) -> object:
+        """Loads all public names at once. The command restarts before it needs any of them."""
+        if not name.startswith("_") or name in ("__all__", "__version__"):
+            __dir__()
+        if name not in globals():
+            raise AttributeError(f"module 'ovid' has no attribute {name!r}")
+        return globals()[name]
 
-__version__ = VERSION
-__all__ = [
-    "Cluster", "Peer", "cluster", "on", "Exploration", "constraint", "explore", "sometimes",
-    "Agent", "Call", "CallError", "Caller", "Client", "DecodeError", "Keys", "Message",
-    "NotExecuted", "Operation", "OutcomeUnknown", "Payload", "Saved", "ShardedAgent",
-    "SimulationFailure", "StepError", "World", "assert_linearizable", "at_end", "eventually",
-    "Invocation", "invariant", "leads_to", "simulate", "Durable",
-    "ApplicationClient", "Entity", "HandlerFailed", "InvalidCall", "NotYet", "Refused", "Sandbox",
-    "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
-    "Fake", "outside", "Table", "Workflow", "Handle", "Cancelled", "GaveUp", "TimedOut", "signal",
-    "AsyncApplicationClient", "AsyncStream", "Stream", "connect", "connect_async",
-]
+    def __dir__() -> list[str]:
+        from . import _api
+        globals().update({name: getattr(_api, name)
+                          for name in (*_api.__all__, "__all__", "__version__")})
+        return sorted(globals())
+del TYPE_CHECKING

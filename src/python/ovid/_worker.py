@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from typing import Any, NoReturn
 
-from . import _errors, _launch
+from . import _api, _errors, _launch  # noqa: F401  # All of the package precedes the user's code.
 from ._application import Application
 from ._errors import explain, write
 from ._features import Features
