@@ -10,7 +10,7 @@ from support.cluster import OPERATOR
 from support.service import Service
 
 PREVIOUS = "e00cf7ebcf966f62fb429404314661a6ce7fc811"  # 0.6.0
-LEVELS = {"old": 5, "new": 5}
+LEVELS = {"old": 5, "new": 6}
 
 
 class MixedService(Service):

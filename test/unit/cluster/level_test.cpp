@@ -153,8 +153,8 @@ TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
 }
 
 TEST_F(LogOfTwoLevels, AnUnknownLevelStopsTheBox) {
-  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{6})); }),
-            "the log of x is at level 6, but this program supports at most level 5; upgrade Ovid");
+  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{7})); }),
+            "the log of x is at level 7, but this program supports at most level 6; upgrade Ovid");
 }
 
 TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
