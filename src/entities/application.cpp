@@ -9,8 +9,10 @@
 #include "cluster/layout/level.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
+#include "entities/json_parts.hpp"
 #include "entities/signature.hpp"
 #include "entities/table_messages.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -54,8 +56,6 @@ class EffectLimits {
       reject(fmt::format("cannot send to {}.{}: {}", send.to.type, send.method, why));
     if (!send.context.empty() && !(send.context.starts_with('[') && send.context.ends_with(']')))
       reject(fmt::format("the context of the call of {} is not a JSON array", send.method));
-    if (send.method == kReplyMethod && send.arguments.size() > kJsonBytesMax)
-      reject(oversized("the result for the workflow", send.arguments.size(), kJsonBytesMax));
     if (send.context.empty()) return add("the message to", send.method, send.arguments);
     add("the message to", send.method, send.arguments + send.context);
   }
@@ -93,9 +93,14 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
                    !outcome.table_changes.empty()
                ? "a query must have no effects"
                : "";
-  if (!outcome.deletes && outcome.state.size() > kJsonBytesMax)
+  if (!outcome.deletes && outcome.state.size() > kJsonBytesMax && is_open_workflow(outcome.state)) {
+    constexpr std::size_t kLimit = kJsonBytesMax + kWorkflowReserveBytes;
+    if (outcome.state.size() > kLimit)
+      return oversized("the state with its reserve", outcome.state.size(), kLimit);
+  } else if (!outcome.deletes && outcome.state.size() > kJsonBytesMax) {
     return oversized("the state", outcome.state.size(), kJsonBytesMax) +
            ", so keep large collections in a table";
+  }
   if (std::string why = table_objection(event.entity, outcome.table_changes); !why.empty())
     return why;
   EffectLimits limits;
@@ -139,7 +144,10 @@ Outcome with_reply(Outcome outcome, const Event& event, const Schema& schema) {
   if (outcome.end == End::Refused || (outcome.end == End::NotYet && is_query)) {
     const bool has_no_reason = outcome.end == End::NotYet && outcome.text.empty();
     end = refusal(has_no_reason ? "not yet" : base::truncated(outcome.text, kReasonBytesMax));
-    outcome = {.text = end.text, .log = std::move(outcome.log), .keeps_state = true};
+    outcome = {.text = end.text,
+               .log = std::move(outcome.log),
+               .keeps_state = true,
+               .obstacle = outcome.obstacle};
   } else if (outcome.end != End::Returned || method->starts_workflow) {
     return outcome;
   } else if (is_query) {
@@ -148,6 +156,18 @@ Outcome with_reply(Outcome outcome, const Event& event, const Schema& schema) {
   outcome.sends.push_back(
       {event.reply_to->entity, kReplyMethod, with_context(reply_of(end), event.reply_to->context)});
   return outcome;
+}
+
+/// The work has happened, so its caller learns that the result is lost.
+void replace_oversized_reply(Send& send) {
+  if (send.method != kReplyMethod || send.arguments.size() <= kJsonBytesMax) return;
+  const std::vector<JsonPart> parts = json_parts(send.arguments);
+  if (parts.empty()) return;
+  const std::string_view result = parts.front().value;
+  TaskResult end = refusal(oversized("the result", send.arguments.size(), kJsonBytesMax));
+  end.has_given_up = true;
+  send.arguments.replace(static_cast<std::size_t>(result.data() - send.arguments.data()),
+                         result.size(), reply_of(end));
 }
 
 }  // namespace
@@ -233,6 +253,7 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
     for (TimerChange& timer : outcome.timers)
       if (timer.delay) timer.delay = std::max(*timer.delay, base::Duration());
     if (outcome.deletes) outcome.table_changes.clear();
+    std::ranges::for_each(outcome.sends, replace_oversized_reply);
     std::string violation = violation_by(outcome, event, schema);
     if (violation.empty()) return outcome;
     outcome.end = Outcome::End::Failed;
@@ -246,7 +267,15 @@ Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schem
   }
   return {.end = outcome.end,
           .text = base::truncated(outcome.text, kReasonBytesMax),
-          .log = std::move(outcome.log)};
+          .log = std::move(outcome.log),
+          .obstacle = outcome.obstacle};
+}
+
+Outcome full_queue_outcome(const Event& signal, const Schema& schema) {
+  return checked_outcome({.end = Outcome::End::Refused,
+                          .text = "the workflow has too many signals that it has not received",
+                          .obstacle = Outcome::Obstacle::FullQueue},
+                         signal, schema);
 }
 
 std::string large_state_warning(std::size_t bytes) {

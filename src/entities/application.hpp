@@ -41,6 +41,10 @@ inline constexpr std::size_t kLargeStateBytes = std::size_t{64} << 10;
 inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
 
 inline constexpr agent::Level kWorkflowLevel = 5;
+/// From this level on, runs have names, signals wait for room, and a state may use its reserve.
+inline constexpr agent::Level kRunsLevel = 6;
+/// An open workflow's state may exceed kJsonBytesMax by this much, for small outcomes and entries.
+inline constexpr std::size_t kWorkflowReserveBytes = std::size_t{3} << 19;
 /// The names of a workflow's hidden handlers begin with this, which no author's method can.
 inline constexpr char kHiddenMark = '#';
 /// This hidden handler gets the outcome of each task and call that a workflow has started.
@@ -115,12 +119,16 @@ struct Schema {
   std::vector<double> constants{};
 };
 
-/// What an open workflow waits for. Only operators see it.
+/// What a shard keeps of an open workflow beside its state. No handler sees it.
 struct Wait {
-  std::string text;
+  std::string text;            ///< says what it waits for
   base::Duration unix_time{};  ///< of the step that has begun to wait
+  /// These name its run, and the one that has started it (workflow_runs.hpp). 0 is no name.
+  std::uint64_t run = 0;
+  std::uint64_t parent_run = 0;
 
   static auto fields(auto& self) { return std::tie(self.text, self.unix_time); }
+  static auto added(auto& self) { return std::tie(self.run, self.parent_run); }
 };
 
 struct StoredState {
@@ -238,7 +246,7 @@ struct LogLine {
   auto operator<=>(const LogLine&) const = default;
 };
 
-/// What a handler has done. Unless it has returned, only `end`, `text` and `log` count.
+/// What a handler has done. Unless it has returned, only `end`, `text`, `log` and `obstacle` count.
 struct Outcome {
   enum class End : std::uint8_t {
     Returned,
@@ -247,6 +255,8 @@ struct Outcome {
     Invalid,  ///< The method is unknown, or the arguments do not fit it.
     Failed,   ///< The handler has thrown, or the state does not decode.
   };
+  /// Says why a workflow cannot take an event yet, which is no fault of its code.
+  enum class Obstacle : std::uint8_t { None, FullQueue, Timeout };
   End end = End::Returned;
   std::string text{};   ///< the result as JSON, or else the reason
   std::string state{};  ///< the new one; ignored after a query and a deletion
@@ -264,16 +274,22 @@ struct Outcome {
   /// The step only answers a workflow's call of a query, or passes on a refusal, which `text` then
   /// has. It neither creates its entity nor stores its state again.
   bool keeps_state = false;
+  Obstacle obstacle = Obstacle::None;
+  /// If a workflow has restarted, this counts the sends that its earlier runs have made.
+  std::optional<std::uint32_t> sends_before_restart{};
   bool is_replied = false;  ///< checked_outcome() has dealt with the event's `reply_to`.
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
+  /// Returns whether a signal that has had this outcome should wait, if nobody gets its refusal.
+  bool lacks_room() const { return end == End::Refused && obstacle == Obstacle::FullQueue; }
   static auto fields(auto& self) {
     return std::tie(self.end, self.text, self.state, self.deletes, self.sends, self.timers,
                     self.tasks, self.log);
   }
   static auto added(auto& self) {
-    return std::tie(self.cancellations, self.table_changes, self.awaited, self.keeps_state);
+    return std::tie(self.cancellations, self.table_changes, self.awaited, self.keeps_state,
+                    self.obstacle, self.sends_before_restart);
   }
   bool operator==(const Outcome&) const = default;
 };
@@ -393,6 +409,8 @@ Outcome run_handler(Application& application, const Event& event, const StoredSt
 /// Applies the limits to the outcome of a handler, and adds the reply to a workflow's call, as
 /// run_handler() does.
 Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
+/// Returns the checked outcome of a signal that has to let waiting ones go first.
+Outcome full_queue_outcome(const Event& signal, const Schema& schema);
 
 /// Continues a sentence about an entity whose state is larger than kLargeStateBytes.
 std::string large_state_warning(std::size_t bytes);

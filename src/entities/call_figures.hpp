@@ -79,10 +79,12 @@ struct MethodFigures {
   std::uint64_t streak = 0;        ///< the failures since the handler last worked
   std::string error{};             ///< of the latest failure, shortened
   base::Duration error_age{};
+  bool is_hanging = false;  ///< It has exceeded its deadline so often that it was suspended.
 
   static auto fields(auto& self) {
     return std::tie(self.counts, self.runs, self.streak, self.error, self.error_age);
   }
+  static auto added(auto& self) { return std::tie(self.is_hanging); }
 };
 
 struct ApplicationFigures {

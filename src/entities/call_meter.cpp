@@ -49,14 +49,16 @@ CallMeter::CallMeter(Settings settings) : settings_(std::move(settings)) {
   for (const Schema::Type& type : settings_.schema.types) {
     std::vector<Method>& methods = methods_.emplace_back();
     for (const Schema::Method& each : type.methods)
-      methods.push_back({type.name + "." + each.name, each.access == Schema::Access::Query});
+      methods.push_back({type_and_method(settings_.schema, type.stored_name, each.stored_name),
+                         each.access == Schema::Access::Query});
   }
 }
 
-CallMeter::Method& CallMeter::method_named(std::string_view type, std::string_view method) {
+CallMeter::Method& CallMeter::method_named(std::string_view type, std::string_view method,
+                                           bool includes_internal) {
   const Schema::Type* owner = settings_.schema.type_named(type);
   const Schema::Method* found = owner ? owner->method_named(method) : nullptr;
-  if (!found || found->access == Schema::Access::Internal) return unknown_;
+  if (!found || (found->access == Schema::Access::Internal && !includes_internal)) return unknown_;
   return methods_.at(static_cast<std::size_t>(owner - settings_.schema.types.data()))
       .at(static_cast<std::size_t>(found - owner->methods.data()));
 }
@@ -79,10 +81,19 @@ void CallMeter::record_failure(Method& method, std::uint16_t entity, std::string
   method.error = base::truncated(error, kMeteredErrorBytesMax);
 }
 
-void CallMeter::record_timeout(const Event& event, std::string_view error) {
-  if (!event.has_caller()) return;  // It is parked, which the status shows.
-  Method& method = method_named(event.entity.type, event.method);
+void CallMeter::record_timeout(const Event& event, std::string_view error,
+                               base::Duration suspension) {
+  const bool is_suspended = suspension > base::Duration();
+  if (!event.has_caller() && !is_suspended) return;  // It is parked, which the status shows.
+  Method& method = method_named(event.entity.type, event.method, true);
   method.is_called = true;
+  // The next timeout, if the bug has further entities, comes a deadline after the suspension.
+  if (is_suspended) method.hangs_until = settings_.now() + suspension + suspension / 2;
+  if (!event.has_caller()) {
+    method.failed_at = settings_.now();
+    method.error = base::truncated(error, kMeteredErrorBytesMax);
+    return;
+  }
   record_failure(method, static_cast<std::uint16_t>(base::text_hash(event.entity.key)), error);
 }
 
@@ -92,7 +103,8 @@ ApplicationFigures CallMeter::figures() const {
   const auto add = [&](const Method& method) {
     if (!method.is_called) return;
     MethodFigures& figures = all.methods[method.name];
-    figures = {method.counts, {}, method.streak, method.error, now - method.failed_at};
+    figures = {method.counts,           {}, method.streak, method.error, now - method.failed_at,
+               now < method.hangs_until};
     for (const Run& each : method.runs) figures.runs.emplace_back(each.run).age = now - each.at;
   };
   for (const Schema::Type& type : settings_.schema.types) all.types.push_back(type.name);

@@ -34,8 +34,9 @@ class CallMeter {
 
   ApplicationFigures figures() const;
   /// Records a handler on this box that has exceeded its deadline, because its caller has probably
-  /// given up by then. This counts as a failed run, but not as a call.
-  void record_timeout(const Event& event, std::string_view error);
+  /// given up by then. This counts as a failed run, but not as a call. For the time
+  /// `suspension`, the method fails for all entities.
+  void record_timeout(const Event& event, std::string_view error, base::Duration suspension = {});
 
  private:
   friend class MeteredCall;
@@ -53,11 +54,14 @@ class CallMeter {
     std::uint64_t streak = 0;
     std::string error{};
     base::Time failed_at{};
+    base::Time hangs_until{};  // Until then, it counts as hanging.
 
     void add(const Run& latest);
   };
 
-  Method& method_named(std::string_view type, std::string_view method);
+  /// Only the public methods and the queries are known, unless it `includes_internal`.
+  Method& method_named(std::string_view type, std::string_view method,
+                       bool includes_internal = false);
   void record_failure(Method& method, std::uint16_t entity, std::string_view error) const;
 
   const Settings settings_;

@@ -13,8 +13,11 @@
 #include "entities/requests.hpp"
 #include "entities/shard_step.hpp"
 #include "entities/task_steps.hpp"
+#include "entities/timeout_order.hpp"
 #include "entities/tombstones.hpp"
+#include "entities/waiting_signals.hpp"
 #include "entities/workflow_steps.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -33,11 +36,15 @@ constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
 constexpr int kParkedVisitsPerStep = 4096;
 
 Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
-  const std::optional<Outcome> outcome = step.run(event);
-  if (!outcome) return {Status::Unavailable};  // The step is discarded, with this reply.
+  const Message message{.event = event};
+  const bool is_next =
+      event.cause == Event::Cause::Query || fire_expired_timeouts(step, event.entity);
+  const std::optional<Outcome> outcome = is_next ? step.run(message) : std::nullopt;
+  // Unless a timeout has taken effect, the step is discarded with this reply.
+  if (!outcome) return {Status::Unavailable, "the workflow's expired timeout had to run first"};
   if (outcome->end != Outcome::End::Returned)
-    step.report_failure({.event = event}, *outcome, idempotency_key);
-  else if (!step.apply({.event = event}, *outcome, Capacity::Applies, idempotency_key))
+    step.report_failure(message, *outcome, idempotency_key);
+  else if (!step.apply(message, *outcome, Capacity::Applies, idempotency_key))
     return limit_reached("the shard is full", Limits::kCapacity);
   return reply_after(*outcome);
 }
@@ -90,7 +97,9 @@ bool accept(ShardStep& step, Partition partition, const Message& message) {
     step.effects.count_state("send from a later version deferred");
     return false;
   }
-  if (!step.dispatch(message, Capacity::Applies)) return false;
+  if (!fire_expired_timeouts(step, message.event.entity) ||
+      !step.dispatch(message, Capacity::Applies))
+    return false;
   step.records.put(std::move(lane), message.number);
   return true;
 }
@@ -149,14 +158,13 @@ void fire_timer(ShardStep& step, const std::string& index) {
   const auto timer = step.records.get<StoredTimer>(key);
   // A salvage may have kept a key of the index without its timer.
   if (!timer || timer->deadline != deadline_in(index)) return step.records.erase(index);
-  step.remove_timer(key);
   const Event event = timer_in(key);
+  if (event.method == kTimeoutMethod) return fire_timeout(step, key);
+  if (event.method == kAdmitMethod) return admit_signals(step, event.entity);
+  step.remove_timer(key);
   if (forgets_too_early(step, event)) return step.set_timer(key, kForgetRetryDelay);
   if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
-  if (step.is_interrupted()) {
-    step.records.put(key, *timer);
-    return step.records.add(index);
-  }
+  if (step.is_interrupted()) return step.put_timer(key, *timer);
   const base::Duration now = step.effects.step_time().elapsed;
   base::Duration& retry = step.host.last_timer_retry;
   retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);

@@ -39,8 +39,9 @@ struct HostState {
   std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
   /// The elapsed time at which that search begins again, for events that were Suspended.
   std::optional<base::Duration> reviews_at{};
-  std::uint64_t wakes = 0;              ///< counts the steps of the timer
-  std::set<std::string> large_types{};  ///< The log has warned of a large state of each.
+  base::Duration warns_of_capacity_at{};  ///< No earlier step logs that the shard is full.
+  std::uint64_t wakes = 0;                ///< counts the steps of the timer
+  std::set<std::string> large_types{};    ///< The log has warned of a large state of each.
 };
 
 class Host final : public agent::Agent, public table::Keyed {

@@ -12,6 +12,7 @@
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "entities/lost_replies.hpp"
 #include "entities/replies.hpp"
 #include "entities/transaction.hpp"
 #include "entities/workflow_text.hpp"
@@ -44,8 +45,8 @@ class PartitionRepair {
     repair_replies();
     has_records_ |=
         repair_generations(table_, partition_, time_.elapsed + header_.clock_offset, !stored);
-    for_each(Space::Parked, [this](Record parked) { note_sequence(sequence_in(parked.key)); });
-    for_each(Space::Dropped, [this](Record dropped) { note_sequence(sequence_in(dropped.key)); });
+    for (const Space space : {Space::Parked, Space::Dropped, Space::WaitingSignal})
+      for_each(space, [this](Record record) { note_sequence(sequence_in(record.key)); });
     repair_revisions(warnings);
     if (stored || has_records_) table_.put(key, cluster::encode(header_));
   }
@@ -207,8 +208,9 @@ class ImageDecoder {
       const std::string error = decoding_error_in_parts(application_, entity, std::move(state));
       if (!error.empty()) pending_.add(entity.type, text_of(schema_.shown(entity)) + ": " + error);
     } else if (space == Space::Timer) {
-      read_event(timer_in(record.key), pending_);
-    } else if (space == Space::Parked) {
+      if (const Event timer = timer_in(record.key); timer.method != kAdmitMethod)
+        read_event(timer, pending_);
+    } else if (space == Space::Parked || space == Space::WaitingSignal) {
       const auto parked = cluster::decode_stored<Parked>(record.value);
       const bool has_failed = !parked.error.empty() && parked.code != Parked::kNotRun;
       read_event(parked.message.event, has_failed ? failed_ : pending_);
@@ -362,10 +364,12 @@ std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
     return static_cast<std::size_t>(found - images.begin());
   };
   std::vector<std::string> warnings;
+  std::vector<table::Table*> by_partition;
   for (std::size_t each = 0; each < kPartitions; ++each) {
     const auto partition = static_cast<Partition>(each);
     const std::size_t owner = owner_of(partition);
     PartitionRepair(tables[owner], partition, images[owner].time).run(warnings);
+    by_partition.push_back(&tables[owner]);
   }
   for (const auto& [id, lane] : audit.lanes()) {
     repair_lane(id, lane, tables[owner_of(id.first)], tables[owner_of(id.second)]);
@@ -375,6 +379,7 @@ std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
         lane.lost() > 0 ? base::counted(lane.lost(), "send") + " lost"
                         : base::counted(lane.repeatable(), "send") + " possibly repeated"));
   }
+  std::ranges::move(give_up_lost_replies(by_partition), std::back_inserter(warnings));
   for (std::size_t i = 0; i < images.size(); ++i) images[i].values = tables[i].pages();
   return warnings;
 }

@@ -43,7 +43,8 @@ class LaneAudit {
 };
 
 /// Makes images that cover all slots fit together, by raising the counters of lanes. It also
-/// rebuilds what lost records leave dangling. Returns a warning for each lane that it has changed.
+/// rebuilds what lost records leave dangling. Returns a warning for each lane that it has changed,
+/// and for the workflows that have lost an outcome.
 std::vector<std::string> repair_images(std::vector<cluster::Image>& images);
 
 struct DecodingReport {

@@ -31,10 +31,12 @@ bool is_applicable(const Visit& visit) {
   switch (visit.subject) {
     case Subject::Entities:
       return action == Action::List ||
-             (action == Action::Refuse && (visit.only_open || !visit.key.empty()));
+             (action == Action::Refuse && (visit.only_open || !visit.key.empty())) ||
+             (action == Action::Forget && visit.only_finished && !visit.only_open);
     case Subject::Timers:
-    case Subject::Messages:
       return action == Action::List || action == Action::Drop;
+    case Subject::Messages:
+      return action == Action::List || action == Action::Drop || action == Action::Refuse;
     case Subject::Tasks:
       return action <= Action::Refuse;
     case Subject::Parked:
@@ -208,13 +210,14 @@ class Visitor {
       if (!item || !matches(*item)) return true;
       Item shown = with_current_names(*item);
       if (!has_method(shown, visit_.method)) return true;
-      if (visit_.action == Action::Drop && is_needed(table, *item)) {
+      if (is_kept(table, *item)) {
         ++page_.kept;
         return true;
       }
       if (visit_.action != Action::List) act(entry, *item);
       if (visit_.subject == Subject::Entities && !visit_.key.empty() && !type_.empty())
         read_workflow(*item, shown);
+      if (shown.wait) shown.wait->text = current_wait_text(*item);
       add(std::move(shown));
       return true;
     });
@@ -243,8 +246,28 @@ class Visitor {
   /// pending call cannot be answered instead, because it may have taken effect.
   bool is_needed(const table::Table& table, const Item& item) const {
     if (visit_.subject == Subject::Tasks) return false;
-    if (visit_.subject != Subject::Parked) return item.is_awaited || is_hidden(item.method);
-    return is_hidden(item.method) && table.find(prefix_of(Space::OpenWorkflow, item.entity));
+    const bool is_open = table.find(prefix_of(Space::OpenWorkflow, item.entity)).has_value();
+    if (visit_.subject == Subject::Parked) return is_hidden(item.method) && is_open;
+    return is_hidden(item.method) || (item.is_awaited && is_open);
+  }
+
+  /// Returns whether the action has to leave the item as it is.
+  bool is_kept(const table::Table& table, const Item& item) const {
+    if (visit_.action == Action::Forget)
+      return forgets_too_early(step_, {Event::Cause::Timer, item.entity, kForgetMethod}) ||
+             (visit_.key.empty() && keeps_its_key(step_, item.entity));
+    return (visit_.action == Action::Drop ||
+            (visit_.action == Action::Refuse && visit_.subject == Subject::Messages)) &&
+           is_needed(table, item);
+  }
+
+  std::string current_wait_text(const Item& open) const {
+    // Most workflows are in no `gather`, and a list need not parse their journals.
+    if (open.json.find(R"("gather")") == std::string::npos) return open.wait.value().text;
+    std::string state = open.json;
+    WorkflowRecord record = take_workflow_record(state).value_or(WorkflowRecord{});
+    record.use_current_names(schema_, open.entity.type);
+    return record.current_wait_text(open.wait.value().text);
   }
 
   void read_workflow(const Item& stored, Item& shown) const {
@@ -254,14 +277,29 @@ class Visitor {
     const auto timer =
         step_.records.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
     if (timer) shown.unix_time = timer->unix_time;
+    step_.records.table().scan(prefix_of(Space::WaitingSignal, stored.entity), {},
+                               [&](table::Table::Entry) { return ++shown.waiting_signals != 0; });
+    // With its reserve, a state can be larger than a reply.
+    if (cluster::encode(shown).size() > kJsonBytesMax) shown.workflow->abridge();
+    if (cluster::encode(shown).size() > kJsonBytesMax) shown.json = "{}";
+  }
+
+  bool is_finished(const Item& item) const {
+    const Schema::Type* const type = schema_.stored_type(item.entity.type);
+    return (!type || type->is_workflow) && !workflow_end_text(item.json).empty();
   }
 
   bool matches(const Item& item) const {
     // New code may have made a plain entity of a workflow, whose wait remains until its next step.
     if (is_indexed() && !(item.wait && is_open_workflow(item.json))) return false;
-    if (visit_.subject == Subject::Entities && visit_.action == Action::Refuse && !is_indexed() &&
-        !keeps_its_key(step_, item.entity, item.json))
-      return false;
+    const bool releases =
+        visit_.subject == Subject::Entities && visit_.action == Action::Refuse && !is_indexed();
+    if ((releases || visit_.only_finished) && !is_finished(item)) return false;
+    if (releases && !keeps_its_key(step_, item.entity)) return false;
+    if (visit_.subject == Subject::Messages && visit_.action == Action::Refuse) {
+      const Schema::Method* const method = schema_.stored_method(item.peer.type, item.method);
+      if (item.peer.type != item.entity.type || !method || !method->starts_workflow) return false;
+    }
     if (visit_.subject == Subject::Tasks && !item.is_parked &&
         (visit_.only_parked || visit_.action == Action::Retry))
       return false;
@@ -272,6 +310,7 @@ class Visitor {
 
   void act(table::Table::Entry entry, const Item& item) {
     std::string key(entry.key);
+    if (visit_.action == Action::Forget) return forget_workflow(step_, item.entity);
     if (visit_.subject == Subject::Entities)
       return is_indexed() ? terminate_workflow(step_, item.entity, visit_.reason)
                           : release_key(step_, item.entity);
@@ -343,7 +382,7 @@ class Visitor {
 Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!is_applicable(visit))
     return {Status::Invalid, "this action does not apply to these records"};
-  if (visit.action == Action::Drop && visit.subject == Subject::Messages &&
+  if (visit.action != Action::List && visit.subject == Subject::Messages &&
       step.access.level() < kTombstoneLevel)
     return {Status::Unavailable,
             fmt::format("dropping sends needs level {}, and the shard is at level {}; run `ovid "

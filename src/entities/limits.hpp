@@ -25,6 +25,10 @@ struct Limits {
   static constexpr const char* kReplyLifetime = "idempotency_seconds";
   static constexpr const char* kHandlerTime = cluster::kHandlerTimeAttribute;
 
+  /// The results of tasks and the work of open workflows may exceed the capacity by this much.
+  /// Without a bound, a result that starts the next task could fill the memory.
+  static constexpr std::size_t kMarginBytes = std::size_t{64} << 20;
+
   static std::vector<config::AttributeRule> rules() {
     std::vector<config::AttributeRule> all;
     for (const char* name : {kCapacity, kBacklog, kParked, kReplies, kReplyLifetime})
@@ -70,6 +74,9 @@ struct Limits {
   }
 
   bool is_full(const table::Table& table) const { return used_bytes(table) >= capacity; }
+  bool has_margin(const table::Table& table) const {
+    return used_bytes(table) < capacity + kMarginBytes;
+  }
   bool is_backlogged(const table::Table& table) const {
     return usage_of(table, Space::Outbox).bytes >= backlog;
   }

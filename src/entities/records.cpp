@@ -10,8 +10,8 @@
 namespace ovid::entities {
 namespace {
 
-static_assert(static_cast<table::Space>(Space::OpenWorkflow) + 1 == table::kSpaces,
-              "OpenWorkflow is the last space of a table; a further one needs a higher kSpaces");
+static_assert(static_cast<table::Space>(Space::WaitingSignal) + 1 == table::kSpaces,
+              "WaitingSignal is the last space of a table; a further one needs a higher kSpaces");
 
 constexpr std::size_t kNumberBytes = 8;
 /// With this bit flipped, negative times sort before positive ones.
@@ -126,6 +126,11 @@ std::string queue_of(const Message& message) {
     return prefix + terminated(message.from.type, message.from.key);
   if (event.cause == Event::Cause::Timer) return prefix + terminated(event.method, event.arguments);
   return with_sequence(std::move(prefix), message.sequence);
+}
+
+std::string waiting_signal_key(const Event& signal, std::uint64_t arrival) {
+  return with_sequence(prefix_of(Space::WaitingSignal, signal.entity) + signal.method + '\0',
+                       arrival);
 }
 
 std::string index_key(Space index, std::string_view key, base::Duration deadline) {

@@ -54,6 +54,8 @@ enum class Space : table::Space {
   Dropped,          ///< sequence: Tombstone
   Entry,            ///< entity, the name of an entry of its tables (tables.hpp): StoredEntry
   OpenWorkflow,     ///< an entity whose state has a Wait: nothing
+  // Level 6 adds this one.
+  WaitingSignal,  ///< entity, method, NUL, sequence: Parked
 };
 
 /// A partition has none until it needs a sequence number or the time.
@@ -81,10 +83,13 @@ struct Message {
   std::uint64_t sequence = 0;  ///< of the send or the task, in the partition of `from`
   std::uint64_t number = 0;    ///< of a send in its lane, from 1
   std::uint32_t version = 0;   ///< of the sender's code; older code must not receive it
+  /// For a call, a reply or a forwarded cancellation, this names the run of the calling workflow.
+  std::uint64_t run = 0;
 
   static auto fields(auto& self) {
     return std::tie(self.event, self.from, self.sequence, self.number, self.version);
   }
+  static auto added(auto& self) { return std::tie(self.run); }
 };
 
 struct OpenTask {
@@ -137,21 +142,25 @@ struct TaskProgress {
   }
 };
 
-/// An event whose handler has failed, or a send that waits behind such a one.
+/// An event whose handler has failed, a send that waits behind such a one, or a waiting signal.
 struct Parked {
   /// No code has this number, so every search for parked events tries such an event again.
   static constexpr std::uint64_t kNotRun = 1;
+  /// `error` begins with this after a refusal.
+  static constexpr std::string_view kRefusalPrefix = "refused: ";
 
   Message message{};
   std::uint64_t code = 0;  ///< the HostState::code that has failed on it; 0 if it may run
   std::string error{};     ///< empty if it has never run
   base::Duration unix_time{};
-  std::string task{};  ///< for a result, a digest of its task's name and arguments
+  std::string task{};                ///< for a result, a digest of its task's name and arguments
+  std::optional<bool> is_refused{};  ///< It has a value in every decoded record.
 
+  void decoded() { is_refused = is_refused.value_or(error.starts_with(kRefusalPrefix)); }
   static auto fields(auto& self) {
     return std::tie(self.message, self.code, self.error, self.unix_time);
   }
-  static auto added(auto& self) { return std::tie(self.task); }
+  static auto added(auto& self) { return std::tie(self.task, self.is_refused); }
 };
 
 struct RecordedReply {
@@ -206,6 +215,7 @@ std::string task_key(const EntityId& entity, std::uint64_t sequence);
 /// Returns the prefix of the parked events that must run in order with this one: the sends of one
 /// sender to one entity. Each timer and each result has a queue of its own.
 std::string queue_of(const Message& message);
+std::string waiting_signal_key(const Event& signal, std::uint64_t arrival);
 /// Returns the prefix of an entity's parked events with this cause.
 std::string parked_prefix(const EntityId& entity, Event::Cause cause);
 /// Returns the key in `index` that orders a timer or a recorded reply by this deadline.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
-#include "entities/backlog_census.hpp"
+#include "entities/census.hpp"
 #include "entities/lanes.hpp"
 #include "entities/limits.hpp"
 #include "entities/task_queue.hpp"
@@ -37,13 +37,14 @@ class ShardRelay final : public cluster::Relay {
     View for_tasks = shard;
     for_tasks.starts_tasks &= !has_unread_ || shard.claims.running.empty();
     tasks_.work(for_tasks);
-    census_.work(committed, box_.now());
+    backlog_.work(committed, box_.now());
+    data_.work(committed, box_.now());
   }
 
   base::Time deadline() const override {
     if (has_unread_) return box_.now();
-    return std::min(
-        {lanes_.deadline(), attempts_->deadline(), tasks_.deadline(), census_.deadline()});
+    return std::min({lanes_.deadline(), attempts_->deadline(), tasks_.deadline(),
+                     backlog_.deadline(), data_.deadline()});
   }
 
   const cluster::Drain& attempts() const override { return *attempts_; }
@@ -88,10 +89,13 @@ class ShardRelay final : public cluster::Relay {
         {Limits::kBacklog, {outbox.bytes, limits.backlog}},
         {Limits::kParked, {usage_of(committed, Space::Parked).bytes, limits.parked}},
         {Limits::kReplies, {Limits::reply_bytes(committed), limits.replies}}};
-    // The census begins well before operators are warned, so that it has a result by then.
-    census_.set_wanted(2 * outbox.bytes >= limits.backlog, box_.now());
-    census_.work(committed, box_.now());
-    status.backlog_shares = census_.shares();
+    // A census begins well before operators are warned, so that it has a result by then.
+    backlog_.set_wanted(2 * outbox.bytes >= limits.backlog, box_.now());
+    data_.set_wanted(Limits::used_bytes(committed) >= limits.capacity / 4 * 3, box_.now());
+    backlog_.work(committed, box_.now());
+    data_.work(committed, box_.now());
+    status.backlog_shares = backlog_.shares();
+    status.data_shares = data_.shares();
     return status;
   }
 
@@ -173,7 +177,9 @@ class ShardRelay final : public cluster::Relay {
   PartitionCalls calls_{box_.calls, box_.agent};
   Lanes lanes_{box_, calls_};
   TaskQueue tasks_{box_, calls_, application_->schema(), *attempts_};
-  mutable BacklogCensus census_{application_->schema()};  // Only status() knows the limit.
+  // Only status() knows the limits from which these two are wanted.
+  mutable Census backlog_{application_->schema(), Census::Subject::Backlog};
+  mutable Census data_{application_->schema(), Census::Subject::Data};
   cluster::SlotSet served_;
   std::array<std::uint64_t, kPartitions> read_{};  // the last sequence number, by partition
   std::uint64_t changes_ = 0;                      // of the outbox, when it was last read

@@ -85,8 +85,10 @@ struct Visit {
   enum class Subject : std::uint8_t { Entities, Timers, Messages, Tasks, Parked };
   /// Retry applies to parked events and parked tasks, and Drop to all but entities. Refuse applies
   /// to tasks and workflows: it terminates an open one, and lets a terminated one be forgotten.
-  /// They list what they have changed. A box of 0.5.0 rejects Refuse, and Retry for tasks.
-  enum class Action : std::uint8_t { List, Retry, Drop, Refuse };
+  /// For messages, it drops only those by which a type starts its own workflows. Forget deletes
+  /// finished workflows. They all list what they have changed. A box rejects an action that its
+  /// release lacks.
+  enum class Action : std::uint8_t { List, Retry, Drop, Refuse, Forget };
   Partition partition = 0;  ///< with `from`, the cursor
   std::string from{};
   Subject subject = Subject::Entities;
@@ -101,14 +103,16 @@ struct Visit {
   std::string reason{};      ///< of a refusal
   /// Asks for entries of the entity instead of items. A box of 0.5.0 ignores it, and has no tables.
   std::optional<EntrySelection> entries{};
-  bool only_open = false;  ///< Selects open workflows. A box of 0.5.0 ignores it, and has none.
+  bool only_open = false;      ///< Selects open workflows. A box of 0.5.0 ignores it, and has none.
+  bool only_finished = false;  ///< Selects finished workflows. A box of 0.6.0 ignores it.
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
                     self.sequence);
   }
   static auto added(auto& self) {
-    return std::tie(self.method, self.only_parked, self.reason, self.entries, self.only_open);
+    return std::tie(self.method, self.only_parked, self.reason, self.entries, self.only_open,
+                    self.only_finished);
   }
 };
 
@@ -138,6 +142,7 @@ struct Item {
   bool is_hidden = false;   ///< It is for a hidden handler, so `method` has words for all of it.
   std::optional<Wait> wait{};
   std::optional<WorkflowRecord> workflow{};  ///< if the visit names its key; `json` has the fields
+  std::uint64_t waiting_signals = 0;  ///< the sends that wait for room in that workflow's queue
 
   static auto fields(auto& self) {
     return std::tie(self.entity, self.sequence, self.cause, self.peer, self.method, self.json,
@@ -146,7 +151,7 @@ struct Item {
   }
   static auto added(auto& self) {
     return std::tie(self.is_parked, self.then, self.otherwise, self.is_awaited, self.is_hidden,
-                    self.wait, self.workflow);
+                    self.wait, self.workflow, self.waiting_signals);
   }
 };
 

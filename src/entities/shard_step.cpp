@@ -9,7 +9,11 @@
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "entities/task_steps.hpp"
+#include "entities/timeout_order.hpp"
+#include "entities/waiting_signals.hpp"
+#include "entities/workflow_runs.hpp"
 #include "entities/workflow_steps.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -18,9 +22,11 @@ constexpr int kHandlersPerStepMax = 128;
 constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLogLineBytesMax = 16384;
 constexpr std::size_t kWaitBytesMax = 400;
+constexpr base::Duration kCapacityWarningInterval = std::chrono::minutes(10);
 
 std::string error_of(const Outcome& failure) {
-  return failure.end == Outcome::End::Refused ? "refused: " + failure.text : failure.text;
+  return failure.end == Outcome::End::Refused ? std::string(Parked::kRefusalPrefix) + failure.text
+                                              : failure.text;
 }
 
 }  // namespace
@@ -53,23 +59,21 @@ ShardStep::ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Ef
       records(step_effects, access),
       wakes_at(host.wakes_at) {}
 
-std::optional<Outcome> ShardStep::run(const Event& event) {
+std::optional<Outcome> ShardStep::run(const Message& message, std::uint64_t arrival) {
+  const Event& event = message.event;
   const Partition partition = partition_of(event.entity.key);
   base::check(serves(partition), "a handler runs only in the shard that serves its entity");
   base::check(!is_interrupted(), "an interrupted step runs no further handler");
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
-  StepEnvironment environment(*this, partition);
-  HandlerResult handled =
-      overtakes_timeout(*this, event)
-          ? Suspended{"the workflow's timeout is parked, and has to take effect first"}
-          : runs.handle(event, state_of(event.entity), environment, access.is_read());
-  if (const auto* outcome = std::get_if<Outcome>(&handled))
-    if (const char* feature = later_feature(*outcome))
-      handled = Suspended{
-          fmt::format("{} need level {}, and the shard is at level {}; run `ovid upgrade` once "
-                      "every box has this release",
-                      feature, kTablesLevel, access.level())};
+  if (const char* why = order_objection(*this, event, arrival)) {
+    effects.count_state(event.method == kTimeoutMethod ? "timeout held back by an earlier event"
+                                                       : "event held back by an earlier timeout");
+    is_suspended_ = true;
+    return Outcome{
+        .end = Outcome::End::Failed, .text = why, .obstacle = Outcome::Obstacle::Timeout};
+  }
+  HandlerResult handled = handle(message, arrival);
   auto* const suspended = std::get_if<Suspended>(&handled);
   is_suspended_ = suspended != nullptr;
   if (suspended) handled = Outcome{Outcome::End::Failed, std::move(suspended->why)};
@@ -88,12 +92,54 @@ std::optional<StoredState> ShardStep::state_of(const EntityId& entity) const {
   return state;
 }
 
-const char* ShardStep::later_feature(const Outcome& outcome) const {
+OpenWait ShardStep::wait_of(const EntityId& workflow) const {
+  return OpenWait(
+      records.get<StoredState>(prefix_of(Space::Entity, workflow)).value_or(StoredState{}).json);
+}
+
+HandlerResult ShardStep::handle(const Message& message, std::uint64_t arrival) {
+  const Event& event = message.event;
+  if (follows_waiting_signal(*this, event, arrival))
+    return full_queue_outcome(event, host.application->schema());
+  auto state = state_of(event.entity);
+  if (is_for_another_run(message, state)) {
+    effects.count_state("message for another run ignored");
+    return Outcome{.keeps_state = true};
+  }
+  StepEnvironment environment(*this, partition_of(event.entity.key));
+  HandlerResult handled = runs.handle(event, std::move(state), environment, access.is_read());
+  if (const auto* outcome = std::get_if<Outcome>(&handled))
+    if (std::string why = level_objection(*outcome); !why.empty()) return Suspended{std::move(why)};
+  return handled;
+}
+
+std::string ShardStep::level_objection(const Outcome& outcome) const {
   static_assert(kWorkflowLevel == kTablesLevel);
-  if (access.level() >= kTablesLevel) return nullptr;
+  const auto needs = [this](const char* feature, agent::Level level) {
+    return fmt::format(
+        "{} need level {}, and the shard is at level {}; run `ovid upgrade` once every box has "
+        "this release",
+        feature, level, access.level());
+  };
+  if (access.level() < kRunsLevel && !outcome.deletes && outcome.state.size() > kJsonBytesMax)
+    return needs("workflows with a state of over 1 MiB", kRunsLevel);
+  if (access.level() >= kTablesLevel) return {};
   const auto is_call = [](const Send& send) { return !send.context.empty(); };
-  if (outcome.awaited || std::ranges::any_of(outcome.sends, is_call)) return "workflows";
-  return outcome.table_changes.empty() ? nullptr : "tables";
+  if (outcome.awaited || std::ranges::any_of(outcome.sends, is_call))
+    return needs("workflows", kWorkflowLevel);
+  return outcome.table_changes.empty() ? "" : needs("tables", kTablesLevel);
+}
+
+bool ShardStep::has_room_for(const Message& message) {
+  if (!host.limits.is_full(records.table())) return true;
+  const base::Duration now = access.peek_time().elapsed;
+  if (!access.is_read() && now >= host.warns_of_capacity_at) {
+    host.warns_of_capacity_at = now + kCapacityWarningInterval;
+    effects.write_log(base::Severity::Warning,
+                      "the shard has reached its capacity, and refuses new work; `ovid status` "
+                      "says what fills it");
+  }
+  return host.limits.has_margin(records.table()) && continues_workflow(*this, message);
 }
 
 void ShardStep::run_ahead(Event event) {
@@ -119,9 +165,8 @@ bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity c
   base::check(outcome.end == Outcome::End::Returned, "only a handler that returns has effects");
   const Event& event = message.event;
   std::optional<Transaction> before;
-  if (capacity == Capacity::Applies && host.limits.is_full(records.table())) before = records;
-  const std::uint64_t sequence =
-      event.cause == Event::Cause::Query ? 0 : write(event.entity, outcome);
+  if (capacity == Capacity::Applies && !has_room_for(message)) before = records;
+  const std::uint64_t sequence = event.cause == Event::Cause::Query ? 0 : write(message, outcome);
   if (before && Limits::used_bytes(records.table()) > Limits::used_bytes(before->table())) {
     records = *std::move(before);
     effects.count_state("full shard refused to grow");
@@ -133,27 +178,31 @@ bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity c
   return true;
 }
 
-std::uint64_t ShardStep::write(const EntityId& entity, const Outcome& outcome) {
+std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
+  const EntityId& entity = message.event.entity;
+  const auto before = records.get<StoredState>(prefix_of(Space::Entity, entity));
+  const RunNames names(*this, message, outcome, before ? before->wait : std::nullopt);
   cancel_tasks(*this, entity, outcome.cancellations);
   const std::size_t count = outcome.sends.size() + outcome.tasks.size();
   const std::uint64_t first =
       count > 0 ? records.take_sequences(partition_of(entity.key), count) : 0;
   std::uint64_t sequence = first;
-  for (const Send& send : outcome.sends) write_send(entity, send, sequence++);
+  for (std::size_t i = 0; i < outcome.sends.size(); ++i)
+    write_send(entity, outcome.sends[i], sequence++, names.of_send(i));
   for (const Task& task : outcome.tasks) write_task(entity, task, sequence++);
   if (outcome.deletes) {
     remove_entity(entity);
     effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
-    return first;
+  } else {
+    for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
+    if (!outcome.keeps_state) write_state(entity, before, outcome, names);
   }
-  for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
-  if (!outcome.keeps_state) write_state(entity, outcome);
+  if (!outcome.keeps_state) schedule_admission(*this, entity);
   return first;
 }
 
-void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
-  std::string key = prefix_of(Space::Entity, entity);
-  const auto before = records.get<StoredState>(key);
+void ShardStep::write_state(const EntityId& entity, const std::optional<StoredState>& before,
+                            const Outcome& outcome, const RunNames& names) {
   StoredState state{host.version, outcome.state, before ? before->revision : 0};
   for (const TableChange& change : outcome.table_changes) write_entry(entity, change);
   if (!outcome.table_changes.empty())
@@ -166,8 +215,9 @@ void ShardStep::write_state(const EntityId& entity, const Outcome& outcome) {
   }
   if (outcome.awaited && !outcome.awaited->empty())
     state.wait = Wait{base::truncated(*outcome.awaited, kWaitBytesMax), records.unix_time()};
+  if (state.wait) names.store_in(*state.wait);
   if (before == state && !outcome.awaited) return;
-  records.put(std::move(key), state);
+  records.put(prefix_of(Space::Entity, entity), state);
   effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
   if (state.wait && !had_wait) records.add(prefix_of(Space::OpenWorkflow, entity));
   if ((outcome.awaited || had_wait) && !state.wait) {
@@ -191,13 +241,14 @@ void ShardStep::write_entry(const EntityId& entity, const TableChange& change) {
     records.erase(std::move(key));
 }
 
-void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence) {
+void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence,
+                           std::uint64_t run) {
   const Partition own = partition_of(from.key);
   std::string lane = lane_key(Space::Sent, own, partition_of(send.to.key));
   const std::uint64_t number = records.get<std::uint64_t>(lane).value_or(0) + 1;
   records.put(std::move(lane), number);
   records.put(outbox_key(own, sequence),
-              Outgoing{Message{send.event(from), from, sequence, number, host.version}});
+              Outgoing{Message{send.event(from), from, sequence, number, host.version, run}});
 }
 
 void ShardStep::write_task(const EntityId& entity, const Task& task, std::uint64_t sequence) {
@@ -219,9 +270,13 @@ void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
 void ShardStep::set_timer(const std::string& key, base::Duration delay) {
   base::check(delay >= base::Duration(), "a timer is not set in the past");
   const base::Duration deadline = asked_time_.emplace(records.now(partition_in(key))) + delay;
-  records.put(key, StoredTimer{deadline, records.unix_time() + delay});
-  records.add(index_key(Space::TimerIndex, key, deadline));
+  put_timer(key, {deadline, records.unix_time() + delay});
   wake_within(delay);
+}
+
+void ShardStep::put_timer(const std::string& key, const StoredTimer& timer) {
+  records.put(key, timer);
+  records.add(index_key(Space::TimerIndex, key, timer.deadline));
 }
 
 void ShardStep::remove_timer(const std::string& key) {
@@ -260,9 +315,14 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* 
     park(message, nullptr, task);
     return true;
   }
-  const std::optional<Outcome> outcome = run(message.event);
+  const std::optional<Outcome> outcome = run(message);
   if (!outcome) return false;
   if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
+  if (waits_for_room(*outcome)) {
+    if (!has_room_for(message)) return false;
+    keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
+    return true;
+  }
   if (!may_park()) return false;
   report_failure(message, *outcome);
   park(message, &*outcome, task);
@@ -278,28 +338,70 @@ void ShardStep::park(const Message& message, const Outcome* failure, const Task*
   wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
 }
 
+void ShardStep::defer(const Message& message, std::string why) {
+  is_suspended_ = true;
+  const Outcome failure{Outcome::End::Failed, std::move(why)};
+  park(message, &failure, nullptr);
+}
+
+bool ShardStep::waits_for_room(const Outcome& outcome) const {
+  return outcome.lacks_room() && access.level() >= kRunsLevel;
+}
+
+void ShardStep::keep_waiting(const Message& signal, std::uint64_t arrival) {
+  effects.count_state("signal waits for room");
+  records.put(waiting_signal_key(signal.event, arrival),
+              Parked{.message = signal, .unix_time = records.unix_time()});
+}
+
 void ShardStep::record_failure(Parked& parked, const Outcome& failure) {
+  parked.is_refused = failure.end == Outcome::End::Refused;
   parked.code = is_suspended_ ? Parked::kNotRun : host.code;
   parked.error = error_of(failure);
   if (is_suspended_ && !host.reviews_at) host.reviews_at = effects.step_time().elapsed + kSleepMax;
 }
 
 bool ShardStep::retry(const std::string& key, Parked parked) {
-  const std::optional<Outcome> outcome = run(parked.message.event);
-  if (!outcome) return true;
-  if (outcome->end == Outcome::End::Returned) {
-    effects.count_state("parked event succeeded");
-    records.erase(key);
-    apply(parked.message, *outcome, Capacity::Waived);
+  const Message& message = parked.message;
+  const std::uint64_t arrival = sequence_in(key);
+  const std::string parked_key = with_sequence(queue_of(message), arrival);
+  const bool was_waiting = key != parked_key;
+  const auto keep_parked = [&] {
+    if (was_waiting) records.erase(key);
+    records.put(parked_key, parked);
+    wake_within(kSleepMax);
+  };
+  if (const auto first = records.first(queue_of(message)); first && first->key < parked_key) {
+    keep_parked();
     return true;
+  }
+  std::optional<Outcome> outcome = run(message, arrival);
+  if (!outcome) return true;
+  if (waits_for_room(*outcome)) {
+    if (was_waiting) return false;
+    records.erase(key);
+    keep_waiting(message, arrival);
+    return true;
+  }
+  if (outcome->end == Outcome::End::Returned) {
+    records.erase(key);
+    // A workflow that loops would otherwise grow without a bound, by one timeout after the other.
+    if (apply(message, *outcome,
+              message.event.method == kTimeoutMethod ? Capacity::Applies : Capacity::Waived)) {
+      effects.count_state(was_waiting ? "waiting signal admitted" : "parked event succeeded");
+      return true;
+    }
+    records.put(key, parked);
+    is_suspended_ = true;
+    outcome = {Outcome::End::Failed, "the shard has no room for it"};
   }
   const bool is_news = !is_suspended_ || parked.code != Parked::kNotRun;
   record_failure(parked, *outcome);
   if (is_news) {
-    report_failure(parked.message, *outcome);
-    records.put(key, parked);
+    report_failure(message, *outcome);
+    keep_parked();
   }
-  return false;
+  return was_waiting;
 }
 
 void ShardStep::wake_within(base::Duration delay) {
@@ -338,7 +440,9 @@ void ShardStep::report_failure(const Message& message, const Outcome& outcome,
     effects.write_log(base::Severity::Error,
                       fmt::format("{} {}: {}", shown_handler(host.application->schema(), event),
                                   event.has_caller() ? "failed" : "is parked", error_of(outcome)));
-  if (access.is_observed())
+  // An event that only has to wait for its turn has not been handled, unless a client is told so.
+  if (access.is_observed() &&
+      (event.has_caller() || outcome.obstacle != Outcome::Obstacle::Timeout))
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
 }
 

@@ -15,15 +15,13 @@
 #include "entities/blake2b.hpp"
 #include "entities/json_parts.hpp"
 #include "entities/partition_calls.hpp"
+#include "entities/timeout_order.hpp"
 
 namespace ovid::entities {
 namespace {
 
 constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(100);
 constexpr base::Duration kRetryDelayMax = std::chrono::seconds(30);
-/// Results may exceed the capacity by this much. Without a bound, a result that starts the next
-/// task could fill the memory.
-constexpr std::size_t kResultReserveBytes = std::size_t{64} << 20;
 
 /// One open task during one step. It borrows its arguments.
 class TaskStep {
@@ -73,10 +71,8 @@ class TaskStep {
 
   void refuse(const TaskResult& result) {
     const auto kind = result.has_given_up ? Observation::Kind::GaveUp : Observation::Kind::Refused;
-    if (const auto message = remove(result, kind)) {
-      step_.park(*message, nullptr, &open_.task);
-      step_.review_parked();
-    }
+    defer_expired_timeout(step_, open_.entity);
+    if (const auto message = remove(result, kind)) run_later(*message);
   }
 
  private:
@@ -162,12 +158,18 @@ class TaskStep {
   }
 
   Reply end(const TaskResult& result, Observation::Kind kind) {
-    if (Limits::used_bytes(step_.records.table()) >=
-        step_.host.limits.capacity + kResultReserveBytes)
+    if (!step_.host.limits.has_margin(step_.records.table()))
       return limit_reached("the shard is full", Limits::kCapacity);
-    if (const auto message = remove(result, kind))
-      step_.dispatch(*message, ShardStep::Capacity::Waived, &open_.task);
+    // The step is not repeated if a timeout has run in it, and only this handler is late.
+    if (const auto message = remove(result, kind);
+        message && !step_.dispatch(*message, ShardStep::Capacity::Waived, &open_.task))
+      run_later(*message);
     return {};
+  }
+
+  void run_later(const Message& result) {
+    step_.park(result, nullptr, &open_.task);
+    step_.review_parked();
   }
 
   /// Returns the event for the entity, if one waits for this result.
@@ -210,7 +212,13 @@ std::optional<OpenTask> open_task(const Transaction& records, OutboxId id) {
 }  // namespace
 
 Reply finish_attempt(ShardStep& step, const Finish& finish) {
-  const auto open = open_task(step.records, {finish.partition, finish.sequence});
+  const OutboxId id{finish.partition, finish.sequence};
+  auto open = open_task(step.records, id);
+  if (open && open->task.then && open->task.then->method == kReplyMethod) {
+    if (!fire_expired_timeouts(step, open->entity))
+      return {Status::Unavailable, "the workflow's expired timeout had to run first"};
+    open = open_task(step.records, id);  // A timeout may have cancelled it.
+  }
   if (open && (finish.task_id.empty() || finish.task_id == open->id))
     return TaskStep(step, *open, finish.sequence).finish(finish.result, finish.attempt);
   step.effects.count_state("second result of a task ignored");

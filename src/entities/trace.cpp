@@ -195,7 +195,7 @@ std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& h
   if (event.has_caller())
     trace.add(Traced::Reply, caller, reply_text(reply_after(outcome)));
   else if (outcome.end != Outcome::End::Returned)
-    trace.add(Traced::Note, "is parked:", outcome.text);
+    trace.add(Traced::Note, outcome.lacks_room() ? "lets it wait:" : "is parked:", outcome.text);
   return std::move(trace.events);
 }
 

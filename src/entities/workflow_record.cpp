@@ -51,10 +51,81 @@ WorkflowRecord workflow_record_of(std::string_view json) {
     const std::string_view value = json_member(queued, "value");
     record.signals.emplace_back(string_member(queued, "name"), value.empty() ? "null" : value);
   }
+  for (const JsonPart& each : json_parts(json_member(members, "gather")))
+    if (const auto position = base::numbers::whole<std::size_t>(each.value);
+        position && *position < record.journal.size())
+      record.gather.push_back(*position);
   return record;
 }
 
+std::optional<std::size_t> number_in(std::string_view array, std::size_t index) {
+  const std::vector<JsonPart> items = json_parts(array);
+  return index < items.size() ? base::numbers::whole<std::size_t>(items[index].value)
+                              : std::nullopt;
+}
+
 }  // namespace
+
+std::string JournalEntry::label() const {
+  return receiver.key.empty() ? name : fmt::format("{}/{}/{}", receiver.type, receiver.key, name);
+}
+
+std::string WorkflowRecord::current_wait_text(const std::string& first_text) const {
+  constexpr std::size_t kNamedMax = 4;
+  if (gather.empty()) return first_text;
+  std::vector<std::string> names;
+  for (const std::size_t position : gather) {
+    const JournalEntry& entry = journal[position];
+    if (names.size() < kNamedMax)
+      names.push_back((entry.kind == "task" ? "the task " : "") + entry.label());
+  }
+  if (gather.size() > kNamedMax) names.push_back(fmt::format("{} more", gather.size() - kNamedMax));
+  std::string text;
+  for (const std::string& name : names)
+    text += (text.empty() ? "" : &name == &names.back() ? " and " : ", ") + name;
+  const std::size_t place = first_text.rfind(" (");
+  return place == std::string::npos ? text : text + first_text.substr(place);
+}
+
+void WorkflowRecord::abridge() {
+  constexpr std::size_t kKeptBytesMax = 256;
+  const auto size_of = [](std::string_view json) {
+    return fmt::format(R"-("({} bytes)")-", json.size());
+  };
+  if (arguments.size() > kKeptBytesMax) arguments = "[" + size_of(arguments) + "]";
+  for (auto& [name, value] : signals)
+    if (value.size() > kKeptBytesMax) value = size_of(value);
+  for (JournalEntry& entry : journal)
+    if (const auto members = json_parts(entry.outcome);
+        entry.outcome.size() > kKeptBytesMax && !members.empty())
+      entry.outcome = fmt::format(R"({{"{}":{}}})", members[0].name, size_of(members[0].value));
+}
+
+OpenWait::OpenWait(std::string_view state) {
+  const auto members = json_parts(json_member(json_parts(state), kWorkflowField));
+  has_ended_ = !json_member(members, "end").empty();
+  const std::vector<JsonPart> journal = json_parts(json_member(members, "journal"));
+  if (!journal.empty()) entry_ = journal_entry_of(journal.back().value);
+}
+
+bool OpenWait::may_end_with(const Event& event) const {
+  if (!entry_.outcome.empty()) return false;
+  if (entry_.kind == "first") {
+    const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt;
+    return position &&
+           ("," + entry_.name + ",").find(fmt::format(",{},", *position)) != std::string::npos;
+  }
+  if (is_cancellation(event.method)) return entry_.kind == "sleep" || entry_.kind == "receive";
+  return entry_.kind == "receive" && entry_.name == event.method;
+}
+
+std::optional<std::size_t> position_in(std::string_view context) {
+  return number_in(context, 0);
+}
+
+std::optional<std::size_t> replied_position(const Event& reply) {
+  return number_in(reply.arguments, 1);
+}
 
 void WorkflowRecord::use_current_names(const Schema& schema, const std::string& type) {
   if (parent) parent->entity = schema.shown(parent->entity);

@@ -54,31 +54,38 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
   // The fields keep their version, because they may still need an upgrade.
   step.records.put(key, StoredState{state.version, refused_workflow_state(state.json, end.text)});
-  if (std::ranges::none_of(record.journal, &JournalEntry::may_still_reply))
+  if (state.wait.value().run != 0 ||
+      std::ranges::none_of(record.journal, &JournalEntry::may_still_reply))
     release_key(step, workflow);
   step.effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(workflow))});
   release_parked_events(step, workflow);
 }
 
-bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state) {
-  return !workflow_end_text(state).empty() &&
-         !step.records.table().find(timer_key(workflow, kForgetMethod, "[]"));
+bool keeps_its_key(const ShardStep& step, const EntityId& workflow) {
+  return !step.records.table().find(timer_key(workflow, kForgetMethod, "[]")) &&
+         !step.records.first(parked_prefix(workflow, Event::Cause::Timer));
 }
 
 void release_key(ShardStep& step, const EntityId& workflow) {
   step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
 }
 
-bool overtakes_timeout(const ShardStep& step, const Event& event) {
-  if (event.cause == Event::Cause::Query || event.cause == Event::Cause::Timer) return false;
-  const Schema::Type* const type = step.host.application->schema().stored_type(event.entity.type);
-  return type && type->is_workflow &&
-         step.records.first(parked_prefix(event.entity, Event::Cause::Timer) + kTimeoutMethod);
+bool continues_workflow(const ShardStep& step, const Message& message) {
+  const Event& event = message.event;
+  if (event.reply_to || step.records.first(prefix_of(Space::OpenWorkflow, event.entity)))
+    return true;
+  // A workflow's send that had to wait would hold up the calls and replies in its lane.
+  const Schema& schema = step.host.application->schema();
+  const Schema::Type* const sender = schema.stored_type(message.from.type);
+  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  return event.cause == Event::Cause::Send && sender && sender->is_workflow &&
+         !(method && method->starts_workflow);
 }
 
 bool forgets_too_early(const ShardStep& step, const Event& event) {
   return event.method == kForgetMethod &&
-         step.records.first(parked_prefix(event.entity, Event::Cause::Send));
+         (step.records.first(parked_prefix(event.entity, Event::Cause::Send)) ||
+          step.records.first(timer_key(event.entity, kAdmitMethod, "[]")));
 }
 
 void forget_workflow(ShardStep& step, const EntityId& workflow) {

@@ -4,7 +4,6 @@
 // because the application may be paused, or its code may be the problem.
 
 #include <string>
-#include <string_view>
 
 #include "entities/shard_step.hpp"
 
@@ -13,19 +12,19 @@ namespace ovid::entities {
 /// Tells the caller of a parked call, which has not taken effect, that it is refused.
 void refuse_dropped_call(ShardStep& step, const Message& call);
 /// Ends an open workflow with a refusal. Its tasks, calls and children go on, and its parent learns
-/// that it has given up. If a call or a child may still reply, it keeps its key, so that no later
-/// run gets that reply.
+/// that it has given up. If its run has no name, and a call or a child may still reply, it keeps
+/// its key, so that no later run gets that reply.
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason);
-/// Returns whether a workflow with this state has ended, and has no timer that forgets it.
-bool keeps_its_key(const ShardStep& step, const EntityId& workflow, std::string_view state);
+/// Returns whether a finished workflow has no timer that forgets it.
+bool keeps_its_key(const ShardStep& step, const EntityId& workflow);
 /// Sets the timer after which a terminated workflow is forgotten.
 void release_key(ShardStep& step, const EntityId& workflow);
-/// Returns whether the event could end a wait whose timeout has fired already, and is parked.
-bool overtakes_timeout(const ShardStep& step, const Event& event);
-/// Returns whether this is the timer that forgets a workflow, and a send to that one is parked. New
-/// code would retry the send, and a start or a signal would then reach the key's next run.
+/// Returns whether an open workflow needs the event in order to finish, as opposed to new work.
+bool continues_workflow(const ShardStep& step, const Message& message);
+/// Returns whether this is the timer that forgets a workflow, and a send to that one has yet to
+/// run. A start or a signal would then reach the key's next run.
 bool forgets_too_early(const ShardStep& step, const Event& event);
-/// Does the work of a parked `#forget` that has been dropped, or else the key would stay taken.
+/// Deletes a workflow that is not open, as its `#forget` would.
 void forget_workflow(ShardStep& step, const EntityId& workflow);
 
 }  // namespace ovid::entities

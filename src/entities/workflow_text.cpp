@@ -37,6 +37,13 @@ std::string timeout_words(const std::string& label) {
 
 }  // namespace
 
+bool is_signal(const Schema& schema, const Event& event) {
+  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  return method && schema.stored_type(event.entity.type)->is_workflow && !method->starts_workflow &&
+         method->access != Schema::Access::Query && !is_hidden(event.method) &&
+         !is_cancellation(event.method);
+}
+
 std::string hidden_invocation_text(std::string_view method, std::string_view arguments) {
   const std::vector<JsonPart> parts = json_parts(arguments);
   const auto text_at = [&](std::size_t index) { return string_contents(parts[index].value); };
@@ -48,6 +55,7 @@ std::string hidden_invocation_text(std::string_view method, std::string_view arg
   if (method == kCancelMethod)
     return parts.size() < 2 ? "a cancellation by the parent"
                             : "a cancellation by " + text_of(EntityId{text_at(0), text_at(1)});
+  if (method == kAdmitMethod) return "the admission of waiting signals";
   return method == kForgetMethod ? "the end of the retention" : std::string(method);
 }
 

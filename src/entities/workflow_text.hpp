@@ -12,12 +12,20 @@ namespace ovid::entities {
 
 inline constexpr const char* kTimeoutMethod = "#timeout";
 inline constexpr const char* kCancelMethod = "#cancel";
+/// The host itself handles this timer (waiting_signals.hpp).
+inline constexpr const char* kAdmitMethod = "#admit";
 /// The state of a workflow has its record in this member.
 inline constexpr std::string_view kWorkflowField = "#workflow";
 
 inline bool is_hidden(std::string_view method) {
   return method.starts_with(kHiddenMark);
 }
+
+inline bool is_cancellation(std::string_view method) {
+  return method == kCancelMethod || method == "cancel";
+}
+/// Returns whether the event is for a signal method of a workflow.
+bool is_signal(const Schema& schema, const Event& event);
 
 /// Words an invocation of a hidden handler, as in `the result of Seats/LH1/reserve: null`,
 /// `the wait for approve times out` or `a cancellation by Trip/a`. Without the arguments, it names

@@ -184,6 +184,8 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
                              arguments(each),
                              reply_json(each, "context", "", is_checked)});
   if (!reply_field(reply, "awaited").is_null()) outcome.awaited = reply_text(reply, "awaited");
+  if (!reply_field(reply, "sends_before_restart").is_null())
+    outcome.sends_before_restart = reply_field_or(reply, "sends_before_restart", std::uint32_t{});
   for (const nlohmann::json& each : reply_field(reply, "timers")) {
     outcome.timers.push_back({reply_text(each, "method"), arguments(each)});
     if (const nlohmann::json& delay = reply_field(each, "delay"); !delay.is_null())
@@ -316,6 +318,8 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
   if (end == kEnds.end()) return {End::Failed, "the worker's reply has no outcome"};
   entities::Outcome outcome{
       .end = end->second, .text = reply_text(reply, end->first), .log = log_in(reply)};
+  if (outcome.end == End::Refused && reply_field(reply, "queue_full") == true)
+    outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
   if (outcome.end != End::Returned) return outcome;
   read_effects(reply, outcome, is_checked);
   outcome.text = reply_json(reply, "result", "null", is_checked);

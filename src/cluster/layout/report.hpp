@@ -92,13 +92,15 @@ struct KeyedStatus {
   std::map<std::string, CapacityUse> capacities{};  ///< by attribute
   std::vector<BacklogShare> backlog_shares{};       ///< the largest, while the backlog is large
   std::uint64_t parked_tasks = 0;                   ///< These count in both `tasks` and `parked`.
+  /// These are the largest parts of a nearly full shard, such as "finished workflows of Trip".
+  std::vector<BacklogShare> data_shares{};
 
   static auto fields(auto& self) {
     return std::tie(self.entities, self.timers, self.messages, self.tasks, self.parked,
                     self.backlog_bytes, self.oldest_task, self.is_backlogged, self.exhausted);
   }
   static auto added(auto& self) {
-    return std::tie(self.capacities, self.backlog_shares, self.parked_tasks);
+    return std::tie(self.capacities, self.backlog_shares, self.parked_tasks, self.data_shares);
   }
   bool operator==(const KeyedStatus&) const = default;
 };

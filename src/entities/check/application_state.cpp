@@ -78,6 +78,18 @@ void ApplicationState::remove(const Item& item) {
   remove_first([&](const Item& each) { return &each == &item; });
 }
 
+void ApplicationState::mark(std::shared_ptr<const Item>& signal, bool lacks_room) {
+  const auto marked = std::make_shared<Item>(*signal);
+  marked->lacks_room = lacks_room;
+  marked->number = 0;
+  signal = marked;
+}
+
+void ApplicationState::hold(const Item& signal) {
+  for (auto& each : items_)
+    if (each.get() == &signal) return mark(each, true);
+}
+
 void ApplicationState::remove_timer(const EntityId& entity, const std::string& method,
                                     const std::string& arguments) {
   remove_first([&](const Item& each) {
@@ -113,6 +125,8 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
   if (!has_run) return;
   add_effects(observation);
   if (outcome.keeps_state) return;
+  for (auto& each : items_)
+    if (each->lacks_room && each->entity == event.entity) mark(each, false);
   if (outcome.deletes) return remove_entity(event.entity);
   const Item* const before = state_of(event.entity);
   const StoredState old = before ? before->stored_state() : StoredState{};

@@ -53,6 +53,7 @@ class ApplicationState {
     std::uint32_t count = 0;
     /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
     std::uint32_t ordinal = 0;
+    bool lacks_room = false;  ///< This signal waits for the next step of its workflow.
 
     // The remaining members depend on the schedule, and are not compared.
     std::uint64_t sequence = 0;
@@ -68,7 +69,7 @@ class ApplicationState {
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
                       self.otherwise, self.reply, self.idempotency_key, self.version, self.revision,
-                      self.count, self.ordinal);
+                      self.count, self.ordinal, self.lacks_room);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
@@ -85,6 +86,8 @@ class ApplicationState {
   /// Gives each fake the state that the last of these calls to it has left.
   void apply(std::span<const OutsideCall> calls);
   void add(Item item);
+  /// Lets one of the messages wait, in its place, until its receiver's state changes.
+  void hold(const Item& signal);
   /// Removes one of items().
   void remove(const Item& item);
 
@@ -103,6 +106,7 @@ class ApplicationState {
   void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);
   void add_effects(const Observation& handled);
+  static void mark(std::shared_ptr<const Item>& signal, bool lacks_room);
   void remove_entity(const EntityId& entity);
 
   std::vector<std::shared_ptr<const Item>> items_;

@@ -53,7 +53,8 @@ std::string difference_of(const Outcome& first, const Outcome& second) {
       (first.state != second.state && without_record(first.state) != without_record(second.state)))
     return both("the state", without_record(first.state), without_record(second.state));
   if (first.table_changes != second.table_changes) return "different changes to tables";
-  if (first.sends != second.sends) return "different sends";
+  if (first.sends != second.sends || first.sends_before_restart != second.sends_before_restart)
+    return "different sends";
   if (first.timers != second.timers) return "different timers";
   if (first.cancellations != second.cancellations) return "different cancellations of tasks";
   if (first.tasks != second.tasks) return "different tasks";

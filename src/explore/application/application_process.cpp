@@ -11,6 +11,8 @@
 #include "core/base/text_hash.hpp"
 #include "entities/check/task_ends.hpp"
 #include "entities/trace.hpp"
+#include "entities/workflow_record.hpp"
+#include "entities/workflow_text.hpp"
 #include "sim/network/seeded_random.hpp"
 
 namespace ovid::explore {
@@ -180,7 +182,18 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
 
 void ApplicationProcess::take(Turn& turn, const Item& item) {
   if (item.kind == ItemKind::Task || item.kind == ItemKind::LateAttempt) return attempt(turn, item);
-  handle(turn, {.message = {item.event(), item.sender, item.sequence}});
+  const entities::Observation step{.message = {item.event(), item.sender, item.sequence}};
+  if (!follows_waiting_signal(item)) return void(handle(turn, step, &item));
+  apply(turn, step, entities::full_queue_outcome(item.event(), code().schema()), &item);
+}
+
+bool ApplicationProcess::follows_waiting_signal(const Item& message) const {
+  return std::ranges::any_of(state_.items(ItemKind::Message), [&](const auto& each) {
+    if (!each->lacks_room || !share_queue(*each, message)) return false;
+    const Item* const state = state_.state_of(message.entity);
+    return entities::is_signal(code().schema(), message.event()) &&
+           !entities::OpenWait(state ? state->json : "").may_end_with(message.event());
+  });
 }
 
 void ApplicationProcess::attempt(Turn& turn, const Item& task) {
@@ -294,15 +307,25 @@ void ApplicationProcess::trace_attempt(const Item& task, const AttemptEnd& end,
   trace->push_back({Traced::Note, entity, "the attempt", std::move(verdict)});
 }
 
-entities::Reply ApplicationProcess::handle(Turn& turn, entities::Observation step) {
+entities::Reply ApplicationProcess::handle(Turn& turn, const entities::Observation& step,
+                                           const Item* message) {
+  const entities::Event& event = step.message.event;
+  return apply(turn, step, code().run(event, state_.state_of(event.entity), turn), message);
+}
+
+entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step,
+                                          entities::Outcome given, const Item* message) {
   using Cause = entities::Event::Cause;
   using End = entities::Outcome::End;
   const entities::Event& event = step.message.event;
-  step.outcome = code().run(event, state_.state_of(event.entity), turn);
+  step.outcome = std::move(given);
   step.first_sequence = next_sequence_;
   step.now = turn.time.elapsed;
   const entities::Outcome& outcome = step.outcome;
-  const bool fails = event.has_caller() ? outcome.end == End::Failed : outcome.end != End::Returned;
+  const bool waits = message != nullptr && outcome.lacks_room();
+  if (waits) state_.hold(*message);
+  const bool fails =
+      event.has_caller() ? outcome.end == End::Failed : outcome.end != End::Returned && !waits;
   const bool is_silent = event.cause == Cause::Query && turn.is_querying && !fails;
   if (trace && !is_silent) trace_handler(step);
   if (fails)
@@ -340,7 +363,7 @@ std::vector<const ApplicationProcess::Item*> ApplicationProcess::moves() const {
   std::vector<const Item*> found;
   for (const auto& each : state_.items()) {
     if (each->kind >= ItemKind::Counter) break;
-    if (each->kind != ItemKind::Entity && each->kind != ItemKind::Fake &&
+    if (each->kind != ItemKind::Entity && each->kind != ItemKind::Fake && !each->lacks_room &&
         (found.empty() || !share_queue(*found.back(), *each)))
       found.push_back(each.get());
   }

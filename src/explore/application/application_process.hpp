@@ -63,8 +63,13 @@ class ApplicationProcess {
   void allow_late_attempt(const Item& task);
   /// Returns the value of a counter, and adds `increment` to it.
   std::uint32_t count(const Item& counted, std::uint32_t increment);
-  /// Runs a handler and applies its outcome, or fails the turn.
-  entities::Reply handle(Turn& turn, entities::Observation step);
+  /// Returns whether this is a signal that must not pass a waiting one of its sender.
+  bool follows_waiting_signal(const Item& message) const;
+  /// Runs a handler and applies its outcome, or fails the turn. `message` is the item of a send.
+  entities::Reply handle(Turn& turn, const entities::Observation& step,
+                         const Item* message = nullptr);
+  entities::Reply apply(Turn& turn, entities::Observation step, entities::Outcome given,
+                        const Item* message);
   /// Runs the default queries of this entity, or of all if it is null.
   void run_queries(Turn& turn, const entities::EntityId* entity);
   void trace_handler(const entities::Observation& step) const;

@@ -294,7 +294,12 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
   if (request.starts_with(entities::kRequestMark)) return;
   const auto reply = reply_in(step);
   if (!reply) throw EntityModel::Violation("a call got no reply: " + base::shown(request));
-  if (reply->status == Status::Failed && !reply->text.ends_with(kExpectedException))
+  // Whatever has parked a timeout was reported when it failed.
+  const bool is_held_back =
+      logged && !logged->observations.empty() &&
+      logged->observations.back().outcome.obstacle == entities::Outcome::Obstacle::Timeout;
+  if (reply->status == Status::Failed && !is_held_back &&
+      !reply->text.ends_with(kExpectedException))
     throw EntityModel::Violation(
         fmt::format("the call {} failed: {}", base::shown(request), reply->text));
   if (reply->status == Status::Invalid || reply->status == Status::NotFound) {

@@ -76,6 +76,8 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
       reached[{from, own}] = last;
     for (entities::Message& each : read_sends(table, own, Space::Parked))
       sends.push_back({{}, std::move(each), true});
+    for (entities::Message& each : read_sends(table, own, Space::WaitingSignal))
+      sends.push_back({{}, std::move(each), true, {}, {}, true});
   });
   for_each_partition(images, [&](Partition own, const table::Table& table, agent::StepTime) {
     // These are by receiver and number, and a tombstone has no send.
@@ -96,6 +98,7 @@ std::vector<EntityPartition::Message> sends_in(const EntityModel::Images& images
     if (reached[lane] != last)
       violate("a backup would {} a send from partition {} to {}",
               reached[lane] < last ? "lose" : "repeat", lane.first, lane.second);
+  std::ranges::stable_sort(sends, {}, [](const auto& each) { return each.message.sequence; });
   return sends;
 }
 
@@ -134,8 +137,12 @@ void EntityModel::follow(const Step& step) {
     base::Duration& time = partition_of(event.entity).time;
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
+    if (has_returned(seen)) check_timeout_order(seen, step);
     Work cause = take_cause(seen, step);
-    if (seen.outcome.is_answer()) check_input(event, step);
+    // The host itself refuses some signals, and ignores the replies to other runs.
+    if (seen.outcome.is_answer() && seen.outcome.obstacle == entities::Outcome::Obstacle::None &&
+        !(seen.outcome.keeps_state && seen.outcome.sends.empty()))
+      check_input(event, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
     if (cause.is_awaited) progressed_ = step.now;
     if (event.cause != Cause::Send)
@@ -148,7 +155,11 @@ void EntityModel::follow(const Step& step) {
     apply(seen, step, cause);
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
-  if (due_end != kNoEnd)
+  note_kept(step);
+  // A timeout that has come first may have cancelled the task.
+  if (const auto* finish = step.request ? std::get_if<entities::Finish>(&*step.request) : nullptr;
+      due_end != kNoEnd && finish &&
+      partitions_[finish->partition].tasks.contains(finish->sequence))
     violate("a task goes on, although it has {}",
             due_end == Observation::Kind::GaveUp ? "reached its limit" : "returned");
   const auto is_outgoing = [](std::string_view key) {
@@ -206,8 +217,13 @@ EntityModel::Work EntityModel::take_send(const Observation& seen, const Step& st
         "{} has arrived twice, too late after a drop, or before its sender's step had committed",
         send_text(send));
   const EntityPartition::Message taken = *found;
-  if (!queue.empty() && queue.front().message.sequence < send.sequence)
-    violate("{} has overtaken {}", send_text(send), send_text(queue.front().message));
+  for (const EntityPartition::Message& earlier : queue) {
+    if (earlier.message.sequence >= send.sequence) break;
+    // A call that is refused for the signals that wait has had no effect.
+    if (!(earlier.lacks_room && seen.outcome.obstacle == entities::Outcome::Obstacle::FullQueue) &&
+        !may_pass(send, earlier))
+      violate("{} has overtaken {}", send_text(send), send_text(earlier.message));
+  }
   if (step.version < taken.message.version)
     violate("version {} has received {}, which version {} has made", step.version, send_text(send),
             taken.message.version);
@@ -453,8 +469,10 @@ bool EntityModel::check_table(const table::Table& table, const cluster::SlotSet&
 void EntityModel::check_reply(const Step& step, const entities::Event& call, const std::string& key,
                               const entities::Reply& reply, base::Duration lifetime) {
   using entities::Status;
-  const bool has_run = !step.observations.empty();
-  if (has_run && reply != reply_after(step.observations.front().outcome))
+  // Expired timeouts run before the call.
+  const bool has_run =
+      !step.observations.empty() && step.observations.back().message.event.has_caller();
+  if (has_run && reply != reply_after(step.observations.back().outcome))
     violate("the reply to {} is not that of its handler", event_text(call));
   const base::Duration now =
       time_of(step.table, entities::partition_of(call.entity.key), step.elapsed);
@@ -543,6 +561,7 @@ void EntityModel::restore(const Images& images, base::Time now,
           timer.deadline <= reached + kAwaitedDelayMax && event.method != entities::kForgetMethod;
       if (!timer.is_parked) timer.not_before = taken + (timer.deadline - reached);
     }
+    for (auto& [sequence, result] : partition.results) result.was_parked = true;
     for (const auto& [sequence, task] : partition.tasks) started_.at(task.open.id).ended.reset();
     // A partition without a header has never seen the time, and takes that of any shard.
     if (table.find(prefix_of(Space::Header, at)))
@@ -562,7 +581,9 @@ std::map<entities::EntityId, entities::StoredState> EntityModel::states() const 
 
 std::optional<std::string> EntityModel::pending() const {
   for (const auto& [pair, queue] : queues_)
-    if (queue.front().is_awaited) return send_text(queue.front().message) + " has not taken effect";
+    for (const EntityPartition::Message& each : queue)
+      if (each.is_awaited && !each.lacks_room)
+        return send_text(each.message) + " has not taken effect";
   for (const auto& [number, partition] : partitions_) {
     for (const auto& [event, timer] : partition.timers)
       if (timer.is_awaited) return "the timer " + event_text(event) + " has not taken effect";

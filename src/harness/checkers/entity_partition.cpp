@@ -6,6 +6,7 @@
 
 #include "entities/trace.hpp"
 #include "entities/transaction.hpp"
+#include "entities/workflow_text.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -56,7 +57,9 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
     read.states[std::move(entity)] = std::move(state);
   });
   scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
-    read.timers[entities::timer_in(key)].deadline = timer.deadline;
+    if (const entities::Event event = entities::timer_in(key);
+        event.method != entities::kAdmitMethod)
+      read.timers[event].deadline = timer.deadline;
   });
   scan_records<entities::Outgoing>(table, partition, Space::Outbox, [&](auto key, auto outgoing) {
     const auto* open = std::get_if<entities::OpenTask>(&outgoing);
@@ -104,7 +107,7 @@ std::vector<entities::Message> read_sends(const table::Table& table, entities::P
   const auto add = [&](const entities::Message* message) {
     if (message && message->event.cause == Cause::Send) sends.push_back(*message);
   };
-  if (space == Space::Parked)
+  if (space != Space::Outbox)
     scan_records<entities::Parked>(table, partition, space,
                                    [&](auto /*key*/, auto parked) { add(&parked.message); });
   else

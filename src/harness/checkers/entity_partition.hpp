@@ -35,6 +35,10 @@ struct EntityPartition {
     entities::Message message{};
     bool was_parked = false;  ///< in the backup from which it was restored
     std::string task{};       ///< as in entities::Parked
+    /// This is the time of the partition at which it has kept the message without an effect.
+    std::optional<base::Duration> reached{};
+    bool lacks_room = false;  ///< It is a signal that waits.
+    bool is_refused = false;  ///< It is parked after a refusal.
   };
   struct Reply {
     entities::RecordedReply reply{};
@@ -59,8 +63,7 @@ struct EntityPartition {
 /// Leaves out `entries` and the replies, which are many. Each state has its tables.
 EntityPartition read_partition(const table::Table& table, entities::Partition partition);
 void read_replies(const table::Table& table, entities::Partition partition, EntityPartition& into);
-/// Returns the sends in a partition's outbox, or else those that are parked in it. Those of each
-/// pair of entities are in order.
+/// Returns the sends in a partition's outbox, or else those that are parked or wait in it.
 std::vector<entities::Message> read_sends(const table::Table& table, entities::Partition partition,
                                           entities::Space space);
 std::vector<entities::Tombstone> read_tombstones(const table::Table& table,

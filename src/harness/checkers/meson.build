@@ -20,4 +20,5 @@ harness_checkers_files = files(
   'store_copy.cpp',
   'table_model.cpp',
   'task_model.cpp',
+  'workflow_order.cpp',
 )

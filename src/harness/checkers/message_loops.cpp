@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -14,6 +15,7 @@
 #include "entities/check/task_ends.hpp"
 #include "entities/partition_calls.hpp"
 #include "entities/trace.hpp"
+#include "entities/workflow_record.hpp"
 #include "entities/workflow_text.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -267,7 +269,14 @@ class Forecaster final : private entities::Environment {
     const auto found = states_.find(entity);
     const entities::StoredState* const before = found == states_.end() ? nullptr : &found->second;
     entity_time_ = time_at_start(entity);
-    const entities::Outcome outcome = outcome_of(message.event, before);
+    std::vector<Message>& waiting = waiting_[entity];
+    const bool follows =
+        !waiting.empty() && entities::is_signal(application_.schema(), message.event) &&
+        !entities::OpenWait(before ? before->json : "").may_end_with(message.event);
+    const entities::Outcome outcome = follows
+                                          ? full_queue_outcome(message.event, application_.schema())
+                                          : outcome_of(message.event, before);
+    if (outcome.lacks_room()) return waiting.push_back(message);
     if (watcher_ && is_cleanup(message.event, outcome)) return;
     if (watcher_)
       watcher_->on_step(
@@ -287,6 +296,9 @@ class Forecaster final : private entities::Environment {
       ++sequence_;
     }
     if (outcome.keeps_state) return;
+    // The signals that have waited keep their place before all later ones.
+    for (Message& each : std::exchange(waiting, {}))
+      others_.emplace(base::Duration::min(), Work{std::move(each), 0, chain_});
     if (outcome.deletes) return remove(entity);
     entities::StoredState& state = states_[entity];
     state = state_after(std::move(state), outcome, model_.version());
@@ -320,6 +332,7 @@ class Forecaster final : private entities::Environment {
   std::multimap<base::Duration, Work> others_;  // by when they are due
   // Any other timer or task in `others_` is cancelled.
   std::map<Event, base::Duration> timers_;
+  std::map<entities::EntityId, std::vector<Message>> waiting_;  // for room in a queue of signals
   std::map<entities::EntityId, std::map<std::uint64_t, Task>> tasks_;
   std::map<Event, std::pair<entities::StoredState, entities::Outcome>> idle_steps_;
   MessageForecast forecast_;

@@ -234,8 +234,15 @@ class SimulatedWorker final : public workers::HandlerWorker {
     if (auto* finished = std::get_if<entities::Finished>(&progress);
         finished && finished->outcome.end == entities::Outcome::End::Failed)
       why = &finished->outcome.text;
-    if (program_.culprits.contains(handlers_.extract(id).mapped()) && why &&
-        !why->ends_with(kExpectedException)) {
+    const auto handler = handlers_.extract(id).mapped();
+    // A method that hangs for several entities is suspended for all.
+    const auto is_to_blame = [&](const auto& culprit) {
+      return culprit == handler ||
+             (std::holds_alternative<entities::Suspended>(progress) &&
+              culprit.first.type == handler.first.type && culprit.second == handler.second);
+    };
+    if (why && !why->ends_with(kExpectedException) &&
+        std::ranges::any_of(program_.culprits, is_to_blame)) {
       *why += std::string(": ") + kExpectedException;
       ++program_.faults.run.coverage.states["handler failed by its supervision"];
     }

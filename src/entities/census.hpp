@@ -1,13 +1,14 @@
 #pragma once
 
-// Finds out which methods, tasks and entities fill a large backlog. The outbox may have millions of
+// Finds out what fills a large backlog or a nearly full shard. There may be millions of
 // records, so a census reads it in slices, and is no snapshot.
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/layout/report.hpp"
@@ -16,9 +17,11 @@
 namespace ovid::entities {
 
 /// Owned by a relay. Borrows the schema.
-class BacklogCensus {
+class Census {
  public:
-  explicit BacklogCensus(const Schema& schema) : schema_(schema) {}
+  /// That of the backlog counts by method or task, and that of the data by type and kind of record.
+  enum class Subject : std::uint8_t { Backlog, Data };
+  Census(const Schema& schema, Subject subject) : schema_(schema), subject_(subject) {}
 
   /// The census is repeated while it is wanted, and otherwise forgets its results.
   void set_wanted(bool is_wanted, base::Time now);
@@ -29,8 +32,8 @@ class BacklogCensus {
   std::vector<cluster::BacklogShare> shares() const { return complete_ ? *complete_ : largest(); }
 
  private:
-  /// Whether it is a task, the stored type of a send's receiver, and the stored name.
-  using Name = std::tuple<bool, std::string, std::string>;
+  /// Whether it is a task, and its name for people.
+  using Name = std::pair<bool, std::string>;
   struct Tally {
     std::uint64_t count = 0;
     std::uint64_t bytes = 0;
@@ -39,10 +42,14 @@ class BacklogCensus {
     std::map<EntityId, std::uint64_t> origins{};
   };
 
+  void add_outgoing(std::string_view value, std::size_t bytes);
+  void add_data(table::Table::Entry entry, std::size_t bytes);
   void add(const Name& name, const EntityId& origin, std::size_t bytes);
   std::vector<cluster::BacklogShare> largest() const;
 
   const Schema& schema_;
+  const Subject subject_;
+  base::Time began_{};
   base::Time due_ = base::kNever;  // kNever unless the census is wanted
   std::string from_;               // the next key to read
   std::map<Name, Tally> tallies_;
