@@ -122,6 +122,10 @@ entities::Outcome outcome_from(const py::object& given) {
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
   outcome.awaited = given.attr("awaited").cast<std::optional<std::string>>();
+  outcome.sends_before_restart =
+      given.attr("sends_before_restart").cast<std::optional<std::uint32_t>>();
+  if (given.attr("queue_full").cast<bool>())
+    outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
   return outcome;
 }
 

@@ -18,6 +18,7 @@ from ._import_record import ImportRecord
 from ._json_form import description_of, to_json
 from ._kind import Kind, LoadError, import_module, names_agent
 from ._native import Access, End, Question
+from ._outcomes import QueueFull
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
 from ._step import severity_of
@@ -45,6 +46,8 @@ class Outcome(NamedTuple):
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
     table_changes: str = ""  # JSON, or nothing
     awaited: str | None = None
+    sends_before_restart: int | None = None
+    queue_full: bool = False
 
 
 def _utf8(text: str) -> bytes:
@@ -187,11 +190,13 @@ class Application:
                                                 read, self.version)
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
-            return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step))
+            return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step),
+                           queue_full=type(error) is QueueFull)
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
             # The constructor of a named tuple takes twice as long.
             return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
-                                           (), changes, step.awaited))
+                                           (), changes, step.awaited, step.sends_before_restart,
+                                           False))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(owner, target, to.stored_name, encoded, context)
@@ -200,7 +205,8 @@ class Application:
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],
             cancellations=[(task.stored_name, encoded) for task, encoded in step.cancellations],
-            log=self._log_of(step), table_changes=changes, awaited=step.awaited)
+            log=self._log_of(step), table_changes=changes, awaited=step.awaited,
+            sends_before_restart=step.sends_before_restart)
 
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:

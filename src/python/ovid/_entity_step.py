@@ -125,20 +125,25 @@ class Step:
     """Collects the effects of one handler. Without an environment, the entity is only for reading.
 
     `members` has the classes and tasks of the application, if there is one. If a workflow has
-    called the handler, `reply_to` is as in the worker protocol, and so is `awaited`.
+    called the handler, `reply_to` is as in the worker protocol, and so are `awaited` and
+    `sends_before_restart`.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
-                 "tasks", "cancellations", "log", "reply_to", "awaited")
+                 "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
                  reply_to: dict[str, str] | None = None) -> None:
         self.key, self.environment = key, environment
         self.read_only, self.members = read_only, members
-        self.deletes = False
         self.reply_to = reply_to
+        self.discard_effects()
+
+    def discard_effects(self) -> None:
+        self.deletes = False
         self.awaited: str | None = None
+        self.sends_before_restart: int | None = None
         # These have the key, the arguments, the context of a call or nothing, and the stored type.
         self.sends: list[tuple[Handler, str, str, str, str]] = []
         self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds

@@ -2,6 +2,7 @@
 from typing import Any
 
 TABLES_LEVEL = ZONES_LEVEL = 5  # From this level on, a shard stores tables and time zones.
+GATHER_LEVEL = 6  # From this level on, the record of a workflow may have the member `gather`.
 
 
 class Features:

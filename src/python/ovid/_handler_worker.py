@@ -30,7 +30,7 @@ def _continuation(given: tuple[str, str] | None) -> dict[str, str] | None:
 
 def _fields(outcome: Outcome) -> dict[str, Any]:
     """Leaves out what is empty, which the box would have to parse."""
-    end, text, state, deletes, sends, timers, tasks, cancellations, log, changes, awaited = outcome
+    end, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome[:10]
     fields: dict[str, Any] = {_FIELD_OF_END[end]: text if isinstance(text, str) else text.decode(),
                               "state": state}
     if deletes:
@@ -55,8 +55,12 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
                          for severity, line in log]
     if changes:
         fields["table_changes"] = json.loads(changes)
-    if awaited is not None:
-        fields["awaited"] = awaited
+    if outcome.awaited is not None:
+        fields["awaited"] = outcome.awaited
+    if outcome.sends_before_restart is not None:
+        fields["sends_before_restart"] = outcome.sends_before_restart
+    if outcome.queue_full:
+        fields["queue_full"] = True
     return fields
 
 
@@ -90,7 +94,7 @@ class HandlerWorker:
             request["arguments"].encode(errors="surrogateescape"), request["state"],
             request["state_version"], self._ask, self.read, request.get("reply_to"))
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes, _ = outcome
+        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome[:10]
         if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
             outcome = Outcome(End.FAILED, lack, log=log)
         # Only a result is a str. json.dumps would take longer than most handlers do.

@@ -83,6 +83,10 @@ class Journal:
     def awaits(self, count: int) -> None:
         self._record["awaits"] = count
 
+    def set_gather(self, positions: list[int]) -> None:
+        """Notes the handles for which the open `gather` waits. No earlier reply needs a replay."""
+        self._record["gather"] = positions
+
     def begin(self, arguments: list[Any], version: int, parent: dict[str, str] | None) -> None:
         """Starts or restarts the workflow."""
         assert not self.end
@@ -105,6 +109,9 @@ class Journal:
         if not entry or entry["kind"] not in _HANDLES or "outcome" in entry:
             return False
         entry["outcome"] = outcome
+        if gather := self._record.get("gather"):
+            self.set_gather([each for each in gather if each != position])
+            return gather == [position]
         wait = self.open_wait()
         return not wait or wait["kind"] == "first" and str(position) in wait["name"].split(",")
 

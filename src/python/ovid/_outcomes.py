@@ -11,6 +11,8 @@ from ._json_form import MISMATCHES, Form, from_json, to_json
 from ._task import Refused
 
 _REASON_BYTES_MAX = 4096  # A box cuts the refusal of a call to the same size.
+_SMALL_OUTCOME_BYTES = 1000
+_CUT_REASON_LENGTH = 150
 
 
 class TimedOut(Refused):
@@ -27,6 +29,10 @@ class Cancelled(Refused):
         super().__init__(reason)
 
 
+class QueueFull(Refused):
+    """Refuses a signal for which a workflow has no room. A box lets a send of it wait."""
+
+
 _MARKS = {"cancelled": Cancelled, "timed_out": TimedOut}  # These keep the type of a refusal.
 
 
@@ -34,6 +40,7 @@ class GaveUp(Exception):
     """An awaited task has given up. This is no `Refused`, because the work may have happened.
 
     A task that an operator has dropped raises it too, and so does a child that one has terminated.
+    So does any result that does not fit into the workflow's state.
     """
 
     @property
@@ -68,6 +75,16 @@ def outcome_of(refusal: Refused) -> Outcome:
         reason = data[:_REASON_BYTES_MAX].decode(errors="ignore") + "..."
     outcome: Outcome = {"refusal": reason}
     return outcome | {mark: True for mark, cls in _MARKS.items() if isinstance(refusal, cls)}
+
+
+def abridged(outcome: Outcome) -> Outcome | None:
+    """Returns what stands in for an outcome that does not fit, or None if the reserve takes it."""
+    if (size := len(to_json(outcome).encode())) <= _SMALL_OUTCOME_BYTES:
+        return None
+    if "result" in outcome:
+        return {"gave_up": f"its result of {size} bytes does not fit into the workflow's state"}
+    return {name: value[:_CUT_REASON_LENGTH] + "..." if isinstance(value, str) else value
+            for name, value in outcome.items()}
 
 
 def value_of(outcome: Outcome, form: Form) -> Any:

@@ -13,6 +13,7 @@ from typing import Any, Generic, NoReturn, TypeVar, cast
 from ._codec import DecodeError
 from ._entity import delay_ns
 from ._entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
+from ._features import GATHER_LEVEL
 from ._journal import Entry, Journal, Outcome
 from ._json_form import Form, to_json
 from ._native import Question
@@ -435,6 +436,8 @@ class Replay(Reading):
             yield self
         entries = self.journal.entries
         if waiting := [each for each in handles if "outcome" not in entries[each._position]]:
+            if len(handles) > 1 and self._step.check(name)(Question.LEVEL, 0) >= GATHER_LEVEL:
+                self.journal.set_gather(list(dict.fromkeys(each._position for each in waiting)))
             yield self._stop_at(lambda: _listed(waiting, "and"))
         self._read(handles)
 

@@ -14,14 +14,14 @@ from ._features import TABLES_LEVEL
 from ._journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from ._json_form import from_json, to_json
 from ._native import JSON_BYTES_MAX, Access, Question
-from ._outcomes import CANCEL, FORGET, REPLY, TIMEOUT, value_of
+from ._outcomes import CANCEL, FORGET, REPLY, TIMEOUT, QueueFull, abridged, value_of
 from ._replay import Reading, Replay, Restart, watch_coroutines
 from ._step import StepError, severity_of
 from ._table import Read
 from ._task import Refused
 from ._workflow import Workflow, start_of, starts_in
 
-_RESTARTS_MAX = 100  # in one step
+_RESTARTS_MAX = 100  # in a row, within one step and without taking a signal
 _SIGNAL_LIFETIME_NS = 3600 * 10**9  # before the start
 _MANY_ENTRIES, _MANY_BYTES = 800, JSON_BYTES_MAX // 2
 _DRY_UNIX_TIME_NS = 1_800_000_000 * 10**9
@@ -31,9 +31,12 @@ def _dry_environment(question: Question, _: int) -> int:
     return {Question.LEVEL: TABLES_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
 
 
+def _exceeds(text: str, size: int) -> bool:
+    return len(text) > size // 4 and len(text.encode()) > size
+
+
 def _is_near_limit(entries: int, state: str) -> bool:
-    return entries > _MANY_ENTRIES or (len(state) > _MANY_BYTES // 4
-                                       and len(state.encode()) > _MANY_BYTES)
+    return entries > _MANY_ENTRIES or _exceeds(state, _MANY_BYTES)
 
 
 class WorkflowType(EntityType):
@@ -61,6 +64,7 @@ class WorkflowType(EntityType):
         journal = Journal(stored.pop(RECORD, None))
         fields = to_json(stored) if stored else "{}"
         if old_version is not None:
+            journal.set_gather([])  # New code may wait for other handles.
             fields = self.encode(self.decode(Step(""), fields, old_version))
             if journal.fields:
                 journal.fields = from_json(self.encode(
@@ -94,10 +98,14 @@ class WorkflowType(EntityType):
             if handler.access == Access.QUERY:
                 return running.query(handler, values), state or "{}", ""
             entries = len(running.journal.entries)
-            result = running.handle(handler, values)
+            result, after = running.handle(handler, values), running.state()
+            if (handler is REPLY and running.journal.is_open and _exceeds(after, JSON_BYTES_MAX)
+                    and (substitute := abridged(values[0]))):
+                step.discard_effects()
+                running = _WorkflowStep(self, step, state, old_version, version)
+                result, after = running.handle(REPLY, [substitute, *values[1:]]), running.state()
         finally:
             step.environment = None
-        after = running.state()
         if (running.journal.is_open and _is_near_limit(len(running.journal.entries), after)
                 and not _is_near_limit(entries, state or "")):
             step.write_log(severity_of("warning"), (
@@ -183,11 +191,11 @@ class _WorkflowStep:
         value = handler.stored_result(self._read(handler, values, "signal"))
         if not is_awaited:
             if len(journal.signals) >= SIGNALS_MAX:
-                raise Refused(f"the workflow has {SIGNALS_MAX} signals that it has not received")
+                raise QueueFull(f"the workflow has {SIGNALS_MAX} signals that it has not received")
             queued = [value, *(each["value"] for each in journal.signals)]
             if sum(len(to_json(each).encode()) for each in queued) > SIGNAL_BYTES_MAX:
-                raise Refused(f"the workflow would have over {SIGNAL_BYTES_MAX >> 10} KiB of "
-                              "signals that it has not received")
+                raise QueueFull(f"the workflow would have over {SIGNAL_BYTES_MAX >> 10} KiB of "
+                                "signals that it has not received")
         journal.signals.append({"name": handler.stored_name, "value": value})
         if not journal.is_open:
             self._step.timers.append((FORGET, "[]", _SIGNAL_LIFETIME_NS))
@@ -220,18 +228,23 @@ class _WorkflowStep:
             signals.clear()
 
     def replay(self) -> None:
-        for _ in range(_RESTARTS_MAX + 1):
+        restarts = 0
+        while restarts <= _RESTARTS_MAX:
+            queued = len(self.journal.signals)
             if not isinstance(end := self._run_function(), Restart):
                 if end:
                     self._finish(end)
                 return
             self.journal.begin(from_json(end.arguments), self._version, self.journal.parent)
             self.journal.fields = from_json(self._fields)
+            self._step.sends_before_restart = len(self._step.sends)
+            restarts = restarts + 1 if len(self.journal.signals) == queued else 0
         raise StepError(f"{self._kind.start.label} restarts more than {_RESTARTS_MAX} times in one "
                         "step; await something before each restart")
 
     def _run_function(self) -> Outcome | Restart | None:
         kind, start, journal = self._kind, self._kind.start, self.journal
+        journal.set_gather([])
         replay = Replay(self._step, journal, start)
         workflow = kind.decode(replay, to_json(journal.fields) if journal.fields else None)
         references = sys.getrefcount(workflow)
