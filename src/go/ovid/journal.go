@@ -22,6 +22,11 @@ const (
 	signalsMax    = 1000
 
 	signalBytesMax = 256 << 10 // for the JSON of all queued values
+
+	smallOutcomeBytes = 1000 // The reserve of a state takes each outcome up to this size.
+	cutReasonBytes    = 150
+
+	gatherLevel = 6 // From this level on, a record may have Gather.
 )
 
 // The kinds of entries.
@@ -46,6 +51,7 @@ type record struct {
 	Parent    *replyTo        `json:"parent,omitempty"`
 	Journal   []*entry        `json:"journal,omitempty"`
 	Awaits    int             `json:"awaits,omitempty"` // how many had begun when the function stopped
+	Gather    []int           `json:"gather,omitempty"` // has the handles for which the open Gather waits
 	Signals   []queuedSignal  `json:"signals,omitempty"`
 	Cancelled bool            `json:"cancelled,omitempty"`
 	End       *outcome        `json:"end,omitempty"`
@@ -218,12 +224,21 @@ func (r *record) awaitsSignal(name string) bool {
 	return r.openWait() == entry{Kind: receiveEntry, Name: name}
 }
 
-// mayAwait returns whether the outcome of the handle at this position may let the function go on.
-func (r *record) mayAwait(position int) bool {
+// noteOutcome returns whether the outcome of the handle at this position may let the function go on.
+func (r *record) noteOutcome(position int) bool {
+	if len(r.Gather) > 0 {
+		r.Gather = without(r.Gather, func(each int) bool { return each == position })
+		return len(r.Gather) == 0
+	}
 	wait := r.openWait()
 	return wait.Kind == "" ||
 		wait.Kind == firstEntry && contains(strings.Split(wait.Name, ","), strconv.Itoa(position))
 }
+
+// A queueFull refuses a signal for which a workflow has no room. A box lets a send of it wait.
+type queueFull struct{ Refused }
+
+func (e queueFull) Unwrap() error { return e.Refused }
 
 // queueSignal always takes the awaited signal, which a queue full of others would keep out.
 func (r *record) queueSignal(name, value string) error {
@@ -234,10 +249,11 @@ func (r *record) queueSignal(name, value string) error {
 	switch {
 	case r.awaitsSignal(name):
 	case len(r.Signals) >= signalsMax:
-		return Refused(fmt.Sprintf("the workflow has %d signals that it has not received", signalsMax))
+		return queueFull{Refused(fmt.Sprintf("the workflow has %d signals that it has not received",
+			signalsMax))}
 	case size > signalBytesMax:
-		return Refused(fmt.Sprintf("the workflow would have over %d KiB of signals that it has not "+
-			"received", signalBytesMax>>10))
+		return queueFull{Refused(fmt.Sprintf("the workflow would have over %d KiB of signals that it "+
+			"has not received", signalBytesMax>>10))}
 	}
 	r.Signals = append(r.Signals, queuedSignal{name, json.RawMessage(value)})
 	return nil
@@ -313,6 +329,25 @@ func numberOutcome(number any) *outcome { return &outcome{Result: must(json.Mars
 func (o *outcome) number() float64 { return must(strconv.ParseFloat(string(o.Result), 64)) }
 
 func (o *outcome) text() string { return must(outcomeCodec.encode("", reflect.ValueOf(*o))) }
+
+// abridged returns what stands in for an outcome that does not fit, or nil if the reserve takes it.
+func (o outcome) abridged() *outcome {
+	size := len(o.text())
+	if size <= smallOutcomeBytes {
+		return nil
+	}
+	if o.Result != nil {
+		reason := fmt.Sprintf("its result of %d bytes does not fit into the workflow's state", size)
+		return &outcome{GaveUp: &reason}
+	}
+	for _, reason := range []**string{&o.Refusal, &o.GaveUp} {
+		if *reason != nil {
+			cut := truncated(**reason, cutReasonBytes)
+			*reason = &cut
+		}
+	}
+	return &o
+}
 
 // refusalOutcome returns nil unless the error is a refusal. One that also wraps a GaveUp is none.
 func refusalOutcome(err error) *outcome {

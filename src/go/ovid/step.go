@@ -215,6 +215,11 @@ func (p *program) handle(req *request, rep *reply) error {
 	})
 	switch {
 	case err == nil:
+		if arguments := h.substituteFor(args, &rep.effects); arguments != "" {
+			again := *req
+			again.Arguments, rep.effects, rep.Log = arguments, effects{}, nil
+			return p.handle(&again, rep)
+		}
 		rep.Result = result
 	case !errors.Is(err, ErrNotYet):
 		return err

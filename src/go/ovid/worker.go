@@ -97,6 +97,7 @@ type reply struct {
 	effects
 	Result    string      `json:"result,omitempty"`
 	Refusal   *Refused    `json:"refusal,omitempty"`
+	QueueFull bool        `json:"queue_full,omitempty"`
 	NotYet    *string     `json:"not_yet,omitempty"`
 	Invalid   string      `json:"invalid,omitempty"`
 	Error     string      `json:"error,omitempty"`
@@ -131,6 +132,8 @@ type effects struct {
 	Cancellations []taskCall    `json:"cancellations,omitempty"`
 	TableChanges  []tableChange `json:"table_changes,omitempty"`
 	Awaited       *string       `json:"awaited,omitempty"`
+
+	SendsBeforeRestart *int `json:"sends_before_restart,omitempty"`
 }
 
 type taskCall struct {
@@ -428,7 +431,7 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 		rep.RetryAfter = &seconds
 		rep.Error = orDefault(err.Error(), "an error without a message")
 	case errors.As(err, &refusal):
-		rep.Refusal = &refusal
+		rep.Refusal, rep.QueueFull = &refusal, errors.As(err, new(queueFull))
 	case errors.As(err, new(invalidCall)):
 		rep.Invalid = err.Error()
 	default:

@@ -350,6 +350,13 @@ func erasedHandles[R any](handles []Started[R]) []AnyStarted {
 // join stops the replay unless all handles have ended.
 func (c *WorkflowContext) join(handles []*handle) error {
 	if open := without(handles, (*handle).hasEnded); len(open) > 0 {
+		if len(handles) > 1 && c.request.Level >= gatherLevel {
+			for _, h := range open {
+				if !contains(c.record.Gather, h.position) {
+					c.record.Gather = append(c.record.Gather, h.position)
+				}
+			}
+		}
 		return c.suspend(func() string { return labelsOf(open, "and") })
 	}
 	return nil

@@ -36,7 +36,7 @@ const (
 const (
 	defaultRetention = 24 * time.Hour
 	signalLifetime   = time.Hour // applies until the workflow starts
-	restartsMax      = 100       // in one step
+	restartsMax      = 100       // in a row, within one step and without taking a signal
 	stateBytesWarned = jsonBytesMax / 2
 )
 
@@ -155,6 +155,9 @@ type workflowStep struct {
 func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err error) {
 	s = &workflowStep{Context: ctx, record: *recordOf(workflow)}
 	ctx.workflow = s
+	if ctx.request.StateVersion < ctx.program.Version {
+		s.record.Gather = nil // New code may wait for other handles.
+	}
 	if len(s.record.Fields) > 0 && ctx.request.StateVersion < ctx.program.Version {
 		// The step stores the state with the new version, so all of it must be upgraded.
 		restarted, err := s.loadFields(ctx.request.StateVersion)
@@ -197,6 +200,19 @@ func (h *handler) stepWorkflow(workflow reflect.Value, ctx *Context,
 		return "", err
 	}
 	return result, s.save()
+}
+
+// substituteFor returns the arguments with which a reply has to be handled again, because its
+// outcome has made the state too large. It is empty for any other step.
+func (h *handler) substituteFor(args []reflect.Value, done *effects) string {
+	hasEnded := done.Awaited != nil && *done.Awaited == ""
+	if h.storedName != replyMethod || len(done.State) <= jsonBytesMax || hasEnded {
+		return ""
+	}
+	if end := args[0].Interface().(outcome).abridged(); end != nil {
+		return withContext(end.text(), hiddenArguments(args[1].Interface(), args[2].Interface()))
+	}
+	return ""
 }
 
 func (s *workflowStep) save() (err error) {
@@ -302,7 +318,7 @@ func (s *workflowStep) childType(e *entry) string {
 
 func (s *workflowStep) onReply(end outcome, position int, _ string) error {
 	if s.record.settle(position, &end, taskEntry, callEntry, childEntry) &&
-		s.record.mayAwait(position) {
+		s.record.noteOutcome(position) {
 		return s.advance()
 	}
 	return nil
@@ -347,9 +363,13 @@ func (s *workflowStep) dropSignals(cause string) {
 // advance replays the function, also after each restart, until it waits or ends. Its error is never
 // a refusal.
 func (s *workflowStep) advance() error {
-	for restarts := 0; ; restarts++ {
+	for restarts := 1; ; restarts++ {
+		queued := len(s.record.Signals)
 		hasRestarted, err := s.replay()
-		if hasRestarted && restarts == restartsMax {
+		if len(s.record.Signals) < queued {
+			restarts = 0
+		}
+		if hasRestarted && restarts > restartsMax {
 			err = fmt.Errorf("it has restarted over %d times without waiting", restartsMax)
 		}
 		if err != nil {
@@ -367,6 +387,7 @@ func (s *workflowStep) advance() error {
 
 func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	function := s.owner.function
+	s.record.Gather = nil
 	args, err := function.decode(string(s.record.Arguments), false)
 	if err != nil {
 		return false, fmt.Errorf("cannot read its stored arguments: %w", err)
@@ -396,6 +417,8 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	}
 	if hasRestarted {
 		s.record.begin(c.restart.arguments, s.fields, s.program.Version)
+		sends := len(s.effects.Sends)
+		s.effects.SendsBeforeRestart = &sends
 		return true, nil
 	}
 	if end == nil {

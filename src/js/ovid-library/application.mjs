@@ -354,6 +354,7 @@ export class Application {
       })),
       cancellations: cancelled,
       awaited,
+      sends_before_restart: step.sendsBeforeRestart,
     };
   }
 

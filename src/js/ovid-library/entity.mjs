@@ -111,9 +111,10 @@ export class Step {
   // Only workflows use the following.
   journal;
   codeVersion;
+  level;
   replay; // This is set while the workflow's function runs.
   mistake; // This error fails a replay, whatever the function catches.
-  hasRestarted;
+  sendsBeforeRestart; // This is a number if the workflow has restarted.
   awaited; // This describes a new await. It is empty if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */

@@ -20,6 +20,9 @@ export class Cancelled extends Refused {
   name = "Cancelled";
 }
 
+/** Refuses a signal for which a workflow has no room. A box lets a send of it wait. */
+export class QueueFull extends Refused {}
+
 export class GaveUp extends Error {
   name = "GaveUp";
 }
@@ -147,6 +150,8 @@ export function reasonOf(error) {
 }
 
 export const refusalOrFailure = (error) =>
-  isInstance(error, Refused) ? { refusal: reasonOf(error) } : failure(error);
+  isInstance(error, Refused)
+    ? { refusal: reasonOf(error), queue_full: isInstance(error, QueueFull) || undefined }
+    : failure(error);
 
 export const needsNewerBox = (what) => `${what} needs Ovid 0.6.0 or later`;

@@ -11,6 +11,7 @@ import {
   isInstance,
   isObject,
   NotYet,
+  QueueFull,
   reasonOf,
   Refused,
   shortened,
@@ -25,6 +26,8 @@ export const ENTRIES_MAX = 1000;
 const SIGNALS_MAX = 1000;
 const SIGNAL_BYTES_MAX = 256 * 1024; // This limits the JSON of all queued values.
 const REASON_BYTES_MAX = 4096; // A box cuts the refusal of a call to the same size.
+const SMALL_OUTCOME_BYTES = 1000;
+const CUT_REASON_LENGTH = 150;
 const LABEL_LENGTH_MAX = 200;
 const HANDLE_KINDS = ["task", "call", "child"];
 const WAIT_KINDS = ["sleep", "receive", "first"];
@@ -72,6 +75,17 @@ export function outcomeOfRefusal(error) {
   };
 }
 
+/** Returns what stands in for an outcome that does not fit, unless the reserve takes it. */
+export function abridged(outcome) {
+  const size = Buffer.byteLength(textOf(outcome));
+  if (size <= SMALL_OUTCOME_BYTES) return undefined;
+  if ("result" in outcome) {
+    return { gave_up: `its result of ${size} bytes does not fit into the workflow's state` };
+  }
+  const name = "gave_up" in outcome ? "gave_up" : "refusal";
+  return { ...outcome, [name]: storable(outcome[name], CUT_REASON_LENGTH) };
+}
+
 /** Returns a copy of an outcome's result, or throws its error. `subject` is what has ended. */
 export function resultOf(outcome, subject) {
   const { result } = outcome;
@@ -89,11 +103,11 @@ function described({ kind, name, key }) {
 
 function checkQueue(signals) {
   if (signals.length > SIGNALS_MAX) {
-    throw new Refused(`the workflow already has ${SIGNALS_MAX} signals that it has not received`);
+    throw new QueueFull(`the workflow already has ${SIGNALS_MAX} signals that it has not received`);
   }
   if (Buffer.byteLength(signals.map(({ value }) => textOf(value)).join("")) > SIGNAL_BYTES_MAX) {
     const size = `${SIGNAL_BYTES_MAX / 1024} KiB`;
-    throw new Refused(`the workflow would have over ${size} of signals that it has not received`);
+    throw new QueueFull(`the workflow would have over ${size} of signals that it has not received`);
   }
 }
 
@@ -112,6 +126,7 @@ export class Journal {
     this.parent = record.parent;
     this.entries = record.journal ?? [];
     this.awaits = record.awaits ?? 0;
+    this.gather = record.gather ?? []; // These are the handles for which the open gather waits.
     this.signals = record.signals ?? [];
     this.isCancelled = record.cancelled ?? false;
     this.end = record.end;
@@ -136,6 +151,7 @@ export class Journal {
       parent: this.parent,
       journal: unlessEmpty(this.entries),
       awaits: this.awaits || undefined,
+      gather: unlessEmpty(this.gather),
       signals: unlessEmpty(this.signals),
       cancelled: this.isCancelled || undefined,
     });
@@ -160,6 +176,11 @@ export class Journal {
     const entry = this.entries[position];
     if (!HANDLE_KINDS.includes(entry?.kind) || entry.outcome) return;
     entry.outcome = outcome;
+    if (this.gather.length > 0) {
+      this.gather = this.gather.filter((each) => each !== position);
+      this.mayGoOn = this.gather.length === 0;
+      return;
+    }
     const wait = this.#openWait;
     this.mayGoOn = !wait || (wait.kind === "first" && wait.name.split(",").includes(`${position}`));
   }

@@ -10,6 +10,7 @@ import { runOf, Task } from "./task.mjs";
 import { encode, withoutOmitted } from "./values.mjs";
 
 const LISTED_MAX = 4;
+const GATHER_LEVEL = 6; // From this level on, a record may have the member `gather`.
 const RESTART = Symbol("what restart returns");
 const RETURN_RESTART = "write `return this.restart(...)`, and await nothing after it";
 const HINTS_OF_FIRST = {
@@ -143,6 +144,7 @@ export class Replay {
     if (wait) {
       if (thread.isLive) this.#step.awaited = awaited();
       this.#journal.awaits = thread.passed + 1;
+      if (this.#step.level >= GATHER_LEVEL) this.#journal.gather = wait.gather ?? [];
       return {};
     }
     for (const { isRead, describe, site } of this.#handles.values()) {
@@ -220,6 +222,7 @@ export class Replay {
       const open = waits.filter(({ isReady }) => !isReady);
       return {
         isReady: open.length === 0,
+        gather: waits.length > 1 ? [...new Set(open.map(({ position }) => position))] : [],
         describe: () => listed(open.length > 0 ? open : waits, "and"),
         read() {
           waits.find(({ entry }) => "gave_up" in entry.outcome)?.read();

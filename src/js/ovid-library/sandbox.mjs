@@ -303,7 +303,8 @@ export class Sandbox {
     }
     if (!(outcome instanceof Promise)) return this.#commit(step, outcome, delayMin);
     // A workflow can repeat its timer for ever only if it restarts.
-    const commit = (end) => this.#commit(step, end, step.hasRestarted ? delayMin : 0);
+    const commit = (end) =>
+      this.#commit(step, end, step.sendsBeforeRestart === undefined ? 0 : delayMin);
     return outcome.finally(close).then(commit);
   }
 

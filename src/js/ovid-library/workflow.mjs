@@ -10,8 +10,8 @@ import {
   steps,
   TYPE_CLASS,
 } from "./entity.mjs";
-import { fail, isDelay, own, Refused, show } from "./errors.mjs";
-import { ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
+import { fail, isDelay, own, Refused, RESULT_BYTES_MAX, show } from "./errors.mjs";
+import { abridged, ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
 import { Replay } from "./replay.mjs";
 import { boolean, json, publicMethod, query } from "./schema.mjs";
 import { Table } from "./table.mjs";
@@ -19,7 +19,7 @@ import { decode, decodeParsed, encode, withoutOmitted } from "./values.mjs";
 
 const RETENTION_SECONDS = 24 * 3600;
 const EARLY_SIGNAL_SECONDS = 3600;
-const RESTARTS_MAX = 100;
+const RESTARTS_MAX = 100; // This limits those in a row, within a step and without taking a signal.
 const WARNING_ENTRIES = 800;
 const WARNING_STATE_BYTES = 512 * 1024;
 
@@ -170,6 +170,23 @@ class HiddenEvent extends Event {
   }
 }
 
+/** The handler `#reply`. An outcome that makes the state too large is replaced. */
+class Reply extends HiddenEvent {
+  record(step, [outcome, position]) {
+    step.journal.recordReply(position, outcome);
+  }
+
+  async run(step, [outcome, position], stored) {
+    const end = await super.run(step, [outcome, position], stored);
+    const isTooLarge = step.journal.isOpen && Buffer.byteLength(end.state) > RESULT_BYTES_MAX;
+    const substitute = isTooLarge && abridged(outcome);
+    if (!substitute) return end;
+    Object.assign(step, { sends: [], timers: [], tasks: [], cancellations: [], log: [] });
+    step.awaited = step.sendsBeforeRestart = undefined;
+    return super.run(step, [substitute, position], stored);
+  }
+}
+
 /** The method of the workflow's function. */
 class Start extends Event {
   startsWorkflow = true;
@@ -302,7 +319,7 @@ class WorkflowType extends EntityType {
     const hidden = (name, body) => new HiddenEvent(this, name, body);
     const cancel = new Cancel(this, "cancel", Workflow.prototype.cancel, CANCEL);
     [this.start] = starts;
-    this.reply = hidden("#reply", ({ journal }, outcome, at) => journal.recordReply(at, outcome));
+    this.reply = new Reply(this, "#reply", () => {});
     this.timeout = hidden("#timeout", ({ journal }, at) => journal.recordTimeout(at));
     this.forget = hidden("#forget", forget);
     this.cancelChild = hidden("#cancel", (step, ...parent) => {
@@ -326,7 +343,8 @@ class WorkflowType extends EntityType {
       const upgraded = super.decode(new Step(step.key), stored, decodeParsed(journal.fields));
       journal.fields = JSON.parse(this.encode(upgraded));
     }
-    step.codeVersion = stored.codeVersion;
+    if (stored.oldVersion) journal.gather = []; // New code may wait for other handles.
+    Object.assign(step, { codeVersion: stored.codeVersion, level: stored.level });
     return super.decode(step, stored, decodeParsed(fields));
   }
 
@@ -347,11 +365,14 @@ class WorkflowType extends EntityType {
   async proceed(step) {
     const { journal } = step;
     for (let restarts = 0; restarts <= RESTARTS_MAX; restarts++) {
+      const queued = journal.signals.length;
+      journal.gather = [];
       const { fields, outcome, args } = await this.#replay(step);
       if (outcome) this.#finish(step, outcome);
       if (!args) return fields;
       journal.begin(this.start.recorded(decode(args)), step.codeVersion, JSON.parse(fields));
-      step.hasRestarted = true;
+      step.sendsBeforeRestart = step.sends.length;
+      if (journal.signals.length < queued) restarts = -1;
     }
     const problem = `has restarted more than ${RESTARTS_MAX} times in one step`;
     fail(`${this.start.label} ${problem}; each run must wait for something`, RangeError);

@@ -29,7 +29,7 @@ from table import FAILURES, Fields
 
 FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results", "tables",
             "workflows")
-LEVEL = 5
+LEVEL = 6
 VIEW = ("notes", "log", "sends", "timers", "tasks")
 ENTITY = {"entity_type": "Subject", "entity_key": "k"}
 SHELF = {"entity_type": "Shelf", "entity_key": "k"}
@@ -233,6 +233,7 @@ class Worker(contextlib.ExitStack):
         self._hidden: list[list[Any]] = []  # each with the key, the method and the arguments
         self._warnings: list[str] = []
         self._awaited = ""
+        self._level = LEVEL
 
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
@@ -305,7 +306,7 @@ class Worker(contextlib.ExitStack):
         reply = self._checked(self._process("handlers").ask(
             type="handle", cause=cause, **self._entity, method=method, arguments=arguments,
             state=self._state, state_version=self._state_version if self._state else 0, choices=[],
-            now=self._now, unix_time=self._now, level=LEVEL, **more))
+            now=self._now, unix_time=self._now, level=self._level, **more))
         self._warnings += [each["text"] for each in reply.get("log", ())
                            if each["severity"] == "warning"]
         self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
@@ -328,6 +329,14 @@ class Worker(contextlib.ExitStack):
     def workflow(self) -> Fields:
         self._entity = FLOW
         return self._viewed({})
+
+    def level(self, number: str) -> Fields:
+        self._level = int(number)
+        return {}
+
+    def answer_long(self, key: str, end: str, length: str) -> Fields:
+        """`end` is `result` or `refusal`."""
+        return self._reply(key, {end: "x" * int(length)})
 
     def tell(self, text: str, times: str = "1") -> Fields:
         return [self.event("call", "tell", json.dumps([text])) for _ in range(int(times))][-1]

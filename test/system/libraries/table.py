@@ -114,6 +114,8 @@ def read(path: pathlib.Path) -> list[Case]:
 
 
 def matches(pattern: Any, value: Any) -> bool:
+    if pattern == "..." and isinstance(value, (list, dict)):
+        return True
     if isinstance(pattern, str) and isinstance(value, str):
         return bool(re.fullmatch(".*".join(map(re.escape, pattern.split("..."))), value, re.DOTALL))
     if isinstance(pattern, list) and isinstance(value, list):
