@@ -75,10 +75,12 @@ MethodHealth merge_figures(const std::vector<const entities::MethodFigures*>& bo
     add_counts(method.counts, box->counts);
     runs.insert(runs.end(), box->runs.begin(), box->runs.end());
     streak += box->streak;
+    method.is_hanging |= box->is_hanging;
     if (!box->error.empty() && (method.error.empty() || box->error_age < method.error_age))
       std::tie(method.error, method.error_age) = std::tie(box->error, box->error_age);
   }
-  method.state = judge_runs(std::move(runs), streak, code);
+  method.state =
+      method.is_hanging ? MethodHealth::State::Failing : judge_runs(std::move(runs), streak, code);
   return method;
 }
 
@@ -127,7 +129,8 @@ std::string complaint_about(const MethodHealth& method) {
   const char* const verdict =
       method.state == MethodHealth::State::Suspect ? "fails for the few entities that are called"
       : method.awaits_new_code                     ? "keeps failing while other code is rolled out"
-                                                   : "keeps failing";
+      : method.is_hanging ? "keeps hanging, and so is suspended for all entities"
+                          : "keeps failing";
   return fmt::format("{} of {} {}; its latest error, {} s ago: {}",
                      base::on_one_line(method.method), method.agent, verdict,
                      std::chrono::floor<std::chrono::seconds>(method.error_age).count(),

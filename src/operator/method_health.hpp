@@ -32,6 +32,7 @@ struct MethodHealth {
   std::string method{};
   entities::CallCounts counts{};
   State state = State::Working;
+  bool is_hanging = false;       ///< It fails at once for all entities, because it hangs for many.
   bool awaits_new_code = false;  ///< Some box has code that does not run yet.
   std::string error{};           ///< of the latest failure, even if that is old
   base::Duration error_age{};

@@ -65,9 +65,10 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
                                  entities::Signatures(kind.application->schema()));
   // The step that would log the failure never comes if the caller has given up.
   parts.on_timeout = [this, log, &schema = kind.application->schema(), agent = key.first](
-                         const entities::Event& event, const std::string& error) {
+                         const entities::Event& event, const std::string& error,
+                         base::Duration suspension) {
     log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
-    if (on_timeout_) on_timeout_(agent, event, error);
+    if (on_timeout_) on_timeout_(agent, event, error, suspension);
   };
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
 }

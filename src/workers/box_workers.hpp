@@ -33,8 +33,8 @@ class BoxWorkers final : public net::Source {
   using Log = std::function<void(base::Severity, const std::string&)>;
   /// Takes the name of the agent, the event of a handler that has exceeded its deadline, and the
   /// error.
-  using OnTimeout =
-      std::function<void(const std::string&, const entities::Event&, const std::string&)>;
+  using OnTimeout = std::function<void(const std::string&, const entities::Event&,
+                                       const std::string&, base::Duration suspension)>;
 
   BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
 

@@ -181,8 +181,10 @@ ServiceBox::ServiceBox(const Parts& parts)
   parts_.loop.add(*this);
   parts_.loop.add(parts_.workers);
   parts_.loop.add(code_);
-  parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error) {
-    if (entities::CallMeter* meter = meters_.find(agent)) meter->record_timeout(event, error);
+  parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error,
+                                   base::Duration suspension) {
+    if (entities::CallMeter* meter = meters_.find(agent))
+      meter->record_timeout(event, error, suspension);
   });
 }
 

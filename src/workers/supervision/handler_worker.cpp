@@ -26,6 +26,11 @@ constexpr int kMeanRunTimeWeight = 16;
 constexpr int kFirstBreakerDeadlines = 3;
 /// A period stops growing here, and a breaker that has been closed for so long is forgotten.
 constexpr base::Duration kBreakerPeriodMax = std::chrono::hours(1);
+/// Each timeout uses up a method's share of so many deadlines. That is over five, because the
+/// worker also has to restart.
+constexpr int kDeadlinesPerTimeout = 6;
+/// A method may be so many deadlines ahead of its share, which allows three timeouts in a row.
+constexpr int kDeadlinesOfCredit = 10;
 
 Finished failed_run(const std::string& why) {
   return {{entities::Outcome::End::Failed, why}};
@@ -73,7 +78,7 @@ void HandlerWorker::fail(RunId id, const RequestQueue::Failure& failure) {
       run.end(failed_run(
           fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime)));
       open_breaker(run);
-      if (parts_.on_timeout) parts_.on_timeout(run.input.event, failure.text);
+      if (parts_.on_timeout) parts_.on_timeout(run.input.event, failure.text, suspension_of(run));
       break;
     case RequestQueue::Failure::Kind::Deaths:
       run.end(failed_run(failure.text));
@@ -95,6 +100,8 @@ void HandlerWorker::open_breaker(const Run& hung) {
   breaker.period = std::max(std::min(2 * breaker.period, kBreakerPeriodMax),
                             kFirstBreakerDeadlines * hung.deadline);
   breaker.open_until = now + breaker.period;
+  base::Time& spent = spent_until_[{hung.input.event.entity.type, hung.input.event.method}];
+  spent = std::max(spent, now - hung.deadline) + kDeadlinesPerTimeout * hung.deadline;
   for (auto& [id, run] : runs_)
     if (auto refused = is_running(id) ? refusal(run) : std::nullopt) {
       queue_.withdraw(id);
@@ -103,16 +110,31 @@ void HandlerWorker::open_breaker(const Run& hung) {
     }
 }
 
+base::Duration HandlerWorker::suspension_of(const Run& run) const {
+  const auto found = spent_until_.find({run.input.event.entity.type, run.input.event.method});
+  if (found == spent_until_.end()) return {};
+  return std::max(found->second - kDeadlinesOfCredit * run.deadline - parts_.now(),
+                  base::Duration());
+}
+
 std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const {
-  if (breakers_.empty()) return std::nullopt;
+  if (breakers_.empty() && spent_until_.empty()) return std::nullopt;
+  const auto seconds = [](base::Duration left) {
+    return std::chrono::ceil<std::chrono::seconds>(left).count();
+  };
   const auto found = breakers_.find({run.input.event.entity, run.input.event.method});
-  if (found == breakers_.end() || parts_.now() >= found->second.open_until) return std::nullopt;
+  if (found != breakers_.end() && parts_.now() < found->second.open_until)
+    return entities::Suspended{
+        fmt::format("it has exceeded its deadline on this entity, and is not run again for {} s",
+                    seconds(found->second.open_until - parts_.now()))};
+  const base::Duration left = suspension_of(run);
+  if (left == base::Duration()) return std::nullopt;
   return entities::Suspended{fmt::format(
-      "it has exceeded its deadline on this entity, and is not run again for {} s",
-      std::chrono::ceil<std::chrono::seconds>(found->second.open_until - parts_.now()).count())};
+      "it keeps exceeding its deadline, and is not run for any entity for {} s", seconds(left))};
 }
 
 void HandlerWorker::reset_breakers() {
+  spent_until_.clear();
   for (auto& [handler, breaker] : breakers_)
     breaker.open_until = std::min(breaker.open_until, parts_.now());
 }

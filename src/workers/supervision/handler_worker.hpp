@@ -3,7 +3,7 @@
 // Runs the handlers of one application on one box, in a worker process. A handler that hangs holds
 // up all others until its deadline, so this class also has a circuit breaker for each entity and
 // method: after a timeout, that handler fails at once for a period, which doubles with each further
-// timeout.
+// timeout. A further breaker for each method limits the time that one bug takes in many entities.
 
 #include <functional>
 #include <map>
@@ -29,8 +29,9 @@ class HandlerWorker : public entities::HandlerRunner {
     std::function<std::string(const Restarts&)> explain_obstacle;
     /// If set, rewrites the arguments for the worker, and returns why they do not fit.
     std::function<std::string(entities::Event&)> bind{};
-    /// If set, gets the event and the error of each handler that exceeds its deadline.
-    std::function<void(const entities::Event&, const std::string&)> on_timeout{};
+    /// If set, gets the event and the error of each handler that exceeds its deadline, and the
+    /// time for which its method now fails for all entities.
+    std::function<void(const entities::Event&, const std::string&, base::Duration)> on_timeout{};
   };
 
   explicit HandlerWorker(Parts parts);
@@ -73,6 +74,8 @@ class HandlerWorker : public entities::HandlerRunner {
   void send(RunId id, Process& process);
   void fail(RunId id, const RequestQueue::Failure& failure);
   void open_breaker(const Run& hung);
+  /// Returns the time for which the method of this run still fails for all entities.
+  base::Duration suspension_of(const Run& run) const;
   /// Returns the end of a run whose breaker is open.
   std::optional<entities::Suspended> refusal(const Run& run) const;
   /// Waits briefly, and not at all once a handler is late.
@@ -82,6 +85,8 @@ class HandlerWorker : public entities::HandlerRunner {
   std::map<RunId, Run> runs_;
   RunId last_id_ = 0;
   std::map<Handler, Breaker> breakers_;
+  /// By type and method, this has the time until which the timeouts so far have used up its share.
+  std::map<std::pair<std::string, std::string>, base::Time> spent_until_;
   base::Duration mean_run_time_{};  // a moving average
   RequestQueue queue_;
 };

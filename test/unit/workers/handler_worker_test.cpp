@@ -208,6 +208,24 @@ TEST_F(HandlerWorkerTest, TheBreakerOpensForAGrowingPeriodUntilTheHandlerEnds) {
   EXPECT_EQ(take(start("a")), "pending");
 }
 
+TEST_F(HandlerWorkerTest, AMethodThatHangsForManyEntitiesTakesAtMostAFifthOfTheTime) {
+  greet();
+  const base::Time began = now;
+  int hangs = 0;
+  for (int key = 0; now < began + 10min; ++key) {
+    const bool is_run = take(start(std::to_string(key))) == "pending";
+    pass(is_run ? 2100ms : 500ms);
+    hangs += is_run ? 1 : 0;
+    if (is_run) greet();
+    const auto other = start("a", "other");
+    ASSERT_EQ(take(other), "pending");
+    process->reply();
+    ASSERT_EQ(take(other), "a");
+  }
+  EXPECT_LE(hangs * 2s, 2min);
+  EXPECT_GE(hangs, 30) << "the method is tried again by itself";
+}
+
 TEST_F(HandlerWorkerTest, AProgramThatCannotStartFailsNoHandler) {
   can_launch = false;
   const auto waiting = start("a");
