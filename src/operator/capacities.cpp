@@ -53,7 +53,8 @@ std::string effect_of(const std::string& capacity, bool is_of_application) {
   if (capacity == Limits::kBacklog) return "make all shards refuse the writes of clients";
   if (capacity == Limits::kParked) return "hold back the messages behind whatever fails next";
   if (capacity == Limits::kReplies) return "refuse new idempotency keys";
-  return "refuse calls, messages and timers that would make it grow";
+  return "refuse calls, messages and timers that would make it grow, unless an open workflow needs "
+         "them";
 }
 
 std::string share_text(const cluster::BacklogShare& share) {
@@ -75,9 +76,22 @@ std::string backlog_advice(const cluster::KeyedStatus& status, const std::string
       fmt::join(parts, " and "), agent, has_tasks ? "tasks" : "sends");
 }
 
+std::string data_advice(const cluster::KeyedStatus& status, const std::string& agent) {
+  if (status.data_shares.empty()) return "add shards";
+  std::vector<std::string> parts;
+  parts.reserve(status.data_shares.size());
+  for (const cluster::BacklogShare& share : status.data_shares)
+    parts.push_back(
+        fmt::format("{} ({} in {})", share.name, share.count, format_size(share.bytes)));
+  return fmt::format(
+      "it holds above all {}; remove what is unwanted (for finished workflows, `ovid entities FILE "
+      "{} forget TYPE`), add shards",
+      fmt::join(parts, ", "), agent);
+}
+
 std::string remedy_for(const std::string& capacity, const cluster::KeyedStatus& status,
                        const std::string& agent) {
-  std::string first = "add shards";
+  std::string first = data_advice(status, agent);
   if (capacity == Limits::kBacklog) first = backlog_advice(status, agent);
   if (capacity == Limits::kParked)
     first = fmt::format("resolve the events in `ovid entities FILE {} parked`", agent);

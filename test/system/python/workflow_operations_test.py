@@ -54,11 +54,31 @@ class Trip(ovid.Workflow):
 
 class Tour(ovid.Workflow, retention=2):
     @ovid.public
-    async def go(self) -> str:
+    async def go(self, prefix: str = "of-") -> str:
         try:
-            return await self.call(Trip.book, "of-" + self.key, "LH2")
+            return await self.call(Trip.book, prefix + self.key, "LH2")
         except ovid.GaveUp as error:
             return f"gave up: {error}"
+
+class Worker(ovid.Workflow):
+    async def work(self) -> None:
+        for number in range(40):
+            self.send(Report.progress, "r", f"{number} " + "x" * 10_000)
+
+class Report(ovid.Workflow):
+    @ovid.public
+    async def collect(self) -> list[str]:
+        await self.call(Worker.work, "w")
+        return [(await self.receive(self.progress, timeout=0)).split()[0] for _ in range(40)]
+
+    @ovid.signal
+    def progress(self, text: str) -> str:
+        return text
+
+class Walk(ovid.Workflow):
+    @ovid.public
+    async def split(self) -> None:
+        await self.gather(*[self.call(Walk.split, self.key + side) for side in "lr"])
 """
 
 
@@ -78,7 +98,7 @@ class Trips:
     def run(self, command, *arguments, status=0):
         result = self.service.run(command, self.service.file, "it", *arguments)
         assert result.returncode == status, result
-        assert not re.search("#(workflow|reply|timeout|cancel|forget)", str(result)), result
+        assert not re.search("#(workflow|reply|timeout|cancel|forget|admit)", str(result)), result
         return result.stdout + result.stderr
 
     def entities(self, *arguments, status=0):
@@ -166,19 +186,76 @@ def check_drops(trips):
 
     assert call("/Tour/f/go", {}) == (200, None)
     trips.shows("Trip/of-f", "the signal approve")
-    assert "its key stays taken" in trips.entities("terminate", "Tour/f", "-y")
+    assert "its key stays taken" not in trips.entities("terminate", "Tour/f", "-y")
+    assert "not an open workflow" in trips.entities("terminate", "Tour/f", "-y", status=1)
+    assert "not confirmed" in trips.entities("forget", "Tour", status=1)
+    assert trips.json("forget", "Tour", "-y") == {"forgotten": 1, "kept": 0}
+    assert call("/Tour/f/go", {"prefix": "next-"}) == (200, None)
+    trips.shows("Trip/next-f", "the signal approve")
     assert call("/Trip/of-f/cancel", {}) == (200, True)
-    wait_until(lambda: trips.json("sends") == [], "the child's reply")
-    assert trips.json("parked") == [] and call("/Tour/f/result")[0] == 409
-    assert "it will be forgotten at" in trips.entities("terminate", "Tour/f", "-y")
+    wait_until(lambda: trips.json("sends") == [], "the reply of the first run's child")
+    assert trips.json("parked") == [] and call("/Tour/f/result")[0] == 202
+
+
+def check_limits(trips):
+    assert call("/Report/r/collect", {}) == (200, None)
+    assert call("/Report/r/result?wait=60") == (200, [str(each) for each in range(40)])
+    assert trips.json("parked") == []
+
+
+def check_runaway(trips):
+    assert call("/Walk/w/split", {}) == (200, None)
+    wait_until(lambda: len(trips.json("workflows", "Walk")) > 20, "the workflows to multiply")
+    assert "not confirmed" in trips.entities("terminate", "Walk", status=1)
+    assert "terminated Walk/w " in trips.entities("terminate", "Walk", "-y")
+    wait_until(lambda: trips.json("sends") == [], "the replies of the terminated ones")
+    assert trips.json("workflows", "Walk") == []
+    assert "has no open workflow" in trips.entities("terminate", "Walk", "-y", status=1)
 
 
 def test_clients_and_operators_follow_workflows(trips):
     check_clients(trips)
     check_dry_runs(trips)
     check_drops(trips)
+    check_limits(trips)
+    check_runaway(trips)
     for box in PORTS:
         assert "#reply" not in trips.service.log(box)
+
+
+def test_status_names_what_fills_a_shard_and_a_method_that_hangs(service):
+    (service.directory / "reports.py").write_text("""
+import time
+import ovid
+
+class Report(ovid.Workflow):
+    @ovid.public
+    async def make(self, hangs: bool) -> str:
+        if hangs:
+            await self.sleep(0)
+            time.sleep(1000)
+        return "x" * 20_000
+""")
+    service.configure({"name": "test", "boxes": {"a": "127.0.0.1:5401"}, "agents": {
+        "it": {"type": "python:reports", "attrs": {"capacity": 50_000, "handler_seconds": 1}}}})
+    service.start_all()
+
+    def make(key, hangs=False):
+        return service.run("call", service.file, "it", f"Report/{key}/make",
+                           json.dumps({"hangs": hangs})).returncode
+
+    def reports(text):
+        wait_until(lambda: text in " ".join(service.status()["problems"]), text)
+
+    assert [make(key) for key in "abcd"] == [0, 0, 0, 1]
+    reports("finished workflows of Report (3 in")
+    assert "has reached its capacity" in service.log("a")
+    assert service.check("entities", service.file, "it", "forget", "Report", "-y") == \
+        "forgot 3 workflows\n"
+    service.wait_healthy()
+    for key in "efgh":
+        make(key, hangs=True)
+    reports("Report (a wait times out) of it keeps hanging")
 
 
 def test_the_page_shows_journals_and_their_text_stays_text(page, trips):

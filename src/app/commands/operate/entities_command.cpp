@@ -147,9 +147,9 @@ class EntitiesCommand {
       case EntitiesAction::Workflows:
         return list_workflows();
       case EntitiesAction::Terminate:
-        run_terminate(options_, request_for(Visit::Subject::Entities),
-                      [this](const Visit& request) { return items(request); });
-        return 0;
+        return run_terminate(options_, request_for(Visit::Subject::Entities), workflow_shards());
+      case EntitiesAction::Forget:
+        return run_forget(options_, request_for(Visit::Subject::Entities), workflow_shards());
       case EntitiesAction::Retry:
         return retry();
       case EntitiesAction::Drop:
@@ -196,7 +196,7 @@ class EntitiesCommand {
   /// The work that a drop is meant to stop may keep the shard too busy for the first attempts.
   cluster::Result call(const std::string& text) {
     if (options_.action != EntitiesAction::Drop && options_.action != EntitiesAction::Refuse &&
-        options_.action != EntitiesAction::Terminate)
+        options_.action != EntitiesAction::Terminate && options_.action != EntitiesAction::Forget)
       return client_.call(options_.agent, text);
     for (const base::Time end = net::now() + kRetryPatience;;) {
       if (pause_) pause_->renew();
@@ -208,6 +208,17 @@ class EntitiesCommand {
 
   CallShard caller() {
     return [this](const std::string& text, entities::Partition) { return call(text); };
+  }
+
+  WorkflowShards workflow_shards() {
+    return {[this](const Visit& request, const std::function<void(Item&)>& take) {
+              visit(request, take);
+              return std::exchange(kept_, 0);
+            },
+            [this](bool is_paused) {
+              pause_.reset();
+              if (is_paused) pause_.emplace(client_, options_.agent);
+            }};
   }
 
   std::optional<PageError> walk(const Visit& request,
@@ -230,8 +241,11 @@ class EntitiesCommand {
       return true;
     });
     if (!error) return;
-    if (error->rejection == entities::Status::Invalid && request.action == Visit::Action::Refuse)
-      throw base::CannotStart("refusing a task needs Ovid 0.6.0 on the box that leads its shard");
+    if (error->rejection == entities::Status::Invalid && request.action >= Visit::Action::Refuse)
+      throw base::CannotStart(
+          request.subject == Visit::Subject::Tasks
+              ? "refusing a task needs Ovid 0.6.0 on the box that leads its shard"
+              : "the work is incomplete, because it needs Ovid 0.7.0 on all boxes");
     if (error->rejection) throw base::CannotStart(error->text);
     throw base::CannotStart((request.action == Visit::Action::List
                                  ? "the list is incomplete: "
@@ -302,20 +316,13 @@ class EntitiesCommand {
     return count;
   }
 
-  /// Items are printed as they arrive, because there may be millions.
   void print_item(Visit::Subject subject, const Item& item, const char* verb = "") {
-    print_listed(options_.json ? dumped_items(item_json(subject, item))
-                               : verb + item_line(subject, item));
-  }
-
-  void print_listed(const std::string& text) {
-    print_result(options_.json ? (printed_ == 0 ? "[\n" : ",\n") + text : text + "\n");
-    ++printed_;
+    printer_.print(item_json(subject, item), verb + item_line(subject, item));
   }
 
   /// Drops or refuses items, and prints them. Returns their number.
   std::size_t discard(const Visit& request) {
-    const std::size_t before = printed_;
+    const std::size_t before = printer_.count();
     const bool is_refusal = request.action == Visit::Action::Refuse;
     visit(request, [&](const Item& item) {
       print_item(request.subject, item, is_refusal ? "refused " : "dropped ");
@@ -325,11 +332,11 @@ class EntitiesCommand {
         unanswered_.add(item);
       if (item.is_awaited && !is_refusal) ++answered_;
     });
-    return printed_ - before;
+    return printer_.count() - before;
   }
 
   int end_items() const {
-    if (options_.json) print_result(printed_ == 0 ? "[]\n" : "\n]\n");
+    printer_.end();
     return 0;
   }
 
@@ -340,8 +347,7 @@ class EntitiesCommand {
 
   int list_workflows() {
     visit(open_workflows(), [&](const Item& item) {
-      print_listed(options_.json ? dumped_items(open_workflow_json(item))
-                                 : open_workflow_line(item));
+      printer_.print(open_workflow_json(item), open_workflow_line(item));
     });
     return end_items();
   }
@@ -506,7 +512,7 @@ class EntitiesCommand {
     if (!has_id && !options_.yes && !tasks.empty())
       require_confirmation(fmt::format("Refuse {}?", parked_work(0, tasks.size())));
     for (const Item& task : tasks) discard(request_for(task, Visit::Action::Refuse));
-    if (printed_ > 0)
+    if (printer_.count() > 0)
       print_error("warning: the work of a refused task may have happened, or may still happen\n");
     return end_discarding();
   }
@@ -519,8 +525,8 @@ class EntitiesCommand {
           "refused\n",
           answered_));
     if (kept_ > 0) return end_keeping();
-    if (printed_ == 0 && !options_.all) throw base::CannotStart(nothing_found());
-    if (printed_ == 0 && !options_.json)
+    if (printer_.count() == 0 && !options_.all) throw base::CannotStart(nothing_found());
+    if (printer_.count() == 0 && !options_.json)
       print_result(options_.action == EntitiesAction::Refuse ? "no task is parked\n"
                                                              : "nothing is parked\n");
     return end_items();
@@ -532,7 +538,7 @@ class EntitiesCommand {
         "keeping {} that workflows depend on; correct their code, cancel them, or as a last resort "
         "run `ovid entities FILE {} terminate TYPE/KEY`",
         base::counted(kept_, "event"), options_.agent);
-    if (printed_ == 0) throw base::CannotStart(text);
+    if (printer_.count() == 0) throw base::CannotStart(text);
     print_error("warning: " + with_complete_commands(text, options_) + "\n");
     return end_items();
   }
@@ -573,7 +579,7 @@ class EntitiesCommand {
 
   int end_drop(bool timers, bool sends) const {
     if (kept_ > 0) return end_keeping();
-    if (printed_ > 0) return end_items();
+    if (printer_.count() > 0) return end_items();
     const char* const what = timers && sends ? "timer or send" : timers ? "timer" : "send";
     if (!options_.all)
       throw base::CannotStart(fmt::format(
@@ -602,7 +608,7 @@ class EntitiesCommand {
   CallClient client_;
   const Visit filter_;
   std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
-  std::size_t printed_ = 0;
+  ItemPrinter printer_{options_.json};
   std::size_t answered_ = 0;  // the dropped tasks and calls that workflows awaited
   std::uint64_t kept_ = 0;    // see Page::kept
   Unanswered unanswered_;
@@ -621,7 +627,8 @@ std::string entities_usage_error(const OperatorOptions& options) {
   const bool terminates = options.action == EntitiesAction::Terminate;
   if (!refuses && !terminates && !options.reason.empty())
     return "--reason applies only to refuse and terminate";
-  if (terminates && filter.key.empty()) return "terminate needs TYPE/KEY";
+  if ((terminates || options.action == EntitiesAction::Forget) && filter.type.empty())
+    return fmt::format("{} needs TYPE or TYPE/KEY", terminates ? "terminate" : "forget");
   if (options.reason.size() > kRefusalBytesMax)
     return fmt::format("--reason has {} bytes; the limit is {}", options.reason.size(),
                        kRefusalBytesMax);

@@ -6,6 +6,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 
@@ -131,6 +132,15 @@ std::string open_workflow_line(const Item& item) {
 
 std::string dumped_items(const ItemJson& json) {
   return json.dump(-1, ' ', false, ItemJson::error_handler_t::replace);
+}
+
+void ItemPrinter::print(const ItemJson& json, const std::string& line) {
+  print_result(is_json_ ? (count_ == 0 ? "[\n" : ",\n") + dumped_items(json) : line + "\n");
+  ++count_;
+}
+
+void ItemPrinter::end() const {
+  if (is_json_) print_result(count_ == 0 ? "[]\n" : "\n]\n");
 }
 
 }  // namespace ovid::app

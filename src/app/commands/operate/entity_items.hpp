@@ -29,4 +29,19 @@ ItemJson open_workflow_json(const entities::Item& item);
 std::string open_workflow_line(const entities::Item& item);
 std::string dumped_items(const ItemJson& json);
 
+/// Prints a list as its items arrive, because there may be millions.
+class ItemPrinter {
+ public:
+  explicit ItemPrinter(bool is_json) : is_json_(is_json) {}
+
+  /// Takes an item in both of its forms.
+  void print(const ItemJson& json, const std::string& line);
+  void end() const;
+  std::size_t count() const { return count_; }
+
+ private:
+  const bool is_json_;
+  std::size_t count_ = 0;
+};
+
 }  // namespace ovid::app

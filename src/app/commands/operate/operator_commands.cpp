@@ -89,9 +89,10 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
                                    {"retry", EntitiesAction::Retry},
                                    {"refuse", EntitiesAction::Refuse},
                                    {"drop", EntitiesAction::Drop},
-                                   {"terminate", EntitiesAction::Terminate}}),
+                                   {"terminate", EntitiesAction::Terminate},
+                                   {"forget", EntitiesAction::Forget}}),
       "list keys, parked, tasks, sends, timers or open workflows; show; retry; refuse a task; "
-      "drop; terminate a workflow")
+      "drop; terminate open workflows; forget finished ones")
       .required();
   add_text(command, "subject", "WHAT", options.subject, "TYPE, TYPE/KEY, or an id from a list");
   add_flag(command, "--all", options.all, "retry, refuse or drop for all entities");

@@ -28,6 +28,7 @@ enum class EntitiesAction : std::uint8_t {
   Refuse,
   Drop,
   Terminate,
+  Forget,
 };
 
 /// What a restore takes the data of one agent from.

@@ -151,6 +151,9 @@ StatusJson application_status(const GridHealth& health, cluster::GroupId group) 
                       {"entity", share.entity.empty() ? StatusJson() : StatusJson(share.entity)},
                       {"count", share.count},
                       {"bytes", share.bytes}});
+  StatusJson data = StatusJson::array();
+  for (const cluster::BacklogShare& share : status->data_shares)
+    data.push_back({{"name", share.name}, {"count", share.count}, {"bytes", share.bytes}});
   return {{"entities", status->entities},
           {"timers", status->timers},
           {"sends", status->messages},
@@ -159,6 +162,7 @@ StatusJson application_status(const GridHealth& health, cluster::GroupId group) 
           {"parked_tasks", status->parked_tasks},
           {"backlog_bytes", status->backlog_bytes},
           {"backlog_shares", shares},
+          {"data_shares", data},
           {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},
           {"limits_reached", status->exhausted}};
 }

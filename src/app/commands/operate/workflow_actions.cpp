@@ -11,6 +11,7 @@
 #include "app/commands/operate/workflow_report.hpp"
 #include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::app {
@@ -19,9 +20,23 @@ namespace {
 constexpr const char* kDefaultTermination = "terminated by an operator";
 /// So many receivers of a workflow's open calls are asked whether they have parked them.
 constexpr std::size_t kAskedReceiversMax = 32;
+/// Workflows that multiply may outrun a round, if a failover ends the pause of deliveries.
+constexpr int kTerminationRoundsMax = 5;
 
 std::string no_open_workflow(const OperatorOptions& options) {
   return base::shown(options.subject) + " is not an open workflow";
+}
+
+std::vector<entities::Item> items_of(const WorkflowShards& shards, const entities::Visit& request) {
+  std::vector<entities::Item> all;
+  shards.visit(request, [&](entities::Item& item) { all.push_back(std::move(item)); });
+  return all;
+}
+
+std::size_t count_items(const WorkflowShards& shards, const entities::Visit& request) {
+  std::size_t count = 0;
+  shards.visit(request, [&](const entities::Item&) { ++count; });
+  return count;
 }
 
 void print_journal(const OperatorOptions& options, const entities::Item& stored,
@@ -30,21 +45,87 @@ void print_journal(const OperatorOptions& options, const entities::Item& stored,
   print_result(options.json ? dumped_items(report.json) + "\n" : report.lines + last_line);
 }
 
-/// Lets a workflow be forgotten that has kept its key when it was terminated.
-void release_workflow_key(const OperatorOptions& options, entities::Visit request,
-                          const VisitItems& items) {
-  const std::vector<entities::Item> stored = items(request);
+void warn_of_taken_key(const OperatorOptions& options) {
+  print_error(with_complete_commands(
+      fmt::format(
+          "warning: its key stays taken, because a new workflow could get the reply of an "
+          "open call or child; once those have ended, run `ovid entities FILE {} forget {}`\n",
+          options.agent, base::on_one_line(options.subject)),
+      options));
+}
+
+entities::Visit termination_of(entities::Visit open, const OperatorOptions& options) {
+  open.action = entities::Visit::Action::Refuse;
+  open.reason = options.reason.empty() ? kDefaultTermination : options.reason;
+  return open;
+}
+
+/// A script may repeat the command after a lost reply, so this changes nothing.
+void report_ended(const OperatorOptions& options, const entities::Visit& listing,
+                  const WorkflowShards& shards) {
+  const std::vector<entities::Item> stored = items_of(shards, listing);
   if (stored.empty() || !stored[0].workflow || stored[0].workflow->end.empty() ||
       stored[0].unix_time != base::Duration())
     throw base::CannotStart(no_open_workflow(options));
+  print_journal(options, stored[0], "");
+  warn_of_taken_key(options);
+}
+
+void terminate_one(const OperatorOptions& options, entities::Visit open,
+                   const WorkflowShards& shards) {
+  const std::string subject = base::shown(options.subject);
+  const std::vector<entities::Item> before = items_of(shards, open);
+  if (before.empty() || !before[0].workflow) {
+    open.only_open = false;
+    return report_ended(options, open, shards);
+  }
+  if (!options.yes)
+    require_confirmation(fmt::format("End {} for good, without its compensation?", subject));
+  std::vector<entities::Item> ended;
+  try {
+    ended = items_of(shards, termination_of(open, options));
+  } catch (const base::CannotStart&) {
+    // The shard may have terminated it, and only the reply may be lost.
+    print_journal(options, before[0], "");
+    throw;
+  }
+  if (ended.empty() || !ended[0].workflow) throw base::CannotStart(no_open_workflow(options));
+  print_journal(options, ended[0], "terminated " + subject + "\n");
+  print_error("warning: nothing was undone, and its open tasks, calls and children go on\n");
+  if (ended[0].unix_time == base::Duration()) warn_of_taken_key(options);
+}
+
+int terminate_type(const OperatorOptions& options, const entities::Visit& open,
+                   const WorkflowShards& shards) {
+  const std::string type = base::shown(options.subject);
+  const entities::Visit starts{.subject = entities::Visit::Subject::Messages,
+                               .action = entities::Visit::Action::Refuse,
+                               .type = open.type};
+  std::size_t left = count_items(shards, open);
+  if (left == 0) throw base::CannotStart(type + " has no open workflow");
   if (!options.yes)
     require_confirmation(fmt::format(
-        "{} has ended. Have all its calls and children ended, so that it may be forgotten?",
-        base::shown(options.subject)));
-  request.action = entities::Visit::Action::Refuse;
-  const std::vector<entities::Item> released = items(request);
-  if (released.empty() || !released[0].workflow) throw base::CannotStart(no_open_workflow(options));
-  print_journal(options, released[0], "");
+        "End {} of {} for good, and any that start meanwhile, without their compensation?",
+        base::counted(left, "open workflow"), type));
+  ItemPrinter printer(options.json);
+  for (int round = 0; left > 0 && round < kTerminationRoundsMax; ++round) {
+    shards.pause(true);
+    shards.visit(termination_of(open, options), [&](const entities::Item& item) {
+      printer.print(open_workflow_json(item), "terminated " + open_workflow_line(item));
+    });
+    count_items(shards, starts);
+    shards.pause(false);
+    left = count_items(shards, open);
+  }
+  printer.end();
+  print_error(
+      "warning: nothing was undone, and their open tasks, calls and children of other types go "
+      "on\n");
+  if (left == 0) return 0;
+  print_error(
+      fmt::format("ovid: {} of {} started meanwhile; stop what starts them, and terminate again\n",
+                  base::counted(left, "workflow"), type));
+  return 1;
 }
 
 }  // namespace
@@ -73,35 +154,47 @@ std::vector<entities::Item> parked_calls_of(const entities::Item& stored, const 
   return parked;
 }
 
-void run_terminate(const OperatorOptions& options, const entities::Visit& listing,
-                   const VisitItems& items) {
+int run_terminate(const OperatorOptions& options, const entities::Visit& listing,
+                  const WorkflowShards& shards) {
+  entities::Visit open = listing;
+  open.only_open = true;
+  if (open.key.empty()) return terminate_type(options, open, shards);
+  terminate_one(options, open, shards);
+  return 0;
+}
+
+int run_forget(const OperatorOptions& options, const entities::Visit& listing,
+               const WorkflowShards& shards) {
   const std::string subject = base::shown(options.subject);
-  entities::Visit request = listing;
-  request.only_open = true;
-  const std::vector<entities::Item> before = items(request);
-  if (before.empty() || !before[0].workflow) {
-    release_workflow_key(options, listing, items);
-    return;
-  }
+  const bool is_single = !listing.key.empty();
+  entities::Visit finished = listing;
+  finished.only_finished = true;
+  const std::size_t count = count_items(shards, finished);
+  if (count == 0)
+    throw base::CannotStart(
+        subject + (is_single ? " is not a finished workflow" : " has no finished workflow"));
   if (!options.yes)
-    require_confirmation(fmt::format("End {} for good, without its compensation?", subject));
-  request.action = entities::Visit::Action::Refuse;
-  request.reason = options.reason.empty() ? kDefaultTermination : options.reason;
-  std::vector<entities::Item> ended;
-  try {
-    ended = items(request);
-  } catch (const base::CannotStart&) {
-    // The shard may have terminated it, and only the reply may be lost.
-    print_journal(options, before[0], "");
-    throw;
-  }
-  if (ended.empty() || !ended[0].workflow) throw base::CannotStart(no_open_workflow(options));
-  print_journal(options, ended[0], "terminated " + subject + "\n");
-  print_error("warning: nothing was undone, and its open tasks, calls and children go on\n");
-  if (ended[0].unix_time == base::Duration())
-    print_error(
-        "warning: its key stays taken, because a new workflow could get the reply of an open "
-        "call or child; once those have ended, terminate it again\n");
+    require_confirmation(
+        is_single
+            ? fmt::format(
+                  "Delete the fields and the result of {}, so that its key can be started again?",
+                  subject)
+            : fmt::format("Delete the fields and the results of {} of {}, and of any that finish "
+                          "meanwhile, so that their keys can be started again?",
+                          base::counted(count, "finished workflow"), subject));
+  finished.action = entities::Visit::Action::Forget;
+  std::size_t forgotten = 0;
+  const std::uint64_t kept = shards.visit(finished, [&](const entities::Item&) { ++forgotten; });
+  print_result(options.json ? dumped_items({{"forgotten", forgotten}, {"kept", kept}}) + "\n"
+                            : fmt::format("forgot {}\n", base::counted(forgotten, "workflow")));
+  if (kept > 0)
+    print_error(with_complete_commands(
+        fmt::format(
+            "warning: keeping {}, because a parked send or a reply could reach the next run of its "
+            "key; see `ovid entities FILE {} parked`, or forget a terminated workflow by its key\n",
+            base::counted(kept, "workflow"), options.agent),
+        options));
+  return forgotten == 0 ? 1 : 0;
 }
 
 }  // namespace ovid::app

@@ -107,6 +107,10 @@ WorkflowReport report_workflow(const entities::Item& entity, bool is_stuck) {
         fmt::format("queued signal: {} {}", name, base::truncated(value, kJournalValueBytesMax)));
     json["signals"].push_back({{"name", name}, {"value", value}});
   }
+  json["waiting_signals"] = entity.waiting_signals;
+  if (entity.waiting_signals > 0)
+    add_line(
+        fmt::format("sent signals that wait for room in its queue: {}", entity.waiting_signals));
   if (entity.wait) add_line(wait_text(*entity.wait));
   if (is_stuck) add_line("stuck: some of its work is parked");
   return {std::move(lines), std::move(json)};
