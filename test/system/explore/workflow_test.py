@@ -223,3 +223,42 @@ def test_the_simulator_passes_a_trip_and_fires_its_timeout_after_the_run(service
     assert status == 1 and "lost seats" in output and not re.search(r"#\w", output), output
     assert re.search(r"after the run: 3\d\d\d\.\d+ s have passed\n"
                      r".* Trip/a timer fires: the wait for approve times out", output)
+
+
+FLOOD = """
+class Worker(ovid.Workflow):
+    async def work(self) -> None:
+        for number in range(4):
+            self.send(Report.progress, "r", f"{number} " + "x" * 100_000)
+
+class Report(ovid.Workflow):
+    pages: str = ""
+
+    @ovid.public
+    async def collect(self) -> None:
+        await self.call(Worker.work, "w")
+        for _ in range(4):
+            self.pages += (await self.receive(self.progress, timeout=3600))[0]
+
+    @ovid.signal
+    def progress(self, text: str) -> str:
+        return text
+
+@ovid.invariant
+def in_order(world):
+    assert all("0123".startswith(each.pages) for each in world.all(Report))
+
+@ovid.sometimes
+def complete(world):
+    return any(each.pages == "0123" for each in world.all(Report))
+
+def workload(caller):
+    yield caller.call(Report.collect, "r")
+"""
+
+
+def test_a_signal_that_finds_the_queue_full_waits_and_keeps_its_place(service):
+    file = service(FLOOD)
+    assert ovid.explore(file, exhaustive=True, calls=1).complete
+    status, output = sim(file, "--seeds 1 --seconds 6")
+    assert status == 0, output

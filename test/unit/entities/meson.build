@@ -13,7 +13,10 @@ unit_entities = files(
   'table_test.cpp',
   'tables_test.cpp',
   'tasks_test.cpp',
+  'timeout_order_test.cpp',
   'trace_test.cpp',
+  'workflow_limits_test.cpp',
+  'workflow_runs_test.cpp',
   'workflow_steps_test.cpp',
   'workload_test.cpp',
 )

@@ -46,6 +46,13 @@ class OpenWorkflow : public testing::Test {
     shard.request("Box/a/act");
     shard.advance(std::chrono::seconds(2));
   }
+  /// Makes Box/a a workflow that was started below level 6.
+  void remove_name_of_run() {
+    const std::string key = prefix_of(Space::Entity, EntityId{"Box", "a"});
+    auto state = cluster::decode_stored<StoredState>(shard.stored.find(key).value());
+    state.wait.value().run = 0;
+    shard.stored.put(key, cluster::encode(state));
+  }
   Page terminate(bool only_open) {
     return page_of({.partition = partition_of("a"),
                     .action = Visit::Action::Refuse,
@@ -174,7 +181,8 @@ TEST_F(OpenWorkflow, KeepsItsCallItsTimeoutAndItsParkedResultThroughDrops) {
 
 TEST_F(OpenWorkflow, GetsARefusalForAParkedCallThatIsDropped) {
   shard.application->throws_in("take");
-  const std::string call(shard.stored.find(outbox_key(partition_of("a"), 1)).value());
+  const std::uint64_t sequence = shard.visit(Subject::Messages).at(0).sequence;
+  const std::string call(shard.stored.find(outbox_key(partition_of("a"), sequence)).value());
   ASSERT_EQ(shard.request(Deliver{partition_of("b"), {call}}), "ok 1");
   EXPECT_EQ(drop(Subject::Parked).items.size(), 1U);
   EXPECT_TRUE(has_sent("a", R"(the refusal of take: "dropped by an operator")"));
@@ -184,6 +192,7 @@ TEST_F(OpenWorkflow, GetsARefusalForAParkedCallThatIsDropped) {
 
 TEST_F(OpenWorkflow, EndsWithARefusalWhenItIsTerminatedAndTellsItsParent) {
   shard.start(2);
+  remove_name_of_run();
   EXPECT_EQ(terminate(false).items.size(), 0U);
   EXPECT_EQ(terminate(true).items.at(0).workflow.value().journal.size(), 2U);
   EXPECT_EQ(terminate(true).items.size(), 0U);
@@ -208,6 +217,7 @@ TEST_F(OpenWorkflow, IsForgottenAfterItsTerminationIfNoCallIsOpen) {
                     R"({"kind":"call","name":"Box.take","key":"b","outcome":{"result":1}}]}})";
   });
   shard.request("Box/a/act");
+  remove_name_of_run();
   EXPECT_EQ(terminate(true).items.at(0).unix_time,
             shard.peek_time().unix_time + std::chrono::hours(24));
 }
