@@ -3,9 +3,9 @@ tickets = executable('tickets', meson.project_source_root() / 'examples/tickets/
 election = executable('election', meson.project_source_root() / 'examples/election/main.cpp',
   link_args: test_linker, link_whole: libraries, dependencies: app_dep)
 stream = executable('stream', 'stream_main.cpp',
-  override_options: warm, link_args: test_linker, dependencies: app_dep)
+  override_options: warm, link_args: test_linker, dependencies: [app_dep, nlohmann_json])
 simulators = {'tickets': tickets, 'election': election, 'stream': stream, 'next': ovid_next,
-  'versions': stream, 'bank': stream}
+  'versions': stream, 'bank': stream, 'auctions': stream}
 campaigns = []
 foreach line : fs.read('campaigns.ini').split('\n')
   name = line.strip('[]')
@@ -13,7 +13,7 @@ foreach line : fs.read('campaigns.ini').split('\n')
     simulator = simulators.get(name.split()[0], ovid)
     campaign = ['-B', files('campaign_test.py'), simulator, name]
     is_slow = name in ['two levels', 'bank two levels', 'bank progress', 'bank draining versions',
-      'bank draining changes']
+      'bank draining changes', 'auctions changes']
     if name != 'next release'
       test('campaign ' + name, python, args: campaign, timeout: 600,
         suite: is_slow ? ['sim', 'regular'] : ['sim', 'quick'])

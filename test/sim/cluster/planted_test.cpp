@@ -16,6 +16,7 @@
 #include "../../support/planted/bugs.hpp"
 #include "../../unit/cluster/scenarios.hpp"
 #include "../../unit/cluster/version_kinds.hpp"
+#include "auction_kinds.hpp"
 #include "bank_kinds.hpp"
 #include "stream_kinds.hpp"
 #include <fmt/format.h>
@@ -30,6 +31,7 @@ ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   for (const auto& kind : ovid::test::stream::kinds()) raw.kinds.push_back(kind);
   ovid::test::versions::add_kinds(raw.kinds);
   ovid::test::bank::add_kinds(raw.kinds);
+  ovid::test::auction::add_kinds(raw.kinds);
   const std::map<std::string, std::string*> options{{"--apply", &raw.apply},
                                                     {"--faults", &raw.faults}};
   std::istringstream words(arguments);
