@@ -12,6 +12,7 @@
 #include "entities/json_parts.hpp"
 #include "entities/signature.hpp"
 #include "entities/table_messages.hpp"
+#include "entities/workflow_record.hpp"
 #include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
@@ -21,6 +22,7 @@ namespace {
 constexpr std::size_t kEffectOverheadBytes = 128;
 constexpr std::ptrdiff_t kClearsMax = 256;
 constexpr std::size_t kReasonBytesMax = 4096;
+constexpr std::size_t kRefusalClassBytesMax = 512;
 constexpr std::size_t kTaskErrorBytesMax = 1024;
 
 template <typename Item>
@@ -84,6 +86,12 @@ class EffectLimits {
   std::string violation_;
 };
 
+/// A finished workflow keeps the fields that have grown into the reserve, but its result must fit.
+bool may_use_reserve(const std::string& state) {
+  const std::string end = workflow_end_text(state);
+  return end.empty() ? is_open_workflow(state) : end.size() <= kJsonBytesMax;
+}
+
 std::string violation_by(const Outcome& outcome, const Event& event, const Schema& schema) {
   if (outcome.text.size() > kJsonBytesMax)
     return oversized("the result", outcome.text.size(), kJsonBytesMax);
@@ -93,7 +101,7 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
                    !outcome.table_changes.empty()
                ? "a query must have no effects"
                : "";
-  if (!outcome.deletes && outcome.state.size() > kJsonBytesMax && is_open_workflow(outcome.state)) {
+  if (!outcome.deletes && outcome.state.size() > kJsonBytesMax && may_use_reserve(outcome.state)) {
     constexpr std::size_t kLimit = kJsonBytesMax + kWorkflowReserveBytes;
     if (outcome.state.size() > kLimit)
       return oversized("the state with its reserve", outcome.state.size(), kLimit);
@@ -107,7 +115,8 @@ std::string violation_by(const Outcome& outcome, const Event& event, const Schem
   for (const Send& send : outcome.sends) limits.add(send, schema);
   for (const TimerChange& timer : outcome.timers) limits.add(timer);
   for (const Task& task : outcome.tasks) limits.add(task);
-  for (const auto& [name, arguments] : outcome.cancellations) limits.add("task", name, arguments);
+  for (const TaskCancellation& each : outcome.cancellations)
+    limits.add("task", each.name, each.arguments);
   return limits.violation();
 }
 
@@ -127,7 +136,10 @@ std::string with_context(const std::string& first, const std::string& context) {
 /// Returns the first argument of kReplyMethod.
 std::string reply_of(const TaskResult& end) {
   const bool has_returned = end.end == TaskResult::End::Returned;
-  return fmt::format(R"({{"{}":{}}})",
+  const bool has_class =
+      !end.refusal_class.empty() && end.refusal_class.size() <= kRefusalClassBytesMax;
+  return fmt::format(R"({{{}"{}":{}}})",
+                     has_class ? R"("class":)" + refusal(end.refusal_class).text + "," : "",
                      has_returned       ? "result"
                      : end.has_given_up ? "gave_up"
                                         : "refusal",
@@ -143,7 +155,8 @@ Outcome with_reply(Outcome outcome, const Event& event, const Schema& schema) {
   TaskResult end{TaskResult::End::Returned, outcome.text};
   if (outcome.end == End::Refused || (outcome.end == End::NotYet && is_query)) {
     const bool has_no_reason = outcome.end == End::NotYet && outcome.text.empty();
-    end = refusal(has_no_reason ? "not yet" : base::truncated(outcome.text, kReasonBytesMax));
+    end = refusal(has_no_reason ? "not yet" : base::truncated(outcome.text, kReasonBytesMax),
+                  outcome.refusal_class);
     outcome = {.text = end.text,
                .log = std::move(outcome.log),
                .keeps_state = true,
@@ -228,6 +241,17 @@ Event Send::event(const EntityId& sender) const {
   Event sent{Event::Cause::Send, to, method, arguments};
   if (!context.empty()) sent.reply_to = {sender, context};
   return sent;
+}
+
+bool TaskCancellation::covers(const std::string& task_name, const std::string& task_arguments,
+                              const std::optional<Continuation>& then) const {
+  if (task_name != name) return false;
+  if (!position) return sorted_json(task_arguments) == sorted_json(arguments);
+  return then && then->method == kReplyMethod && position_in(then->context) == *position;
+}
+
+bool TaskCancellation::covers_reply(const Event& event) const {
+  return position && event.method == kReplyMethod && replied_position(event) == *position;
 }
 
 agent::Level Environment::level() {
@@ -334,12 +358,15 @@ TaskResult checked_result(TaskResult result) {
             oversized("the result", result.text.size(), kJsonBytesMax)};
   const auto reason = nlohmann::json::parse(result.text, nullptr, false);
   return refusal(base::truncated(reason.is_string() ? reason.get<std::string>() : result.text,
-                                 kReasonBytesMax));
+                                 kReasonBytesMax),
+                 std::move(result.refusal_class));
 }
 
-TaskResult refusal(std::string_view reason) {
-  return {TaskResult::End::Refused,
-          nlohmann::json(reason).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+TaskResult refusal(std::string_view reason, std::string refusal_class) {
+  return {
+      .end = TaskResult::End::Refused,
+      .text = nlohmann::json(reason).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace),
+      .refusal_class = std::move(refusal_class)};
 }
 
 TaskResult giving_up(std::uint32_t failures, std::string_view error) {

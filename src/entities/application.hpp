@@ -117,6 +117,7 @@ struct Schema {
   std::vector<Task> tasks{};
   /// These are the numbers that occur in the application's code. Only tests use them.
   std::vector<double> constants{};
+  bool uses_utc = false;  ///< The local time of handlers is UTC, whatever the zone of their box.
 };
 
 /// What a shard keeps of an open workflow beside its state. No handler sees it.
@@ -223,8 +224,15 @@ struct Task {
 struct TaskCancellation {
   std::string name;
   std::string arguments;
+  /// A workflow names its one task by this position in its journal, and not by the arguments.
+  std::optional<std::uint32_t> position{};
 
+  bool covers(const std::string& task_name, const std::string& task_arguments,
+              const std::optional<Continuation>& then) const;
+  /// Returns whether this is the event by which a workflow would get the end of that task.
+  bool covers_reply(const Event& event) const;
   static auto fields(auto& self) { return std::tie(self.name, self.arguments); }
+  static auto added(auto& self) { return std::tie(self.position); }
   auto operator<=>(const TaskCancellation&) const = default;
 };
 
@@ -246,7 +254,8 @@ struct LogLine {
   auto operator<=>(const LogLine&) const = default;
 };
 
-/// What a handler has done. Unless it has returned, only `end`, `text`, `log` and `obstacle` count.
+/// What a handler has done. Unless it has returned, only `end`, `text`, `log`, `obstacle` and
+/// `refusal_class` count.
 struct Outcome {
   enum class End : std::uint8_t {
     Returned,
@@ -277,7 +286,8 @@ struct Outcome {
   Obstacle obstacle = Obstacle::None;
   /// If a workflow has restarted, this counts the sends that its earlier runs have made.
   std::optional<std::uint32_t> sends_before_restart{};
-  bool is_replied = false;  ///< checked_outcome() has dealt with the event's `reply_to`.
+  std::string refusal_class{};  ///< as in TaskResult
+  bool is_replied = false;      ///< checked_outcome() has dealt with the event's `reply_to`.
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
@@ -289,7 +299,7 @@ struct Outcome {
   }
   static auto added(auto& self) {
     return std::tie(self.cancellations, self.table_changes, self.awaited, self.keeps_state,
-                    self.obstacle, self.sends_before_restart);
+                    self.obstacle, self.sends_before_restart, self.refusal_class);
   }
   bool operator==(const Outcome&) const = default;
 };
@@ -334,14 +344,17 @@ struct TaskResult {
   End end = End::Returned;
   std::string text{};  ///< the result, or the reason of a refusal, as JSON; or else the error
   std::optional<base::Duration> retry_after{};  ///< replaces the back-off before the next attempt
-  bool has_given_up = false;  ///< The refusal is Ovid's, and the work may have happened.
+  bool has_given_up = false;    ///< The refusal is Ovid's, and the work may have happened.
+  std::string refusal_class{};  ///< Only the library of an awaiting workflow reads this.
 
   /// Returns whether `text` is the argument of a continuation.
   bool ends_task() const { return end == End::Returned || end == End::Refused; }
   /// Returns whether the task has done its work, and so must not be repeated.
   bool is_final() const { return ends_task() || end == End::Unstorable; }
   static auto fields(auto& self) { return std::tie(self.end, self.text); }
-  static auto added(auto& self) { return std::tie(self.retry_after, self.has_given_up); }
+  static auto added(auto& self) {
+    return std::tie(self.retry_after, self.has_given_up, self.refusal_class);
+  }
   auto operator<=>(const TaskResult&) const = default;
 };
 
@@ -427,7 +440,7 @@ std::string decoding_error_in_parts(Application& application, const EntityId& en
 /// End::Unstorable, and a reason or an error is shortened.
 TaskResult checked_result(TaskResult result);
 /// Returns the refusal with this reason, which may be any text.
-TaskResult refusal(std::string_view reason);
+TaskResult refusal(std::string_view reason, std::string refusal_class = {});
 /// Returns the refusal that ends a task which gives up. `error` is empty if no attempt has ended.
 TaskResult giving_up(std::uint32_t failures, std::string_view error);
 

@@ -92,8 +92,10 @@ struct ApplicationFigures {
   std::vector<std::string> types{};  ///< of the entities in that code
   /// These are the methods that have been called, by names such as "Order.place".
   std::map<std::string, MethodFigures> methods{};
+  std::string time_zone{};  ///< of the handlers, such as "+01:00/+02:00" for January and July
 
   static auto fields(auto& self) { return std::tie(self.version, self.types, self.methods); }
+  static auto added(auto& self) { return std::tie(self.time_zone); }
 };
 
 /// The replies of an HTTP gateway, by status.

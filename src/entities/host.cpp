@@ -85,7 +85,7 @@ bool is_frozen(ShardStep& step) {
 }
 
 /// Returns whether the partition has accepted the message, now or earlier.
-bool accept(ShardStep& step, Partition partition, const Message& message) {
+bool accept(ShardStep& step, Partition partition, const Message& message, Capacity capacity) {
   std::string lane = lane_key(Space::Received, partition, partition_of(message.from.key));
   const std::uint64_t received = step.records.get<std::uint64_t>(lane).value_or(0);
   if (message.number <= received) {
@@ -97,23 +97,37 @@ bool accept(ShardStep& step, Partition partition, const Message& message) {
     step.effects.count_state("send from a later version deferred");
     return false;
   }
-  if (!fire_expired_timeouts(step, message.event.entity) ||
-      !step.dispatch(message, Capacity::Applies))
+  if (!fire_expired_timeouts(step, message.event.entity) || !step.dispatch(message, capacity))
     return false;
   step.records.put(std::move(lane), message.number);
   return true;
 }
 
+/// Returns how many of the first messages would hold up an open workflow if a full shard left them.
+std::size_t count_in_the_way(const ShardStep& step, const Deliver& deliver) {
+  if (!step.host.limits.is_full(step.records.table())) return 0;
+  for (std::size_t count = deliver.messages.size(); count > 1; --count) {
+    const auto outgoing = cluster::decode<Outgoing>(deliver.messages[count - 1]);
+    const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
+    if (message && continues_workflow(step, *message)) return count - 1;
+  }
+  return 0;
+}
+
 Reply serve(ShardStep& step, const Deliver& deliver) {
   if (is_frozen(step)) return {Status::Ok, "0"};
+  const std::size_t in_the_way = count_in_the_way(step, deliver);
   std::size_t accepted = 0;
   for (; accepted < deliver.messages.size() && !step.is_exhausted(); ++accepted) {
     if (accept_tombstone(step, deliver.partition, deliver.messages[accepted])) continue;
     const auto outgoing = cluster::decode<Outgoing>(deliver.messages[accepted]);
     const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
+    const bool uses_margin =
+        accepted < in_the_way && step.host.limits.has_margin(step.records.table());
     if (!message || message->event.cause != Event::Cause::Send ||
         partition_of(message->event.entity.key) != deliver.partition ||
-        !accept(step, deliver.partition, *message))
+        !accept(step, deliver.partition, *message,
+                uses_margin ? Capacity::Waived : Capacity::Applies))
       break;
   }
   return {Status::Ok, std::to_string(accepted)};

@@ -12,6 +12,7 @@
 #include "core/base/counted.hpp"
 #include "entities/transaction.hpp"
 #include "entities/workflow_record.hpp"
+#include "entities/workflow_runs.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -24,7 +25,7 @@ class ReplyAudit {
   explicit ReplyAudit(const std::vector<table::Table*>& tables) : tables_(tables) {}
 
   std::vector<std::string> run() {
-    for_each(Space::Outbox, [this](table::Table::Entry entry) { note_outgoing(entry.value); });
+    for_each(Space::Outbox, [this](table::Table::Entry entry) { note_outgoing(entry); });
     for (const Space space : {Space::Parked, Space::WaitingSignal})
       for_each(space, [this](table::Table::Entry entry) {
         note_message(cluster::decode_stored<Parked>(entry.value).message);
@@ -68,10 +69,13 @@ class ReplyAudit {
     });
   }
 
-  void note_outgoing(std::string_view value) {
-    const auto outgoing = cluster::decode_stored<Outgoing>(value);
+  void note_outgoing(table::Table::Entry entry) {
+    const auto outgoing = cluster::decode_stored<Outgoing>(entry.value);
     if (const auto* open = std::get_if<OpenTask>(&outgoing)) {
-      if (open->task.then && open->task.then->method == kReplyMethod)
+      const auto progress = read_record<TaskProgress>(
+          table_of(open->entity), task_key(open->entity, sequence_in(entry.key)));
+      if (open->task.then && open->task.then->method == kReplyMethod &&
+          !(progress && progress->is_orphan))
         coming_.emplace(open->entity, position_in(open->task.then->context), std::nullopt);
       return;
     }
@@ -99,7 +103,8 @@ class ReplyAudit {
       if (!entry.is_open_handle() || coming_.contains({workflow, position, wait.run}) ||
           coming_.contains({workflow, position, std::nullopt}))
         continue;
-      park_reply(workflow, fmt::format("[{},{}]", position, nlohmann::json(entry.label()).dump()));
+      park_reply(workflow, wait.run,
+                 fmt::format("[{},{}]", position, nlohmann::json(entry.label()).dump()));
       ++lost;
     }
     if (lost > 0 && ++affected_ <= kNamedWorkflowsMax)
@@ -108,15 +113,19 @@ class ReplyAudit {
   }
 
   /// A shard runs such a parked event as soon as it can.
-  void park_reply(const EntityId& workflow, std::string context) {
+  void park_reply(const EntityId& workflow, std::uint64_t run, std::string context) {
     table::Table& table = table_of(workflow);
     const std::string key = prefix_of(Space::Header, partition_of(workflow.key));
     auto header = read_record<PartitionHeader>(table, key).value_or(PartitionHeader{});
     TaskResult end = refusal(kLostReason);
     end.has_given_up = true;
     const Continuation reply{kReplyMethod, std::move(context)};
-    const Message message{event_after(workflow, {"", "", reply, reply}, end).value(), workflow,
-                          ++header.sequence};
+    const Message message{event_after(workflow, {"", "", reply, reply}, end).value(),
+                          workflow,
+                          ++header.sequence,
+                          0,
+                          0,
+                          run == 0 ? kUnnamedRun : run};
     table.put(with_sequence(queue_of(message), ++header.sequence),
               cluster::encode(Parked{.message = message, .error = kLostReason}));
     table.put(key, cluster::encode(header));

@@ -181,7 +181,8 @@ bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity c
 std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
   const EntityId& entity = message.event.entity;
   const auto before = records.get<StoredState>(prefix_of(Space::Entity, entity));
-  const RunNames names(*this, message, outcome, before ? before->wait : std::nullopt);
+  const RunNames names(message, outcome, before ? before->wait : std::nullopt,
+                       [&] { return new_run_name(*this, entity); });
   cancel_tasks(*this, entity, outcome.cancellations);
   const std::size_t count = outcome.sends.size() + outcome.tasks.size();
   const std::uint64_t first =

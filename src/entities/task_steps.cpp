@@ -16,6 +16,7 @@
 #include "entities/json_parts.hpp"
 #include "entities/partition_calls.hpp"
 #include "entities/timeout_order.hpp"
+#include "entities/workflow_record.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -236,25 +237,37 @@ std::optional<Event> event_at_finish(const Transaction& records, const Finish& f
 void cancel_tasks(ShardStep& step, const EntityId& entity,
                   const std::vector<TaskCancellation>& cancellations) {
   if (cancellations.empty()) return;
-  std::set<TaskCancellation> wanted;
-  for (const auto& [name, arguments] : cancellations) wanted.insert({name, sorted_json(arguments)});
+  // Two sets keep the work linear, however many tasks a step cancels.
+  std::set<std::string> digests;
+  std::set<std::optional<std::size_t>> positions;
+  for (const auto& [name, arguments, position] : cancellations)
+    if (position)
+      positions.emplace(*position);
+    else
+      digests.insert(digest_of_task(name, arguments));
+  // An orphan belongs to an earlier run of the key, whose positions mean other tasks.
+  const auto is_wanted = [&](const Task& task, bool is_orphan) {
+    return (!digests.empty() && digests.contains(digest_of_task(task.name, task.arguments))) ||
+           (!is_orphan && task.then && task.then->method == kReplyMethod &&
+            positions.contains(position_in(task.then->context)));
+  };
   const table::Table before = step.records.table();
   before.scan(prefix_of(Space::TaskIndex, entity), {}, [&](table::Table::Entry index) {
     const OutboxId id{partition_of(entity.key), sequence_in(index.key)};
     const auto open = open_task(step.records, id);
-    if (open && wanted.contains({open->task.name, sorted_json(open->task.arguments)})) {
+    if (open &&
+        is_wanted(open->task, cluster::decode_stored<TaskProgress>(index.value).is_orphan)) {
       step.effects.count_state("task cancelled");
       TaskStep(step, *open, id.sequence).erase();
     }
     return true;
   });
-  const std::string results = parked_prefix(entity, Event::Cause::Result);
-  if (!before.first(results)) return;
-  std::set<std::string> digests;
-  for (const auto& [name, arguments] : wanted) digests.insert(digest_of_task(name, arguments));
-  before.scan(results, {}, [&](table::Table::Entry parked) {
-    if (digests.contains(cluster::decode_stored<Parked>(parked.value).task))
-      step.records.erase(std::string(parked.key));
+  before.scan(parked_prefix(entity, Event::Cause::Result), {}, [&](table::Table::Entry entry) {
+    const auto parked = cluster::decode_stored<Parked>(entry.value);
+    const Event& result = parked.message.event;
+    if (digests.contains(parked.task) ||
+        (result.method == kReplyMethod && positions.contains(replied_position(result))))
+      step.records.erase(std::string(entry.key));
     return true;
   });
 }

@@ -104,8 +104,11 @@ class HandlerTrace {
         text += fmt::format(" in {:.10g} s", std::chrono::duration<double>(*timer.delay).count());
       add(Traced::Note, timer.delay ? "schedules" : "cancels", std::move(text));
     }
-    for (const auto& [task, arguments] : handled_.outcome.cancellations)
-      add(Traced::Note, "cancels", "task " + invocation_text(schema_.shown_task(task), arguments));
+    for (const auto& [task, arguments, position] : handled_.outcome.cancellations) {
+      const std::string shown = schema_.shown_task(task);
+      add(Traced::Note, "cancels",
+          "task " + (position ? shown : invocation_text(shown, arguments)));
+    }
     for (const Task& task : handled_.outcome.tasks)
       add(Traced::Note, "runs", invocation_text(schema_.shown_task(task.name), task.arguments));
   }

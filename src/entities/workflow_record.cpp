@@ -96,9 +96,11 @@ void WorkflowRecord::abridge() {
   for (auto& [name, value] : signals)
     if (value.size() > kKeptBytesMax) value = size_of(value);
   for (JournalEntry& entry : journal)
-    if (const auto members = json_parts(entry.outcome);
-        entry.outcome.size() > kKeptBytesMax && !members.empty())
-      entry.outcome = fmt::format(R"({{"{}":{}}})", members[0].name, size_of(members[0].value));
+    for (const auto& [name, value] : json_parts(entry.outcome))
+      if (value.size() > kKeptBytesMax && name != "class") {
+        entry.outcome = fmt::format(R"({{"{}":{}}})", name, size_of(value));
+        break;
+      }
 }
 
 OpenWait::OpenWait(std::string_view state) {
@@ -112,8 +114,10 @@ bool OpenWait::may_end_with(const Event& event) const {
   if (!entry_.outcome.empty()) return false;
   if (entry_.kind == "first") {
     const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt;
-    return position &&
-           ("," + entry_.name + ",").find(fmt::format(",{},", *position)) != std::string::npos;
+    const std::string member = position                        ? std::to_string(*position)
+                               : is_cancellation(event.method) ? "@cancel"
+                                                               : "@" + event.method;
+    return ("," + entry_.name + ",").find("," + member + ",") != std::string::npos;
   }
   if (is_cancellation(event.method)) return entry_.kind == "sleep" || entry_.kind == "receive";
   return entry_.kind == "receive" && entry_.name == event.method;

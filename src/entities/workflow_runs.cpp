@@ -6,7 +6,6 @@
 #include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
-namespace {
 
 /// The incarnation keeps a restore from reusing a name, as it does for the ids of tasks.
 std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow) {
@@ -15,19 +14,17 @@ std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow) {
   return base::text_hash(fmt::format("{}-{}", step.host.incarnation, sequence)) | 1;
 }
 
-}  // namespace
-
-RunNames::RunNames(ShardStep& step, const Message& message, const Outcome& outcome,
-                   const std::optional<Wait>& wait)
+RunNames::RunNames(const Message& message, const Outcome& outcome, const std::optional<Wait>& wait,
+                   const std::function<std::uint64_t()>& new_name)
     : message_(message), outcome_(outcome), starts_(outcome.awaited && !wait) {
   if (starts_) {
-    first_ = new_run_name(step, message.event.entity);
+    first_ = new_name();
     parent_ = message.run;
   } else if (wait) {
     first_ = wait->run;
     parent_ = wait->parent_run;
   }
-  last_ = outcome.sends_before_restart ? new_run_name(step, message.event.entity) : first_;
+  last_ = outcome.sends_before_restart ? new_name() : first_;
 }
 
 std::uint64_t RunNames::of_send(std::size_t index) const {
@@ -48,6 +45,9 @@ void RunNames::store_in(Wait& wait) const {
 
 bool is_for_another_run(const Message& message, const std::optional<StoredState>& state) {
   const Event& event = message.event;
+  if (event.cause == Event::Cause::Result && message.run != 0)
+    return !state || !state->wait ||
+           state->wait->run != (message.run == kUnnamedRun ? 0 : message.run);
   if (event.cause != Event::Cause::Send || !is_hidden(event.method)) return false;
   if (!state || !state->wait) return message.run != 0;
   return message.run != (event.method == kReplyMethod ? state->wait->run : state->wait->parent_run);

@@ -6,18 +6,23 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "entities/shard_step.hpp"
 
 namespace ovid::entities {
 
+/// The end of a task has no name, so a salvage's reply has this for a run without one. Names are
+/// odd.
+inline constexpr std::uint64_t kUnnamedRun = 2;
+
 /// The names that the outcome of one handler needs.
 class RunNames {
  public:
   /// `wait` is that of the entity before the step. This borrows the message and the outcome.
-  RunNames(ShardStep& step, const Message& message, const Outcome& outcome,
-           const std::optional<Wait>& wait);
+  RunNames(const Message& message, const Outcome& outcome, const std::optional<Wait>& wait,
+           const std::function<std::uint64_t()>& new_name);
 
   /// Returns Message::run for one of the outcome's sends.
   std::uint64_t of_send(std::size_t index) const;
@@ -32,6 +37,7 @@ class RunNames {
   std::uint64_t parent_ = 0;
 };
 
+std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow);
 /// Returns whether this is a reply or a forwarded cancellation for another run than the open one.
 bool is_for_another_run(const Message& message, const std::optional<StoredState>& state);
 

@@ -115,9 +115,10 @@ entities::Outcome outcome_from(const py::object& given) {
        given.attr("tasks").cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
     outcome.tasks.push_back(
         {name, std::move(arguments), continuation(then), continuation(otherwise)});
-  for (auto& [name, arguments] :
-       given.attr("cancellations").cast<std::vector<std::array<std::string, 2>>>())
-    outcome.cancellations.push_back({name, std::move(arguments)});
+  using Cancellation = std::tuple<std::string, std::string, std::optional<std::uint32_t>>;
+  for (auto& [name, arguments, position] :
+       given.attr("cancellations").cast<std::vector<Cancellation>>())
+    outcome.cancellations.push_back({name, std::move(arguments), position});
   for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
     outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
   outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
@@ -126,6 +127,7 @@ entities::Outcome outcome_from(const py::object& given) {
       given.attr("sends_before_restart").cast<std::optional<std::uint32_t>>();
   if (given.attr("queue_full").cast<bool>())
     outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
+  outcome.refusal_class = given.attr("refusal_class").cast<std::string>();
   return outcome;
 }
 
@@ -143,7 +145,8 @@ py::object reply_address_of(const entities::Event& event) {
 entities::TaskResult task_result_from(const py::object& given) {
   return {static_cast<entities::TaskResult::End>(given.attr("end").cast<int>()),
           given.attr("text").cast<std::string>(),
-          duration_from(given.attr("retry_after_ns").cast<std::optional<std::int64_t>>())};
+          duration_from(given.attr("retry_after_ns").cast<std::optional<std::int64_t>>()), false,
+          given.attr("refusal_class").cast<std::string>()};
 }
 
 /// Python compares the members of an enum.IntEnum much faster than those of a py::enum_.

@@ -209,7 +209,12 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child,
       reader_of(input));
   if (has_used_time(reply)) environment.now();
-  return outcome_in(reply, event.cause, program_.checks_json);
+  entities::Outcome outcome = outcome_in(reply, event.cause, program_.checks_json);
+  if (!reply.contains("id") && !is_node_script(name_) && program_.sources.empty())
+    outcome.text +=
+        "; in a test, SIGSYS (signal 31) means that the handler has opened a socket or started a "
+        "process, which only a task may do";
+  return outcome;
 }
 
 std::string WorkerApplication::decoding_error(const entities::EntityId& entity,

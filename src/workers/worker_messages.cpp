@@ -195,8 +195,11 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
     outcome.tasks.push_back({reply_text(each, "name"), arguments(each),
                              continuation_in(reply_field(each, "then"), is_checked),
                              continuation_in(reply_field(each, "otherwise"), is_checked)});
-  for (const nlohmann::json& each : reply_field(reply, "cancellations"))
+  for (const nlohmann::json& each : reply_field(reply, "cancellations")) {
     outcome.cancellations.push_back({reply_text(each, "name"), arguments(each)});
+    if (!reply_field(each, "position").is_null())
+      outcome.cancellations.back().position = reply_field_or(each, "position", std::uint32_t{});
+  }
   outcome.table_changes =
       entities::table_changes_in(reply_field(reply, "table_changes"), is_checked);
 }
@@ -226,7 +229,8 @@ entities::TaskResult end_of_attempt(const nlohmann::json& reply, bool is_checked
     return {End::Unstorable,
             "the result is not JSON, or has a lone surrogate: " + base::shown(result)};
   }
-  if (has("refusal")) return entities::refusal(reply_text(reply, "refusal"));
+  if (has("refusal"))
+    return entities::refusal(reply_text(reply, "refusal"), reply_text(reply, "refusal_class"));
   if (has("unstorable")) return {End::Unstorable, reply_text(reply, "unstorable")};
   if (has("postponed")) return {End::Interrupted, reply_text(reply, "postponed"), kPostponement};
   if (!has("error")) return {End::Failed, "the worker's reply has no outcome"};
@@ -272,6 +276,7 @@ entities::Schema schema_in(const nlohmann::json& hello) {
     task.uses_fakes = !reply_field(each, "uses").is_null();
   }
   schema.constants = described_constants(hello);
+  schema.uses_utc = reply_field(hello, "uses_utc") == true;
   return schema;
 }
 
@@ -320,6 +325,7 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
       .end = end->second, .text = reply_text(reply, end->first), .log = log_in(reply)};
   if (outcome.end == End::Refused && reply_field(reply, "queue_full") == true)
     outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
+  if (outcome.end == End::Refused) outcome.refusal_class = reply_text(reply, "refusal_class");
   if (outcome.end != End::Returned) return outcome;
   read_effects(reply, outcome, is_checked);
   outcome.text = reply_json(reply, "result", "null", is_checked);

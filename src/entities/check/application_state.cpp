@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "entities/call.hpp"
-#include "entities/json_parts.hpp"
 #include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
@@ -33,6 +32,20 @@ bool Reading::covers(const ApplicationState::Item& item) const {
 bool share_queue(const ApplicationState::Item& one, const ApplicationState::Item& other) {
   return one.kind == ApplicationState::Kind::Message && other.kind == one.kind &&
          one.entity == other.entity && one.sender == other.sender;
+}
+
+void ApplicationState::Runs::restart() {
+  own = static_cast<std::uint32_t>(std::ranges::find(unanswered, 0U) - unanswered.begin());
+}
+
+void ApplicationState::Runs::count_call() {
+  if (unanswered.size() <= own) unanswered.resize(own + 1);
+  ++unanswered[own];
+}
+
+void ApplicationState::Runs::count_reply(std::uint32_t run) {
+  if (run < unanswered.size() && unanswered[run] > 0) --unanswered[run];
+  while (!unanswered.empty() && unanswered.back() == 0) unanswered.pop_back();
 }
 
 Event ApplicationState::Item::event() const {
@@ -114,26 +127,42 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
          .idempotency_key = observation.idempotency_key});
   if (has_run && (outcome.end != End::Returned || event.cause == Cause::Query)) return;
 
+  std::uint32_t named = 0;
   if (event.cause == Cause::Timer)
     remove_timer(event.entity, event.method, event.arguments);
   else if (!has_run || event.cause == Cause::Send)
     remove_first([&](const Item& each) {
-      return each.sequence == message.sequence &&
-             ((each.kind == Kind::Message && each.sender == message.from) ||
-              (each.kind == Kind::Task && each.entity == message.from));
+      const bool is_it = each.sequence == message.sequence &&
+                         ((each.kind == Kind::Message && each.sender == message.from) ||
+                          (each.kind == Kind::Task && each.entity == message.from));
+      if (is_it) named = each.runs.own;
+      return is_it;
     });
   if (!has_run) return;
-  add_effects(observation);
-  if (outcome.keeps_state) return;
+  const Item* const before = state_of(event.entity);
+  Runs runs = before ? before->runs : Runs{};
+  if (event.cause == Cause::Send && event.method == kReplyMethod) runs.count_reply(named);
+  if (named != 0 && event.reply_to && outcome.awaited &&
+      !(before && is_open_workflow(before->json)))
+    runs.parent = named;
+  add_effects(observation, runs, named);
+  if (outcome.keeps_state && (!before || before->runs == runs)) return;
+  if (outcome.keeps_state) {
+    Item kept = Item::of(event.entity, before->stored_state());
+    kept.runs = std::move(runs);
+    remove(*before);
+    return add(std::move(kept));
+  }
   for (auto& each : items_)
     if (each->lacks_room && each->entity == event.entity) mark(each, false);
   if (outcome.deletes) return remove_entity(event.entity);
-  const Item* const before = state_of(event.entity);
   const StoredState old = before ? before->stored_state() : StoredState{};
   StoredState after = state_after(old, outcome, version);
-  if (before && old == after) return;
+  if (before && old == after && before->runs == runs) return;
+  Item item = Item::of(event.entity, std::move(after));
+  item.runs = std::move(runs);
   if (before) remove(*before);
-  add(Item::of(event.entity, std::move(after)));
+  add(std::move(item));
 }
 
 void ApplicationState::apply(std::span<const OutsideCall> calls) {
@@ -144,15 +173,23 @@ void ApplicationState::apply(std::span<const OutsideCall> calls) {
   }
 }
 
-void ApplicationState::add_effects(const Observation& handled) {
+void ApplicationState::add_effects(const Observation& handled, Runs& runs, std::uint32_t named) {
   const EntityId& own = handled.message.event.entity;
   for (const TaskCancellation& cancelled : handled.outcome.cancellations)
     std::erase_if(items_, [&](const auto& each) {
-      return each->kind == Kind::Task && each->entity == own && each->name == cancelled.name &&
-             sorted_json(each->json) == sorted_json(cancelled.arguments);
+      return each->kind == Kind::Task && each->entity == own &&
+             cancelled.covers(each->name, each->json, each->then);
     });
   std::uint64_t sequence = handled.first_sequence;
-  for (const auto& [to, method, arguments, context] : handled.outcome.sends)
+  const std::vector<Send>& sends = handled.outcome.sends;
+  for (std::size_t i = 0; i <= sends.size(); ++i) {
+    if (handled.outcome.sends_before_restart == i) runs.restart();
+    if (i == sends.size()) break;
+    const auto& [to, method, arguments, context] = sends[i];
+    // checked_outcome() appends the reply to a call, and a child itself replies to its parent.
+    const bool answers_call = handled.message.event.reply_to && i + 1 == sends.size();
+    const std::uint32_t replied = method != kReplyMethod ? 0 : answers_call ? named : runs.parent;
+    if (!context.empty()) runs.count_call();
     add({.kind = Kind::Message,
          .entity = to,
          .name = method,
@@ -160,7 +197,10 @@ void ApplicationState::add_effects(const Observation& handled) {
          .sender = own,
          .then =
              context.empty() ? std::nullopt : std::optional(Continuation{kReplyMethod, context}),
+         .runs = {context.empty() ? replied : runs.own},
          .sequence = sequence++});
+  }
+  if (handled.outcome.awaited == "") runs.own = runs.parent = 0;
   for (const auto& [name, arguments, then, otherwise] : handled.outcome.tasks)
     add({.kind = Kind::Task,
          .entity = own,
@@ -210,6 +250,11 @@ const ApplicationState::Item* ApplicationState::state_of(const EntityId& entity)
   const auto found =
       std::ranges::partition_point(states, [&](const auto& each) { return each->entity < entity; });
   return found != states.end() && (*found)->entity == entity ? found->get() : nullptr;
+}
+
+bool ApplicationState::is_stale(const Item& message) const {
+  const Item* const workflow = message.name == kReplyMethod ? state_of(message.entity) : nullptr;
+  return workflow != nullptr && workflow->runs.own != message.runs.own;
 }
 
 FakeStates ApplicationState::fake_states() const {

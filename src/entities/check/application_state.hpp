@@ -34,6 +34,22 @@ class ApplicationState {
     Call,
   };
 
+  /// Keeps the runs of a workflow apart, as the host does with names (workflow_runs.hpp). A run
+  /// takes the least number that no unanswered call has, so that a loop has a finite number of
+  /// states.
+  struct Runs {
+    std::uint32_t own =
+        0;  ///< of a workflow's open run, or of the run that a call or a reply is for
+    std::uint32_t parent = 0;
+    std::vector<std::uint32_t> unanswered{};  ///< counts the calls by run, without trailing zeros
+
+    void restart();
+    void count_call();
+    void count_reply(std::uint32_t run);
+    static auto fields(auto& self) { return std::tie(self.own, self.parent, self.unanswered); }
+    auto operator<=>(const Runs&) const = default;
+  };
+
   /// All names are stored names.
   struct Item {
     Kind kind = Kind::Entity;
@@ -54,6 +70,7 @@ class ApplicationState {
     /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
     std::uint32_t ordinal = 0;
     bool lacks_room = false;  ///< This signal waits for the next step of its workflow.
+    Runs runs{};
 
     // The remaining members depend on the schedule, and are not compared.
     std::uint64_t sequence = 0;
@@ -69,7 +86,7 @@ class ApplicationState {
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
                       self.otherwise, self.reply, self.idempotency_key, self.version, self.revision,
-                      self.count, self.ordinal, self.lacks_room);
+                      self.count, self.ordinal, self.lacks_room, self.runs);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
@@ -97,6 +114,8 @@ class ApplicationState {
   Items items(Kind kind) const;
   /// Returns null if the entity has no state.
   const Item* state_of(const EntityId& entity) const;
+  /// Returns whether one of the messages is a reply for another run than the open one.
+  bool is_stale(const Item& message) const;
   FakeStates fake_states() const;
   /// Returns the most messages that one entity has in flight to another.
   std::uint32_t longest_queue() const;
@@ -105,7 +124,8 @@ class ApplicationState {
   void remove_first(const auto& matches);
   void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);
-  void add_effects(const Observation& handled);
+  /// `named` is the run that the step's message is for.
+  void add_effects(const Observation& handled, Runs& runs, std::uint32_t named);
   static void mark(std::shared_ptr<const Item>& signal, bool lacks_room);
   void remove_entity(const EntityId& entity);
 

@@ -183,6 +183,7 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
 void ApplicationProcess::take(Turn& turn, const Item& item) {
   if (item.kind == ItemKind::Task || item.kind == ItemKind::LateAttempt) return attempt(turn, item);
   const entities::Observation step{.message = {item.event(), item.sender, item.sequence}};
+  if (state_.is_stale(item)) return void(apply(turn, step, {.keeps_state = true}, &item));
   if (!follows_waiting_signal(item)) return void(handle(turn, step, &item));
   apply(turn, step, entities::full_queue_outcome(item.event(), code().schema()), &item);
 }

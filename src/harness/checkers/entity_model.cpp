@@ -12,6 +12,7 @@
 #include "entities/json_parts.hpp"
 #include "entities/task_steps.hpp"
 #include "entities/transaction.hpp"
+#include "harness/checkers/workflow_order.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 
 namespace ovid::harness {
@@ -113,10 +114,12 @@ std::uint64_t digest_of_input(const entities::Event& event, const entities::Stor
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
+  WorkflowOrder order(partitions_, queues_);
   forwarded_.clear();
   version_ = step.version;
   constexpr auto kNoEnd = Observation::Kind::Handled;
   Observation::Kind due_end = follow_request(step).value_or(kNoEnd);
+  order.note_kept(step);  // A signal may pass one that has begun to wait in the same step.
   for (const Observation& seen : step.observations) {
     if ((seen.kind == Observation::Kind::Ended || seen.kind == Observation::Kind::GaveUp) &&
         std::exchange(due_end, kNoEnd) != seen.kind)
@@ -137,7 +140,7 @@ void EntityModel::follow(const Step& step) {
     base::Duration& time = partition_of(event.entity).time;
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
-    if (has_returned(seen)) check_timeout_order(seen, step);
+    if (has_returned(seen)) order.check_timeout(seen, step);
     Work cause = take_cause(seen, step);
     // The host itself refuses some signals, and ignores the replies to other runs.
     if (seen.outcome.is_answer() && seen.outcome.obstacle == entities::Outcome::Obstacle::None &&
@@ -155,7 +158,7 @@ void EntityModel::follow(const Step& step) {
     apply(seen, step, cause);
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
-  note_kept(step);
+  order.note_kept(step);
   // A timeout that has come first may have cancelled the task.
   if (const auto* finish = step.request ? std::get_if<entities::Finish>(&*step.request) : nullptr;
       due_end != kNoEnd && finish &&
@@ -221,7 +224,7 @@ EntityModel::Work EntityModel::take_send(const Observation& seen, const Step& st
     if (earlier.message.sequence >= send.sequence) break;
     // A call that is refused for the signals that wait has had no effect.
     if (!(earlier.lacks_room && seen.outcome.obstacle == entities::Outcome::Obstacle::FullQueue) &&
-        !may_pass(send, earlier))
+        !WorkflowOrder(partitions_, queues_).may_pass(schema_, send, earlier))
       violate("{} has overtaken {}", send_text(send), send_text(earlier.message));
   }
   if (step.version < taken.message.version)
@@ -345,7 +348,7 @@ void EntityModel::end_task(const Observation& ended, const Step& step) {
   if (const auto event = event_after(entity, started, result))
     partition_of(entity).results[ended.message.sequence] = {
         {task.not_before, task.is_awaited, task.overtime},
-        {*event},
+        {*event, entity, ended.message.sequence},
         false,
         entities::digest_of_task(started.name, started.arguments)};
 }
@@ -356,14 +359,17 @@ void EntityModel::cancel_tasks(const Observation& seen, const Step& step) {
   for (const entities::TaskCancellation& cancelled : seen.outcome.cancellations) {
     for (auto next = partition.tasks.begin(); next != partition.tasks.end();) {
       const auto& [sequence, task] = *next++;
-      if (task.open.entity == entity && task.open.task.name == cancelled.name &&
-          entities::sorted_json(task.open.task.arguments) ==
-              entities::sorted_json(cancelled.arguments))
+      const entities::Task& started = task.open.task;
+      if (task.open.entity == entity &&
+          cancelled.covers(started.name, started.arguments,
+                           task.progress.is_orphan ? std::nullopt : started.then))
         remove_task(entity, sequence, step);
     }
     const std::string digest = entities::digest_of_task(cancelled.name, cancelled.arguments);
     std::erase_if(partition.results, [&](const auto& each) {
-      return each.second.message.event.entity == entity && each.second.task == digest;
+      const entities::Event& result = each.second.message.event;
+      return result.entity == entity &&
+             (cancelled.position ? cancelled.covers_reply(result) : each.second.task == digest);
     });
   }
 }
@@ -393,14 +399,19 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, const 
                                                                  : missing;
   };
   for (const entities::Send& each : seen.outcome.sends) {
-    const entities::Message send{each.event(entity), entity, sequence, 0, step.version};
-    if (stored(entities::Message()).event != send.event)
+    const entities::Message committed = stored(entities::Message());
+    const entities::Message send{each.event(entity), entity,       sequence, 0,
+                                 step.version,       committed.run};
+    if (committed.event != send.event)
       violate("{} has not committed with its step", send_text(send));
     queues_[{entity, each.to}].push_back({work, send});
     ++sequence;
   }
   for (const entities::Task& each : seen.outcome.tasks) {
-    const entities::OpenTask open{entity, each, stored(entities::OpenTask()).id};
+    // A later handler of the same step may have cancelled the task, and then no id is stored.
+    const entities::OpenTask open{
+        entity, each,
+        stored(entities::OpenTask{.id = fmt::format("unstored-{}", started_.size())}).id};
     if (!started_.emplace(open.id, Started{open, sequence}).second)
       violate("the task id {} is used twice", open.id);
     EntityPartition::Task& task =
@@ -425,7 +436,14 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     return;
   }
   entities::StoredState& state = partition.states[entity];
+  const bool was_open = state.wait.has_value();
   state = state_after(std::move(state), seen.outcome, step.version);
+  // A forecast needs the names of the runs, which only the host knows.
+  if (was_open || seen.outcome.awaited)
+    state.wait = entities::read_record<entities::StoredState>(
+                     step.table, entities::prefix_of(Space::Entity, entity))
+                     .value_or(entities::StoredState{})
+                     .wait;
   for (const entities::TableChange& change : seen.outcome.table_changes)
     partition.entries.apply(entity, change, step.version);
   for (const entities::TimerChange& timer : seen.outcome.timers) {

@@ -16,7 +16,6 @@
 
 #include "cluster/layout/settings.hpp"
 #include "entities/observation.hpp"
-#include "entities/workflow_record.hpp"
 #include "harness/checkers/entity_partition.hpp"
 
 namespace ovid::harness {
@@ -103,14 +102,6 @@ class EntityModel {
 
   /// Checks that the handler has run on the current state and tables.
   void check_input(const entities::Event& event, const Step& step);
-  // workflow_order.cpp has the next four.
-  entities::OpenWait wait_of(const entities::EntityId& workflow);
-  /// Notes the events that the step has parked or lets wait, and when they have arrived.
-  void note_kept(const Step& step);
-  /// Checks a handler that has returned, before the model has followed it.
-  void check_timeout_order(const entities::Observation& seen, const Step& step);
-  /// Returns whether a send may take effect before an earlier one of its sender.
-  bool may_pass(const entities::Message& send, const EntityPartition::Message& earlier);
   /// These take what has caused a handler, and return it.
   Work take_cause(const entities::Observation& seen, const Step& step);
   Work take_send(const entities::Observation& seen, const Step& step);

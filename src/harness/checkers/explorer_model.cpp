@@ -78,10 +78,11 @@ std::string item_text(const StateItem* item) {
 }
 
 bool is_equal_but_for_tables(const StateItem& explored, const StateItem& hosted) {
-  if (explored.revision == hosted.revision)
+  if (explored.revision == hosted.revision && explored.runs == hosted.runs)
     return StateItem::fields(explored) == StateItem::fields(hosted);
   StateItem aligned = hosted;
   aligned.revision = explored.revision;
+  aligned.runs = explored.runs;  // The host has names in place of these numbers.
   return is_equal_but_for_tables(explored, aligned);
 }
 

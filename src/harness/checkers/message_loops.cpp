@@ -16,6 +16,7 @@
 #include "entities/partition_calls.hpp"
 #include "entities/trace.hpp"
 #include "entities/workflow_record.hpp"
+#include "entities/workflow_runs.hpp"
 #include "entities/workflow_text.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "sim/network/seeded_random.hpp"
@@ -273,7 +274,11 @@ class Forecaster final : private entities::Environment {
     const bool follows =
         !waiting.empty() && entities::is_signal(application_.schema(), message.event) &&
         !entities::OpenWait(before ? before->json : "").may_end_with(message.event);
-    const entities::Outcome outcome = follows
+    const bool is_stale =
+        entities::is_hidden(message.event.method) &&
+        is_for_another_run(message, before ? std::optional(*before) : std::nullopt);
+    const entities::Outcome outcome = is_stale ? entities::Outcome{.keeps_state = true}
+                                      : follows
                                           ? full_queue_outcome(message.event, application_.schema())
                                           : outcome_of(message.event, before);
     if (outcome.lacks_room()) return waiting.push_back(message);
@@ -283,13 +288,15 @@ class Forecaster final : private entities::Environment {
           {.message = message, .outcome = outcome, .first_sequence = sequence_, .now = now()},
           before ? std::string_view(before->json) : std::string_view());
     if (outcome.end != entities::Outcome::End::Returned) return;
-    for (const entities::Send& each : outcome.sends)
-      add_send({each.event(entity), entity, sequence_++}, is_followed);
+    std::optional<entities::Wait> wait = before ? before->wait : std::nullopt;
+    const entities::RunNames names(message, outcome, wait, [this] { return ++runs_; });
+    for (std::size_t i = 0; i < outcome.sends.size(); ++i)
+      add_send({outcome.sends[i].event(entity), entity, sequence_++, 0, 0, names.of_send(i)},
+               is_followed);
     for (const entities::TaskCancellation& cancelled : outcome.cancellations)
       std::erase_if(tasks_[entity], [&](const auto& each) {
         const entities::Task& task = each.second.started;
-        return task.name == cancelled.name &&
-               entities::sorted_json(task.arguments) == entities::sorted_json(cancelled.arguments);
+        return cancelled.covers(task.name, task.arguments, task.then);
       });
     for (const entities::Task& each : outcome.tasks) {
       add_task(entity, each, sequence_, fmt::format("{:016x}", sequence_));
@@ -302,6 +309,9 @@ class Forecaster final : private entities::Environment {
     if (outcome.deletes) return remove(entity);
     entities::StoredState& state = states_[entity];
     state = state_after(std::move(state), outcome, model_.version());
+    if (outcome.awaited)
+      wait = outcome.awaited->empty() ? std::nullopt : std::optional(entities::Wait{});
+    if (wait) names.store_in(state.wait.emplace());
     for (const entities::TimerChange& each : outcome.timers) {
       const Event timer{Event::Cause::Timer, entity, each.method, each.arguments};
       timers_.erase(timer);
@@ -327,6 +337,7 @@ class Forecaster final : private entities::Environment {
   base::Duration entity_time_{};  // of the running handler, at the start
   std::uint32_t chain_ = 0;       // Work::links of the running step
   std::size_t links_left_ = 0;
+  std::uint64_t runs_ = 0;
   std::uint64_t sequence_ = std::uint64_t{1} << 62;  // No host has come so far.
   std::deque<Message> followed_;
   std::multimap<base::Duration, Work> others_;  // by when they are due

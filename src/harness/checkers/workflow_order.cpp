@@ -1,5 +1,4 @@
-// The part of EntityModel that checks in which order a workflow gets its events. The host orders
-// them by sequence numbers (entities/timeout_order.hpp), and this model by the partition's time.
+#include "harness/checkers/workflow_order.hpp"
 
 #include <algorithm>
 #include <string>
@@ -8,17 +7,16 @@
 
 #include "entities/transaction.hpp"
 #include "entities/workflow_text.hpp"
-#include "harness/checkers/entity_model.hpp"
 
 namespace ovid::harness {
 
-entities::OpenWait EntityModel::wait_of(const entities::EntityId& workflow) {
+entities::OpenWait WorkflowOrder::wait_of(const entities::EntityId& workflow) {
   const auto& states = partition_of(workflow).states;
   const auto found = states.find(workflow);
   return entities::OpenWait(found == states.end() ? "" : found->second.json);
 }
 
-void EntityModel::note_kept(const Step& step) {
+void WorkflowOrder::note_kept(const Step& step) {
   using Cause = entities::Event::Cause;
   for (const std::string_view key : step.written) {
     const auto space = static_cast<entities::Space>(table::space_of(key));
@@ -45,7 +43,7 @@ void EntityModel::note_kept(const Step& step) {
   }
 }
 
-void EntityModel::check_timeout_order(const entities::Observation& seen, const Step& step) {
+void WorkflowOrder::check_timeout(const entities::Observation& seen, const Step& step) {
   using Cause = entities::Event::Cause;
   const entities::Event& event = seen.message.event;
   EntityPartition& partition = partition_of(event.entity);
@@ -67,8 +65,9 @@ void EntityModel::check_timeout_order(const entities::Observation& seen, const S
     } else if (event == timer->first && other.reached && *other.reached < deadline &&
                other.message.event.entity == event.entity &&
                wait.may_end_with(other.message.event)) {
-      throw Violation(fmt::format("a timeout has beaten {}, which has come before its deadline",
-                                  event_text(other.message.event)));
+      throw EntityViolation(
+          fmt::format("a timeout has beaten {}, which has come before its deadline",
+                      event_text(other.message.event)));
     }
   };
   for (const auto& [sequence, result] : partition.results) check(result);
@@ -80,13 +79,15 @@ void EntityModel::check_timeout_order(const entities::Observation& seen, const S
     }
   }
   if (reached > deadline && wait.may_end_with(event))
-    throw Violation(fmt::format("{} has beaten a timeout that had expired {:.3f} ms before it came",
-                                event_text(event), base::in_ms(*reached - deadline)));
+    throw EntityViolation(
+        fmt::format("{} has beaten a timeout that had expired {:.3f} ms before it came",
+                    event_text(event), base::in_ms(*reached - deadline)));
 }
 
-bool EntityModel::may_pass(const entities::Message& send, const EntityPartition::Message& earlier) {
+bool WorkflowOrder::may_pass(const entities::Schema& schema, const entities::Message& send,
+                             const EntityPartition::Message& earlier) {
   if (!earlier.lacks_room) return false;
-  if (!entities::is_signal(schema_, send.event)) return true;
+  if (!entities::is_signal(schema, send.event)) return true;
   const entities::OpenWait wait = wait_of(send.event.entity);
   return (wait.has_ended() && send.event.reply_to) ||
          (wait.may_end_with(send.event) && send.event.method != earlier.message.event.method);

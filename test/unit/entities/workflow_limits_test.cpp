@@ -104,15 +104,21 @@ class LargeWorkflow : public WorkflowShard {
   }
 };
 
-TEST_F(LargeWorkflow, HasAReserveWhileItIsOpenAndCanStillBeShown) {
+TEST_F(LargeWorkflow, HasAReserveAndCanStillBeShown) {
   wait_at(kWithin);
   EXPECT_FALSE(stores(kJsonBytesMax + kWorkflowReserveBytes));
-  EXPECT_FALSE(stores(kJsonBytesMax, R"("end":{"result":1})"));
   EXPECT_TRUE(stores(2 * kJsonBytesMax));
   EXPECT_LT(shard.request(Visit{.partition = partition_of("a"), .type = "Box", .key = "a"}).size(),
             kJsonBytesMax);
   shard.log_level = 5;
   EXPECT_FALSE(stores(kJsonBytesMax));
+}
+
+TEST_F(LargeWorkflow, KeepsTheFieldsInItsReserveAtItsEndButNoLargerResult) {
+  wait_at(kReceive);
+  const std::string large = R"("end":{"result":")" + std::string(kJsonBytesMax, 'x') + R"("})";
+  EXPECT_FALSE(stores(0, large.c_str()));
+  EXPECT_TRUE(stores(kJsonBytesMax, R"("end":{"result":1})"));
 }
 
 TEST_F(LargeWorkflow, AResultThatIsTooLargeForItsReplyIsGivenUp) {
@@ -139,6 +145,21 @@ TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
   shard.advance(61s);
   EXPECT_EQ(handled, "note note #timeout ");
   EXPECT_GT(shard.state("a").size(), 3 * 999U);
+}
+
+TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
+  wait_at(kReceive);
+  const auto sent = [](const char* key, const char* method, std::uint64_t number) {
+    return cluster::encode(Outgoing{Message{
+        {Event::Cause::Send, {"Box", key}, method, "[]"}, {"Box", "p"}, number, number, 1}});
+  };
+  std::string other;
+  for (int i = 0; other.empty() || partition_of(other) != partition_of("a"); ++i)
+    other = std::to_string(i);
+  const std::string start = sent(other.c_str(), "act", 1);
+  const std::string note = sent("a", "note", 2);
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start}}), "ok 0");
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 2");
 }
 
 TEST_F(FullShard, ItsCensusTellsFinishedWorkflowsFromOpenOnes) {

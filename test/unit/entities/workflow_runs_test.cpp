@@ -133,6 +133,26 @@ TEST_F(WorkflowRuns, ASalvageAlsoGivesUpALostTask) {
   EXPECT_EQ(handled, "#reply ");
 }
 
+TEST_F(WorkflowRuns, WhatASalvageGivesUpReachesNoLaterRun) {
+  wait_at(
+      R"({"kind":"child","name":"Box.act","key":"b"},{"kind":"child","name":"Box.act","key":"c"})");
+  on_event = [](const Event&, Outcome& outcome) { outcome.sends_before_restart = 0; };
+  salvage();
+  EXPECT_EQ(handled, "#reply ");
+}
+
+TEST_F(WorkflowRuns, ACancellationByPositionSparesTheTasksOfAnEarlierRunOfTheKey) {
+  wait_for_task();
+  const std::string earlier = task().task_id;
+  terminate();
+  forget();
+  wait_for_task();
+  on_event = [](const Event&, Outcome& outcome) { outcome.cancellations = {{"work", "[]", 0}}; };
+  send("take");
+  EXPECT_EQ(shard.visit(Visit::Subject::Tasks).size(), 1U);
+  EXPECT_EQ(task().task_id, earlier);
+}
+
 TEST_F(WorkflowRuns, TheListOfWaitsHasOnlyTheOpenMembersOfAGather) {
   wait_at("", [](Outcome& outcome) {
     outcome.state = R"({"#workflow":{"arguments":[],"gather":[0,2],"journal":[)"

@@ -26,11 +26,12 @@ struct JournalOutcome {
 
   std::string words(std::string_view kind = {}) const {
     const std::string shown = base::truncated(value, kJournalValueBytesMax);
-    if (name.empty()) return kind == "send" ? "sent" : "open";
+    if (name.empty()) return kind == "send" ? "sent" : kind == "cancel" ? "done" : "open";
     if (name == "refusal") return "refused " + shown;
     if (name == "gave_up") return "gave up " + shown;
     if (name != "result") return name == "timed_out" ? "timed out" : name;
     if (kind == "sleep") return "ended";
+    if (kind == "first" && value.starts_with('"')) return shown + " was ready first";
     if (kind == "first") return fmt::format("entry {} ended first", shown);
     return (kind == "receive" ? "received " : "returned ") + shown;
   }
@@ -46,6 +47,7 @@ std::string journal_entry_words(const entities::JournalEntry& entry) {
   if (!entry.receiver.type.empty())
     return fmt::format("{} {}/{}", entry.kind, entities::path_of(entry.receiver), entry.name);
   if (entry.kind == "first") return "first of " + entry.name;
+  if (entry.kind == "cancel") return "cancel entry " + entry.name;
   if (entry.kind == "random") return "random below " + entry.name;
   return entry.name.empty() ? entry.kind : entry.kind + ' ' + entry.name;
 }
