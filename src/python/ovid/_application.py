@@ -14,11 +14,14 @@ from ._entity_step import Continuation, Environment, Step, storage_of
 from ._entity_type import EntityType, by_stored_name
 from ._errors import explain, reason_of, shortened, text_of
 from ._fake import FakeType, fake_type
+from ._features import STOPPING_LEVEL
+from ._hazards import isolated
 from ._import_record import ImportRecord
 from ._json_form import description_of, to_json
 from ._kind import Kind, LoadError, import_module, names_agent
 from ._native import Access, End, Question
 from ._outcomes import QueueFull
+from ._refusal_classes import class_names
 from ._signature import InvalidCall
 from ._source import hash_of, sources_of, version_of
 from ._step import severity_of
@@ -42,12 +45,13 @@ class Outcome(NamedTuple):
     timers: Sequence[tuple[str, str, int | None]] = ()  # the method, arguments and nanoseconds
     # These have the name, the arguments, `then` and `otherwise`.
     tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
-    cancellations: Sequence[tuple[str, str]] = ()  # the name and the arguments
+    cancellations: Sequence[tuple[str, str, int | None]] = ()  # the name, arguments and position
     log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
     table_changes: str = ""  # JSON, or nothing
     awaited: str | None = None
     sends_before_restart: int | None = None
     queue_full: bool = False
+    refusal_class: str = ""
 
 
 def _utf8(text: str) -> bytes:
@@ -75,7 +79,7 @@ class Application:
 
     def __init__(self, path: str, directory: str) -> None:
         self.path, self.directory = path, directory
-        self.is_tested = False  # Otherwise application.cpp does not ask for the constants.
+        self.is_tested = False  # Only then do hazards fail, and does a box ask for the constants.
         self.warn: Warn = log_once  # of values that come back changed
         self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
@@ -177,7 +181,7 @@ class Application:
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
-        step = Step(key, environment, is_query, self._members, reply_to)
+        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested)
         values = None
         try:
             if not kind or not handler:
@@ -186,17 +190,19 @@ class Application:
                                   "keep its stored name with @ovid.stored_as")
             values = handler.signature.decode(arguments)
             with storage_of(environment, None if is_query else self.warn):
-                text, after, changes = kind.run(handler, values, step, state, self._old(version),
-                                                read, self.version)
+                text, after, changes = isolated(step, functools.partial(
+                    kind.run, handler, values, step, state, self._old(version), read, self.version))
         except BaseException as error:
             end, text = self._failure(error, step, has_begun=values is not None)
+            has_class = reply_to and environment(Question.LEVEL, 0) >= STOPPING_LEVEL
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step),
-                           queue_full=type(error) is QueueFull)
+                           queue_full=type(error) is QueueFull,
+                           refusal_class=class_names(error) if has_class else "")
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
             # The constructor of a named tuple takes twice as long.
             return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
                                            (), changes, step.awaited, step.sends_before_restart,
-                                           False))
+                                           False, ""))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(owner, target, to.stored_name, encoded, context)
@@ -204,7 +210,8 @@ class Application:
             timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
             tasks=[(each.task.stored_name, each.arguments, _named(each.then),
                     _named(each.otherwise)) for each in step.tasks],
-            cancellations=[(task.stored_name, encoded) for task, encoded in step.cancellations],
+            cancellations=[(task.stored_name, encoded, position)
+                           for task, encoded, position in step.cancellations],
             log=self._log_of(step), table_changes=changes, awaited=step.awaited,
             sends_before_restart=step.sends_before_restart)
 

@@ -18,6 +18,7 @@ from ._entity_step import Environment, Step
 from ._errors import explain, text_of
 from ._event_loop import completed
 from ._fake import FakeType, fake_type
+from ._hazards import isolated, outside_deed
 from ._native import Question
 from ._outside import Outside, Service
 from ._task import Task, TaskFunction
@@ -25,15 +26,6 @@ from ._task_result import TaskResult, raised, returned
 
 _CALLS_MAX = 1000
 _TEXT_CHARACTERS_MAX = 500
-_AF_UNIX = 1
-_FORBIDDEN_EVENTS = {
-    **dict.fromkeys(("socket.__new__", "socket.bind", "socket.connect", "socket.sendto",
-                     "socket.sendmsg"), "opened a socket"),
-    **dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname", "socket.gethostbyaddr",
-                     "socket.getnameinfo"), "looked up a host for a socket"),
-    **dict.fromkeys(("subprocess.Popen", "os.system", "os.exec", "os.fork", "os.forkpty",
-                     "os.posix_spawn", "os.spawn", "_posixsubprocess.fork_exec"),
-                    "started a process")}
 _turn = threading.RLock()  # A process runs one attempt at a time.
 
 
@@ -73,11 +65,9 @@ def _shown(value: object) -> str:
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if event in _FORBIDDEN_EVENTS and (attempt := _outside.attempt) and attempt.owns_thread():
-        # Each event loop makes a pair of Unix sockets. Any other must connect or bind to be useful.
-        if event != "socket.__new__" or arguments[1] != _AF_UNIX:
-            attempt.fail(f"{_FORBIDDEN_EVENTS[event]}; reach the outside world only through "
-                         "ovid.outside")
+    if (attempt := _outside.attempt) and (deed := outside_deed(event, arguments)):
+        if attempt.owns_thread():
+            attempt.fail(f"{deed}; reach the outside world only through ovid.outside")
 
 
 @functools.cache
@@ -121,10 +111,14 @@ class Attempt:
         signature = self._task.signature
         vars(first)["_is_simulated"] = True
         _install_audit_hook()
+
+        def body() -> Any:
+            return completed(signature.apply(self._task.function, first,
+                                             signature.decode(arguments)))
+
         with _turn, self._installed():
             try:
-                self.value = completed(signature.apply(self._task.function, first,
-                                                       signature.decode(arguments)))
+                self.value = isolated(Step(first.key), body)
             except BaseException as error:
                 self.error = error
 

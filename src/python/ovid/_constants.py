@@ -17,6 +17,7 @@ from typing import Any
 from ._fake import Fake
 from ._outside import Outside
 from ._source import Source
+from ._workflow import StableMethod
 
 _CONSTANTS_MAX = 200
 _ITEMS_MAX = 64  # A larger collection is data.
@@ -91,7 +92,7 @@ class _Finder:
             yield from (value.fget, value.fset)
         elif cls in (functools.partial, functools.cached_property):
             yield from (value.func, getattr(value, "args", ()), getattr(value, "keywords", ()))
-        elif cls in (staticmethod, classmethod) or cls.__module__ == "functools":
+        elif cls in (staticmethod, classmethod, StableMethod) or cls.__module__ == "functools":
             yield value.__wrapped__
         elif cls.__module__ in self._modules:
             yield from ([getattr(value, each.name) for each in dataclasses.fields(cls)]

@@ -107,18 +107,20 @@ class TaskStart:
     arguments: str
     then: Continuation | None = None
     otherwise: Continuation | None = None
+    position: int | None = None  # in the journal of a workflow
 
     def is_cancelled_by(self, cancellations: Sequence["Cancellation"]) -> bool:
         """Compares as a box does, which ignores the order of an object's members."""
-        return any(task is self.task and _sorted_json(arguments) == _sorted_json(self.arguments)
-                   for task, arguments in cancellations)
+        return any(task is self.task and (
+            _sorted_json(arguments) == _sorted_json(self.arguments) if position is None
+            else self.position == position) for task, arguments, position in cancellations)
 
 
 def _sorted_json(text: str) -> str:
     return json.dumps(json.loads(text), sort_keys=True) if "{" in text else text
 
 
-Cancellation = tuple[TaskFunction[..., Any], str]  # with the arguments
+Cancellation = tuple[TaskFunction[..., Any], str, int | None]  # with the arguments or a position
 
 
 class Step:
@@ -126,18 +128,20 @@ class Step:
 
     `members` has the classes and tasks of the application, if there is one. If a workflow has
     called the handler, `reply_to` is as in the worker protocol, and so are `awaited` and
-    `sends_before_restart`.
+    `sends_before_restart`. _hazards.py uses `is_tested` and `hazard`.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
-                 "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart")
+                 "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart",
+                 "is_tested", "hazard")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
-                 reply_to: dict[str, str] | None = None) -> None:
+                 reply_to: dict[str, str] | None = None, is_tested: bool = False) -> None:
         self.key, self.environment = key, environment
         self.read_only, self.members = read_only, members
-        self.reply_to = reply_to
+        self.reply_to, self.is_tested = reply_to, is_tested
+        self.hazard: StepError | None = None
         self.discard_effects()
 
     def discard_effects(self) -> None:
@@ -229,7 +233,8 @@ class Step:
                     named: Mapping[str, Any]) -> None:
         self.check("cancel")
         self.check_member(task, task.name)
-        added = [(task, each) for each in task.signature.task_forms(values, named)]
+        added: list[Cancellation] = [(task, each, None)
+                                     for each in task.signature.task_forms(values, named)]
         self.tasks = [each for each in self.tasks if not each.is_cancelled_by(added)]
         self.cancellations += added
 

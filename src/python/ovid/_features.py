@@ -2,7 +2,8 @@
 from typing import Any
 
 TABLES_LEVEL = ZONES_LEVEL = 5  # From this level on, a shard stores tables and time zones.
-GATHER_LEVEL = 6  # From this level on, the record of a workflow may have the member `gather`.
+# From this level on, a record may have `gather`, the class of a refusal, and what stops work.
+STOPPING_LEVEL = 6
 
 
 class Features:

@@ -48,8 +48,8 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
                             "otherwise": _continuation(otherwise)}
                            for name, arguments, then, otherwise in tasks]
     if cancellations:
-        fields["cancellations"] = [{"name": name, "arguments": arguments}
-                                   for name, arguments in cancellations]
+        fields["cancellations"] = [{"name": name, "arguments": arguments, "position": position}
+                                   for name, arguments, position in cancellations]
     if log:
         fields["log"] = [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
                          for severity, line in log]
@@ -61,6 +61,8 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         fields["sends_before_restart"] = outcome.sends_before_restart
     if outcome.queue_full:
         fields["queue_full"] = True
+    if outcome.refusal_class:
+        fields["refusal_class"] = outcome.refusal_class
     return fields
 
 
@@ -89,6 +91,7 @@ class HandlerWorker:
     def answer(self, request: dict[str, Any]) -> bytes:
         """Runs the handler, and returns the line of the reply."""
         self._request, self._used_time = request, False
+        self._application.is_tested = request.get("in_test", False)
         outcome = self._application.handle(
             request["entity_type"], request["entity_key"], request["method"],
             request["arguments"].encode(errors="surrogateescape"), request["state"],

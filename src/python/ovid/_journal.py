@@ -111,9 +111,8 @@ class Journal:
         entry["outcome"] = outcome
         if gather := self._record.get("gather"):
             self.set_gather([each for each in gather if each != position])
-            return gather == [position]
-        wait = self.open_wait()
-        return not wait or wait["kind"] == "first" and str(position) in wait["name"].split(",")
+            return not self._record["gather"]
+        return not self.open_wait() or self._races(str(position))
 
     def time_out(self, position: int) -> bool:
         if not (wait := self.open_wait()) or position != len(self.entries) - 1:
@@ -123,21 +122,35 @@ class Journal:
 
     def cancel(self) -> bool:
         self._record["cancelled"] = True
-        return self.open_wait().get("kind") in ("sleep", "receive")
+        return self.open_wait().get("kind") in ("sleep", "receive") or self._races("@cancel")
 
     def receives(self, signal: str) -> bool:
-        return self.open_wait() == {"kind": "receive", "name": signal}
+        return self.open_wait() == {"kind": "receive", "name": signal} or self._races(f"@{signal}")
+
+    def _races(self, member: str) -> bool:
+        wait = self.open_wait()
+        return wait.get("kind") == "first" and member in wait["name"].split(",")
+
+    def _is_ready(self, member: str) -> bool:
+        if member[0] != "@":
+            return "outcome" in self.entries[int(member)]
+        if member == "@cancel":
+            return self.is_cancelled
+        return any(each["name"] == member[1:] for each in self.signals)
 
     def open_children(self) -> list[tuple[int, Entry]]:
         return [(position, entry) for position, entry in enumerate(self.entries)
                 if entry["kind"] == "child" and "outcome" not in entry]
 
-    def resolution(self, wait: Entry) -> Outcome | None:
-        """Returns the outcome that a wait can have now. It takes a signal from the queue."""
+    def resolution(self, wait: Entry, has_won: bool) -> Outcome | None:
+        """Returns the outcome that a wait can have now. It takes a signal from the queue.
+
+        `has_won` says that the previous await was a `first`, which this signal has won.
+        """
         if wait["kind"] == "first":
-            return next(({"result": each} for each in map(int, wait["name"].split(","))
-                         if "outcome" in self.entries[each]), None)
-        if self.is_cancelled:
+            winner = next(filter(self._is_ready, wait["name"].split(",")), None)
+            return {"result": winner if winner[0] == "@" else int(winner)} if winner else None
+        if self.is_cancelled and not has_won:
             return {"cancelled": True}
         for index, signal in enumerate(self.signals):
             if signal["name"] == wait.get("name"):

@@ -8,6 +8,7 @@ from ._entity_step import Handler
 from ._errors import reason_of
 from ._journal import Outcome
 from ._json_form import MISMATCHES, Form, from_json, to_json
+from ._refusal_classes import class_names, revived
 from ._task import Refused
 
 _REASON_BYTES_MAX = 4096  # A box cuts the refusal of a call to the same size.
@@ -40,7 +41,7 @@ class GaveUp(Exception):
     """An awaited task has given up. This is no `Refused`, because the work may have happened.
 
     A task that an operator has dropped raises it too, and so does a child that one has terminated.
-    So does any result that does not fit into the workflow's state.
+    So do a cancelled task, and any result that does not fit into the workflow's state.
     """
 
     @property
@@ -70,10 +71,11 @@ def CANCEL(_: object, type: str, key: str, position: int) -> None: ...
 def FORGET(_: object) -> None: ...
 
 
-def outcome_of(refusal: Refused) -> Outcome:
+def outcome_of(refusal: Refused, keeps_class: bool = True) -> Outcome:
     if len(data := (reason := reason_of(refusal)).encode()) > _REASON_BYTES_MAX:
         reason = data[:_REASON_BYTES_MAX].decode(errors="ignore") + "..."
-    outcome: Outcome = {"refusal": reason}
+    names = class_names(refusal) if keeps_class else ""
+    outcome: Outcome = {"class": names, "refusal": reason} if names else {"refusal": reason}
     return outcome | {mark: True for mark, cls in _MARKS.items() if isinstance(refusal, cls)}
 
 
@@ -83,7 +85,7 @@ def abridged(outcome: Outcome) -> Outcome | None:
         return None
     if "result" in outcome:
         return {"gave_up": f"its result of {size} bytes does not fit into the workflow's state"}
-    return {name: value[:_CUT_REASON_LENGTH] + "..." if isinstance(value, str) else value
+    return {name: value[:_CUT_REASON_LENGTH] + "..." if name in ("refusal", "gave_up") else value
             for name, value in outcome.items()}
 
 
@@ -91,7 +93,8 @@ def value_of(outcome: Outcome, form: Form) -> Any:
     """Returns a copy of the result. Raises the refusal, or DecodeError."""
     if "result" not in outcome:
         cls = next((cls for mark, cls in _MARKS.items() if outcome.get(mark)), Refused)
-        raise cls(outcome["refusal"])
+        refusal = revived(outcome.get("class", ""), outcome["refusal"])
+        raise cls(outcome["refusal"]) if refusal is None else refusal
     if type(plain := outcome["result"]) is form.exact:
         return plain
     try:

@@ -6,18 +6,19 @@ import sys
 import types
 import warnings
 import weakref
-from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Generator, Mapping, MutableMapping, Sequence
 from datetime import date, timedelta
 from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from ._codec import DecodeError
 from ._entity import delay_ns
 from ._entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
-from ._features import GATHER_LEVEL
+from ._features import STOPPING_LEVEL
+from ._hazards import stop_watching, unwatched, watch_calls
 from ._journal import Entry, Journal, Outcome
 from ._json_form import Form, to_json
 from ._native import Question
-from ._outcomes import REPLY, TIMEOUT, Cancelled, GaveUp, TimedOut, outcome_of, value_of
+from ._outcomes import CANCEL, REPLY, TIMEOUT, Cancelled, GaveUp, TimedOut, outcome_of, value_of
 from ._signature import MissingArgument
 from ._step import StepError
 from ._task import Refused, TaskFunction
@@ -54,10 +55,10 @@ def _at(text: str, place: _Place) -> str:
     return f"{text} ({place[0].rpartition(os.sep)[2]}:{place[1]})"
 
 
-def _listed(handles: Sequence["Handle[Any]"], word: str) -> str:
-    names = [each._name for each in handles[:_NAMES_SHOWN_MAX]]
-    if len(handles) > len(names):
-        names.append(f"{len(handles) - len(names)} more")
+def _listed(subjects: list[str], word: str) -> str:
+    names = subjects[:_NAMES_SHOWN_MAX]
+    if len(subjects) > len(names):
+        names.append(f"{len(subjects) - len(names)} more")
     return f"{', '.join(names[:-1])} {word} {names[-1]}" if names[1:] else names[0]
 
 
@@ -66,7 +67,7 @@ class Handle(Generic[R]):
 
     ``await handle`` gives its result, or raises its `Refused` or `GaveUp`, as often as it is asked.
     The workflow must read each handle before it ends or restarts: with ``await``, `succeeded`,
-    `within` or `Workflow.gather`.
+    `within`, `cancel` or `Workflow.gather`.
     """
 
     __slots__ = ("_replay", "_position", "_name", "_form")
@@ -76,6 +77,9 @@ class Handle(Generic[R]):
 
     def __repr__(self) -> str:
         return f"<handle of {self._name}>"
+
+    def __hash__(self) -> int:
+        return self._position  # A set of handles must have the same order in each replay.
 
     def __bool__(self) -> bool:
         raise self._replay.mistake(StepError(
@@ -91,6 +95,14 @@ class Handle(Generic[R]):
     def within(self, seconds: Time) -> Coroutine[Any, Any, R]:
         """Like ``await``, but raises `TimedOut` after that time. The work then goes on."""
         return self._replay.awaitable("within", Replay.within, self, seconds)
+
+    def cancel(self) -> None:
+        """Says that the outcome is no longer needed, and counts as reading it.
+
+        Unless the outcome has arrived, a child is cancelled, and a task gets no further attempt.
+        A running attempt may still succeed, so awaiting that task raises `GaveUp`. A call goes on.
+        """
+        self._replay.cancel(self)
 
 
 class _Awaitable:
@@ -124,8 +136,13 @@ def _remedy(action: str, given: object) -> str:
         if given.name == "sleep":
             return "use timeout= in place of a sleep"
         if given.name == "receive":
-            return "to wait for one of several events, use one signal with a value"
+            return "pass the signal itself, as in self.first(self.approve, timeout=60)"
     return "a branch of several steps is a child workflow"
+
+
+def cancel_child(step: Step, parent_type: str, position: int, child: Entry) -> None:
+    step.sends.append((CANCEL, child["key"], to_json([parent_type, step.key, position]), "",
+                       child["name"].partition(".")[0]))
 
 
 class Restart:
@@ -169,11 +186,12 @@ def watch_coroutines() -> None:
 class Reading(Step):
     """The step of a workflow's query or signal, or without an environment that of a check."""
 
-    __slots__ = ("journal", "start")
+    __slots__ = ("journal", "start", "bound_methods")
 
     def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
         super().__init__(step.key, step.environment, True, step.members)
         self.log, self.journal, self.start = step.log, journal, start
+        self.bound_methods: MutableMapping[object, object] | None = None
 
     def check(self, action: str, changes_state: bool = True) -> Environment:
         environment = super().check(action, False)
@@ -195,7 +213,7 @@ class Replay(Reading):
     """
 
     __slots__ = ("unawaited", "is_muted", "is_abandoned", "_step", "_awaits", "_logged_awaits",
-                 "_known", "_unread", "_mistake", "_stop", "_restart")
+                 "_known", "_unread", "_mistake", "_stop", "_restart", "_tasks", "_winner")
 
     def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
         super().__init__(step, journal, start)
@@ -210,6 +228,8 @@ class Replay(Reading):
         self._mistake: BaseException | None = None
         self._stop: str | None = None  # what the function waits for; empty if that is not new
         self._restart: tuple[weakref.ref[Restart], _Place] | None = None
+        self._tasks: dict[int, TaskFunction[..., Any]] = {}  # by position
+        self._winner: tuple[int, object] = 0, None  # with the number of its await
 
     def execute(self, coroutine: Coroutine[Any, Any, Any],
                 copy_fields: Callable[[], str]) -> tuple[str, Outcome | Restart | None]:
@@ -233,13 +253,13 @@ class Replay(Reading):
 
     def _advance(self, coroutine: Coroutine[Any, Any, Any]) -> Outcome | Restart | None:
         try:
-            if coroutine.send(None) is not self:
+            if self._resume(coroutine) is not self:
                 self.mistake(StepError(_at(_FOREIGN, _place_of(coroutine))))
         except StopIteration as stop:
             value = stop.value
         except Refused as refusal:
             self._check_end(refusal)
-            return outcome_of(refusal)
+            return outcome_of(refusal, self._has_level())
         except Exception as error:
             if self._mistake:  # The function may have turned it into another error.
                 raise self._mistake
@@ -256,6 +276,23 @@ class Replay(Reading):
             return None
         self._check_end(value)
         return value if type(value) is Restart else {"result": self.start.stored_result(value)}
+
+    def _resume(self, coroutine: Coroutine[Any, Any, Any]) -> object:
+        """Only code that has never run is watched, because that slows it down."""
+        try:
+            if self._logged_awaits == 0:
+                watch_calls()
+            return coroutine.send(None)
+        finally:
+            stop_watching()
+
+    def _has_level(self) -> bool:
+        return self._step.check("level")(Question.LEVEL, 0) >= STOPPING_LEVEL
+
+    def _require_level(self, use: str) -> None:
+        if self.journal.passed >= self._known and not self._has_level():
+            raise self.mistake(StepError(f"{use} needs level {STOPPING_LEVEL}; run `ovid upgrade` "
+                                         "once every box has this release"))
 
     def _check_stop(self) -> None:
         if self._mistake:
@@ -278,7 +315,8 @@ class Replay(Reading):
             how = ("restarts" if self._restart else
                    f"ends with {value!r:.80}" if isinstance(value, Refused) else "ends")
             raise StepError(f"{self.start.label} {how}, but has not read the outcome of "
-                            f"{_at(name, place)}; await its handle, or handle.succeeded()")
+                            f"{_at(name, place)}; await its handle or handle.succeeded(), or call "
+                            "handle.cancel()")
 
     def _unwind(self, coroutine: Any) -> None:
         """`close` would turn a muted await in a helper's `finally` into a RuntimeError."""
@@ -337,6 +375,7 @@ class Replay(Reading):
         self._unread[self.journal.passed - 1] = name, _place(4)
         return Handle(self, self.journal.passed - 1, name, form)
 
+    @unwatched
     def run(self, task: TaskFunction[..., Any], values: Sequence[Any],
             named: Mapping[str, Any]) -> Handle[Any]:
         if self.is_muted:
@@ -348,11 +387,13 @@ class Replay(Reading):
             if self.journal.take(new, signature.journal_forms(values, named)) is new:
                 reply = REPLY, to_json([self.journal.passed - 1, task.name])
                 self._step.tasks.append(TaskStart(task, signature.encode(values, named),
-                                                  reply, reply))
+                                                  reply, reply, self.journal.passed - 1))
+            self._tasks[self.journal.passed - 1] = task
         except Exception as error:
             raise self.mistake(error)
         return self._handle(f"the task {task.name}", signature.result)
 
+    @unwatched
     def send(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> None:
         self.check("send")
@@ -362,6 +403,7 @@ class Replay(Reading):
             except Exception as error:
                 raise self.mistake(error)
 
+    @unwatched
     def call(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> Handle[Any]:
         if self.is_muted:
@@ -389,6 +431,24 @@ class Replay(Reading):
             self._step.sends.append((
                 handler, new["key"], handler.signature.encode(values, named),
                 label and to_json([self.journal.passed - 1, label]), handler.type_name))
+
+    def cancel(self, handle: Handle[Any]) -> None:
+        self.check("cancel")
+        if self.is_muted:
+            return
+        self._require_level("cancelling a handle")
+        position, step = handle._position, self._step
+        self._unread.pop(position, None)
+        new, entry = {"kind": "cancel", "name": str(position)}, self.journal.entries[position]
+        if self._take(new) is not new or "outcome" in entry:
+            return
+        if entry["kind"] == "child":
+            cancel_child(step, self.start.type_name, position, entry)
+        elif entry["kind"] == "task":
+            entry["outcome"] = {"gave_up": "it was cancelled"}
+            step.tasks = [each for each in step.tasks if each.position != position]
+            if position < self._known:
+                step.cancellations.append((self._tasks[position], "[]", position))
 
     def restart(self, values: Sequence[Any], named: Mapping[str, Any]) -> Restart:
         try:
@@ -420,12 +480,15 @@ class Replay(Reading):
                     f"{name} expects the handles that self.run and self.call have returned, not "
                     f"{each!r:.80}; {_remedy(name, each)}"))
         self._awaits += 1
+        if self._awaits == self._logged_awaits:
+            watch_calls()
         if self._awaits > _AWAITS_MAX:
             raise self.mistake(StepError(
                 f"{self.start.label} has awaited {_AWAITS_MAX} times in one step"))
         return True
 
     def _stop_at(self, describe: Callable[[], str]) -> "Replay":
+        stop_watching()
         is_new = self._awaits != self._logged_awaits or self.journal.passed > self._known
         self._stop = _at(describe(), _place()) if is_new else ""
         return self
@@ -436,9 +499,9 @@ class Replay(Reading):
             yield self
         entries = self.journal.entries
         if waiting := [each for each in handles if "outcome" not in entries[each._position]]:
-            if len(handles) > 1 and self._step.check(name)(Question.LEVEL, 0) >= GATHER_LEVEL:
+            if len(handles) > 1 and self._has_level():
                 self.journal.set_gather(list(dict.fromkeys(each._position for each in waiting)))
-            yield self._stop_at(lambda: _listed(waiting, "and"))
+            yield self._stop_at(lambda: _listed([each._name for each in waiting], "and"))
         self._read(handles)
 
     def _read(self, handles: Sequence[Handle[Any]]) -> None:
@@ -491,7 +554,8 @@ class Replay(Reading):
             # The label must not change with the code, since a timer's arguments identify it.
             label = entry["name"] if entry["kind"] == "receive" else entry["kind"]
             timer = to_json([self.journal.passed - 1, label])
-            if not (outcome := self.journal.resolution(entry)):
+            has_won = self._winner == (self._awaits - 1, f"@{label}") and entry["kind"] == "receive"
+            if not (outcome := self.journal.resolution(entry, has_won)):
                 if entry is new and delay is not None:
                     self._step.timers.append((TIMEOUT, timer, delay))
                 time = "" if delay is None else f"{delay / 1e9:.12g} s"
@@ -523,17 +587,36 @@ class Replay(Reading):
                                         timeout, lambda: f"the signal {name}")
         return self._value(outcome, handler.returned)
 
-    def first(self, handles: Sequence[Handle[Any]], timeout: object,
-              is_within: bool = False) -> _Steps:
+    def first(self, members: Sequence[Any], timeout: object, is_within: bool = False) -> _Steps:
+        """Each member is a handle, or a bound method for a signal or for the cancellation."""
         name = "within" if is_within else "first"
+        events = [self._event_of(each) for each in members]
+        handles = [each for each, event in zip(members, events) if not event]
         if not self._begin(name, handles):
             yield self
-        if not handles:
-            raise self.mistake(TypeError("first needs at least one handle"))
-        new = {"kind": "first", "name": ",".join([str(each._position) for each in handles])}
-        outcome = yield from self._wait(name, new, timeout, lambda: _listed(handles, "or"),
-                                        is_optional=not is_within)
-        return next(each for each in handles if each._position == outcome["result"])
+        if not handles and (timeout is None or not members):
+            raise self.mistake(TypeError(
+                "first needs a timeout unless it has a handle, because a signal may never come"
+                if members else "first needs at least one handle or signal"))
+        if any(events):
+            self._require_level("first with a signal or with cancel")
+        stored = [f"@{event.stored_name}" if event else each._position
+                  for each, event in zip(members, events)]
+        outcome = yield from self._wait(
+            name, {"kind": "first", "name": ",".join(map(str, stored))}, timeout,
+            lambda: _listed([each._name if not event else "the cancellation" if not event.is_signal
+                             else f"the signal {event.name}"
+                             for each, event in zip(members, events)], "or"),
+            is_optional=not is_within)
+        self._winner = self._awaits, outcome["result"]
+        return members[stored.index(outcome["result"])]
+
+    def _event_of(self, member: object) -> Handler | None:
+        """Returns the handler if this is a signal or `cancel` of the running workflow."""
+        handler: Handler | None = getattr(member, "_ovid_handler", None)
+        if isinstance(handler, Handler) and handler.owner is self.start.owner:
+            return handler if handler.is_signal or handler.name == "cancel" else None
+        return None
 
     def within(self, handle: Handle[Any], seconds: object) -> _Steps:
         yield from self.first((handle,), seconds, is_within=True)

@@ -14,10 +14,12 @@ from ._entity_step import Handler, Step, TaskStart, check_key, handler_of, stora
 from ._entity_type import freeze
 from ._errors import reason_of
 from ._fake import F, fake_type
-from ._features import TABLES_LEVEL
+from ._features import STOPPING_LEVEL
+from ._hazards import isolated
 from ._json_form import from_json, to_json
 from ._native import Access, Question, Tables, TaskEnd
 from ._outcomes import FORGET, REPLY, TIMEOUT, outcome_of
+from ._refusal_classes import class_names
 from ._source import version_of
 from ._step import StepError
 from ._table import TableField
@@ -30,6 +32,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 _UNIX_TIME_NS = 1_700_000_000 * 10**9
 _REPEAT_DELAY_MIN_NS = 10**6
+_EARLIER_RUN = '[-1,""]'  # A reply with this context fits no entry of a journal.
 _VERSION = 1  # of the states and entries of all entities but workflows
 
 
@@ -318,6 +321,8 @@ class Sandbox(Generic[E]):
             if handler is REPLY:
                 end = "refusal" if isinstance(result, Refused) else "result"
                 text = f'{{"{"gave_up" if has_given_up else end}":{text}}}'
+                if isinstance(result, Refused) and (names := class_names(result)):
+                    text = f'{{"class":{to_json(names)},{text[1:]}'
             self._continue(handler, text, context)
 
     def _continue(self, handler: Handler, first: str, context: str) -> None:
@@ -327,23 +332,26 @@ class Sandbox(Generic[E]):
         if question == Question.CHOOSE:
             return self._random.randrange(count)
         if question == Question.LEVEL:
-            return TABLES_LEVEL
+            return STOPPING_LEVEL
         return self._now_ns if question == Question.NOW else self._now_ns + _UNIX_TIME_NS
 
     def _step(self, handler: Handler, arguments: str) -> Any:
-        step = Step(self._key, self._environment, handler.access == Access.QUERY)
+        step = Step(self._key, self._environment, handler.access == Access.QUERY, is_tested=True)
         try:
             with storage_of(self._environment, None if step.read_only else self._warn):
-                text, state, changes = self._type.run(
-                    handler, handler.signature.decode(arguments), step, self._state, None,
-                    self._tables.reader(True), self._version)
+                text, state, changes = isolated(step, functools.partial(
+                    self._type.run, handler, handler.signature.decode(arguments), step, self._state,
+                    None, self._tables.reader(True), self._version))
         finally:
             self.log += [line for _, line in step.log]
         if changes:
             self._change(changes)
-        for to, key, encoded, context, _ in step.sends:
+        if step.sends_before_restart is not None:
+            self._calls = [(*each[:3], _EARLIER_RUN) for each in self._calls]
+        for index, (to, key, encoded, context, _) in enumerate(step.sends):
             if context:
-                self._calls.append((to, key, encoded, context))
+                is_earlier = index < (step.sends_before_restart or 0)
+                self._calls.append((to, key, encoded, _EARLIER_RUN if is_earlier else context))
             elif not to.name.startswith("#"):
                 self.sends.append((to.function, key, *to.signature.decode(encoded)))
         if step.awaited is not None:

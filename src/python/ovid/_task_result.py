@@ -11,6 +11,7 @@ from ._errors import explain, reason_of, shortened, text_of
 from ._json_form import to_json
 from ._native import JSON_BYTES_MAX, TaskEnd
 from ._own_modules import OtherCode
+from ._refusal_classes import class_names
 from ._task import Refused, RetryAfter, TaskFunction
 
 _ERROR_CHARACTERS_MAX = 1024
@@ -24,6 +25,7 @@ class TaskResult(NamedTuple):
     text: str
     retry_after_ns: int | None = None
     traceback: str = ""
+    refusal_class: str = ""
 
 
 def _bytes_left(value: Any, budget: int) -> int:
@@ -77,7 +79,8 @@ def raised(error: BaseException) -> TaskResult:
     if cause := other_code_behind(error):
         return TaskResult(TaskEnd.INTERRUPTED, _summary(text_of(cause)))
     if issubclass(type(error), Refused):  # The box shortens a reason that is too long.
-        return TaskResult(TaskEnd.REFUSED, to_json(reason_of(error)[:JSON_BYTES_MAX]))
+        return TaskResult(TaskEnd.REFUSED, to_json(reason_of(error)[:JSON_BYTES_MAX]),
+                          refusal_class=class_names(error))
     summary, trace = explain(error)
     with contextlib.suppress(BaseException):  # A subclass may lack the delay.
         if isinstance(error, RetryAfter):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ._application import Application
 from ._changes import Storage, log_once
 from ._event_loop import SharedLoop
-from ._features import Features
+from ._features import STOPPING_LEVEL, Features
 from ._native import TaskEnd
 from ._outside import use_real_services
 from ._own_modules import OtherCode
@@ -130,6 +130,8 @@ class TaskWorker:
                     del self._postponed[next(iter(self._postponed))]
                 self._postponed[attempt.task.id] = obstacle.with_traceback(None)
         result = raised(error)
+        if attempt.request.get("level", 0) < STOPPING_LEVEL:
+            result = result._replace(refusal_class="")
         self._finish(attempt, result._replace(traceback="") if attempt.task.cancelled else result)
 
     def _finish(self, attempt: _Attempt, result: TaskResult) -> None:
@@ -144,7 +146,7 @@ class TaskWorker:
 
 def fields_of(result: TaskResult, features: Features) -> dict[str, object]:
     """Returns the fields of the reply that ends an attempt."""
-    end, text, retry_after_ns, traceback = result
+    end, text, retry_after_ns, traceback, refusal_class = result
     if end == TaskEnd.UNSTORABLE and (lack := features.lack(
             "unstorable_results", "parking a task whose result cannot be stored")):
         return {"error": f"{text}; {lack}"}
@@ -153,4 +155,6 @@ def fields_of(result: TaskResult, features: Features) -> dict[str, object]:
         return ({"error": f"{text}; {lack}"} if lack else
                 {"error": text, "retry_after": retry_after_ns / 1e9})
     details = {"traceback": traceback} if traceback else {}
+    if refusal_class:
+        details["refusal_class"] = refusal_class
     return {_FIELD_OF_END[end]: json.loads(text) if end == TaskEnd.REFUSED else text, **details}

@@ -1,6 +1,8 @@
 """The class and the decorator with which a workflow is written."""
 import functools
 import inspect
+import types
+import weakref
 from collections.abc import Callable, Coroutine
 from datetime import timedelta
 from typing import (TYPE_CHECKING, Any, ClassVar, Concatenate, Generic, ParamSpec, TypeVar, cast,
@@ -45,6 +47,20 @@ def signal(method: Callable[Concatenate[W, P], R], /) -> Signal[W, P, R]:
                         f"got {method!r:.80}")
     setattr(public(method), "_ovid_is_signal", True)
     return cast("Signal[W, P, R]", method)
+
+
+class StableMethod:
+    """Binds a signal or `cancel` once for each replay, so that ``winner is self.paid`` holds."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.__wrapped__ = function
+
+    def __get__(self, workflow: "Workflow | None", owner: type | None = None) -> object:
+        if workflow is None:
+            return self.__wrapped__
+        if (step := workflow._ovid).bound_methods is None:
+            step.bound_methods = weakref.WeakValueDictionary()
+        return step.bound_methods.setdefault(self, types.MethodType(self.__wrapped__, workflow))
 
 
 class WorkflowHandler(Handler):
@@ -216,12 +232,17 @@ class Workflow(Addressed):
     @overload
     def first(self, *handles: Handle[R], timeout: Time | None = None) -> Awaited[Handle[R]]: ...
 
-    def first(self, *handles: Handle[Any], timeout: Time | None = None) -> Awaited[Handle[Any]]:
-        """Gives the handle that ends first, or raises `TimedOut`. It reads none of them.
+    @overload
+    def first(self, *members: Handle[Any] | Signal[Any, Any, Any] | Callable[[], bool],
+              timeout: Time | None = None) -> Awaited[object]: ...
 
-        If several have ended already, it gives the first of those among its arguments.
+    def first(self, *members: Any, timeout: Time | None = None) -> Awaited[Any]:
+        """Gives the leftmost argument that is ready, or raises `TimedOut`. It takes nothing.
+
+        A handle is ready when it has ended, a signal such as ``self.paid`` while one is queued, and
+        ``self.cancel`` after a cancellation. Without a handle, the timeout is required.
         """
-        return self._ovid.replay("first").awaitable("first", Replay.first, handles, timeout)
+        return self._ovid.replay("first").awaitable("first", Replay.first, members, timeout)
 
     def sleep(self, seconds: Time) -> Awaited[None]:
         """Waits for a time or until a date, as `Entity.after` does. It may raise `Cancelled`."""
@@ -230,7 +251,8 @@ class Workflow(Addressed):
     def receive(self, signal: Signal[Any, Any, R], /, *, timeout: Time) -> Awaited[R]:
         """Gives the oldest value of a `signal`: ``await self.receive(self.approve, timeout=60)``.
 
-        It raises `TimedOut` if none comes in time, and `Cancelled` even if one is queued.
+        It raises `TimedOut` if none comes in time, and `Cancelled` even if one is queued, unless
+        this signal has won the previous await, which was a `first`.
         """
         return self._ovid.replay("receive").awaitable("receive", Replay.receive, self, signal,
                                                       timeout)

@@ -10,16 +10,18 @@ from ._codec import DecodeError
 from ._entity import Addressed, Entity, NotYet
 from ._entity_step import Handler, Step
 from ._entity_type import EntityType, freeze
-from ._features import TABLES_LEVEL
+from ._features import STOPPING_LEVEL
+from ._hazards import isolated
 from ._journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from ._json_form import from_json, to_json
 from ._native import JSON_BYTES_MAX, Access, Question
 from ._outcomes import CANCEL, FORGET, REPLY, TIMEOUT, QueueFull, abridged, value_of
-from ._replay import Reading, Replay, Restart, watch_coroutines
+from ._refusal_classes import class_objection
+from ._replay import Reading, Replay, Restart, cancel_child, watch_coroutines
 from ._step import StepError, severity_of
 from ._table import Read
 from ._task import Refused
-from ._workflow import Workflow, start_of, starts_in
+from ._workflow import StableMethod, Workflow, start_of, starts_in
 
 _RESTARTS_MAX = 100  # in a row, within one step and without taking a signal
 _SIGNAL_LIFETIME_NS = 3600 * 10**9  # before the start
@@ -28,7 +30,7 @@ _DRY_UNIX_TIME_NS = 1_800_000_000 * 10**9
 
 
 def _dry_environment(question: Question, _: int) -> int:
-    return {Question.LEVEL: TABLES_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
+    return {Question.LEVEL: STOPPING_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
 
 
 def _exceeds(text: str, size: int) -> bool:
@@ -55,6 +57,9 @@ class WorkflowType(EntityType):
                 raise TypeError(f"{each.label} is a handler, which a workflow cannot have; declare "
                                 "it with @ovid.signal or @ovid.query, or begin its name with _")
             each.returned  # It raises for an annotation that cannot be stored.
+        for name, member in list(vars(cls).items()):
+            if name == "cancel" or hasattr(member, "_ovid_is_signal"):
+                setattr(cls, name, StableMethod(member))
         self.handlers |= {each.stored_name: each for each in (REPLY, TIMEOUT, CANCEL, FORGET)}
         watch_coroutines()
 
@@ -89,7 +94,25 @@ class WorkflowType(EntityType):
                                   "is stored so")
             value_of({"result": each["value"]}, handler.returned)
         if step.journal.is_open:
-            step.replay()
+            for entry in step.journal.entries:
+                if (names := entry.get("outcome", {}).get("class")) and (
+                        objection := class_objection(names)):
+                    raise DecodeError(objection)
+            self._verify_replay(step, from_json(state))
+
+    def _verify_replay(self, step: "_WorkflowStep", stored: dict[str, Any]) -> None:
+        """A field that the stored state lacks is new, and may have any value."""
+        before = from_json(self.encode(self.decode(Step(""), step.fields)))
+        awaits = step.journal.awaits
+        isolated(Step(""), step.replay)
+        after = from_json(step.fields)
+        for name, stored_name, _, _ in self.fields.values():
+            old, new = before[stored_name], after[stored_name]
+            if stored_name in stored and old != new and step.journal.awaits == awaits:
+                raise DecodeError(
+                    f"a replay changes the field {self.name}.{name} from {to_json(old):.100} to "
+                    f"{to_json(new):.100}; raise code_version, and guard the change with "
+                    f"`self.version > {step.journal.version}`")
 
     def run(self, handler: Handler, values: list[Any], step: Step, state: str | None,
             old_version: int | None, read: Read, version: int) -> tuple[str, str, str]:
@@ -116,16 +139,16 @@ class WorkflowType(EntityType):
 
 
 class _WorkflowStep:
-    """One step of a workflow. `_fields`, the state and the results are JSON."""
+    """One step of a workflow. `fields`, the state and the results are JSON."""
 
     def __init__(self, kind: WorkflowType, step: Step, state: str | None, old_version: int | None,
                  version: int) -> None:
         self._kind, self._step, self._version = kind, step, version
-        self._fields, self.journal = kind.load(state, old_version)
+        self.fields, self.journal = kind.load(state, old_version)
 
     def state(self) -> str:
-        comma = "" if self._fields == "{}" else ","
-        return f'{self._fields[:-1]}{comma}"{RECORD}":{to_json(self.journal.stored())}}}'
+        comma = "" if self.fields == "{}" else ","
+        return f'{self.fields[:-1]}{comma}"{RECORD}":{to_json(self.journal.stored())}}}'
 
     def query(self, handler: Handler, values: list[Any]) -> str:
         if handler.name != "result":
@@ -137,14 +160,14 @@ class _WorkflowStep:
     def _read(self, handler: Handler, values: list[Any], role: str) -> Any:
         """Runs a query or a signal, and returns what it has returned."""
         kind, reading = self._kind, Reading(self._step, self.journal, self._kind.start)
-        workflow = kind.decode(reading, self._fields)
+        workflow = kind.decode(reading, self.fields)
         try:
             result = handler.signature.apply(handler.function, workflow, values)
         finally:
             reading.environment = None
-        if (after := kind.encode(workflow)) != self._fields:
-            self._fields = kind.encode(kind.decode(reading, self._fields))
-            if name := kind.changed_field(self._fields, after):
+        if (after := kind.encode(workflow)) != self.fields:
+            self.fields = kind.encode(kind.decode(reading, self.fields))
+            if name := kind.changed_field(self.fields, after):
                 raise StepError(f"the {role} {handler.label} has changed the field {name}; only "
                                 f"{kind.start.label} can")
         return result
@@ -210,9 +233,7 @@ class _WorkflowStep:
         if self.journal.is_cancelled:
             return False
         for position, child in self.journal.open_children():
-            arguments = to_json([self._kind.stored_name, self._step.key, position])
-            self._step.sends.append((CANCEL, child["key"], arguments, "",
-                                     child["name"].partition(".")[0]))
+            cancel_child(self._step, self._kind.stored_name, position, child)
         return self.journal.cancel()
 
     def _forget(self) -> None:
@@ -231,12 +252,12 @@ class _WorkflowStep:
         restarts = 0
         while restarts <= _RESTARTS_MAX:
             queued = len(self.journal.signals)
-            if not isinstance(end := self._run_function(), Restart):
+            if not isinstance(end := isolated(self._step, self._run_function, True), Restart):
                 if end:
                     self._finish(end)
                 return
             self.journal.begin(from_json(end.arguments), self._version, self.journal.parent)
-            self.journal.fields = from_json(self._fields)
+            self.journal.fields = from_json(self.fields)
             self._step.sends_before_restart = len(self._step.sends)
             restarts = restarts + 1 if len(self.journal.signals) == queued else 0
         raise StepError(f"{self._kind.start.label} restarts more than {_RESTARTS_MAX} times in one "
@@ -250,8 +271,8 @@ class _WorkflowStep:
         references = sys.getrefcount(workflow)
         if not start.signature.are_plain(values := journal.arguments):
             values = start.signature.decode(to_json(values))
-        self._fields, end = replay.execute(start.signature.apply(start.function, workflow, values),
-                                           functools.partial(kind.encode, workflow))
+        self.fields, end = replay.execute(start.signature.apply(start.function, workflow, values),
+                                          functools.partial(kind.encode, workflow))
         if sys.getrefcount(workflow) > references:  # A thread or a callback may still have it.
             freeze(workflow, "code that outlives its step", "use a task or a signal")
         return end

@@ -16,7 +16,7 @@ if python_package.length() > 0
     args: [package_runner, files('application_search_test.py')],
     env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package explore workflows', package_python,
-    args: [package_runner, files('workflow_test.py')],
+    args: [package_runner, files('workflow_test.py', 'stopping_test.py')],
     env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore applications long', package_python,
     args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],

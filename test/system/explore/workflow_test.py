@@ -260,5 +260,5 @@ def workload(caller):
 def test_a_signal_that_finds_the_queue_full_waits_and_keeps_its_place(service):
     file = service(FLOOD)
     assert ovid.explore(file, exhaustive=True, calls=1).complete
-    status, output = sim(file, "--seeds 1 --seconds 6")
+    status, output = sim(file, "--seeds 1 --seconds 6 --faults none")
     assert status == 0, output

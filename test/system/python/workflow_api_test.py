@@ -1,8 +1,10 @@
 """What only Python's workflows have. ../libraries/cases/workflows.txt has the shared rules."""
 import asyncio
 import contextlib
+import contextvars
 import dataclasses
 import datetime
+import decimal
 import json
 import os
 import re
@@ -106,7 +108,7 @@ async def restarts_and_ends(self):
     (lambda self: not self.receive(self.tell, timeout=1), "receive is used as a bool"),
     (lambda self: self.gather(self.sleep(1)), r"expects the handles .* not self.sleep\(...\)"),
     (lambda self: self.first(self.run(pack, 1), self.sleep(5)), "use timeout="),
-    (lambda self: self.first(self.receive(self.tell, timeout=1)), "use one signal with a value"),
+    (lambda self: self.first(self.receive(self.tell, timeout=1)), "pass the signal itself"),
     (lambda self: self.gather([self.run(pack, 1)]), r"write self.gather\(\*handles\)"),
     (lambda self: self.first(), "at least one handle"),
     (lambda self: self.receive(self.meddle, timeout=1), "with @ovid.signal"),
@@ -490,6 +492,49 @@ def test_the_search_across_an_upgrade_finds_a_missing_guard(tmp_path, releases_h
     assert (failure or "") in result.stdout and "#reply" not in result.stdout
 
 
+def test_context_variables_and_decimal_settings_stay_within_a_replay():
+    tenant = contextvars.ContextVar("tenant", default="nobody")
+
+    async def body(self, words):
+        self.notes.append(f"{tenant.get()} {decimal.getcontext().prec}")
+        tenant.set("acme")
+        decimal.getcontext().prec = 3
+        await self.sleep(1)
+        return self.restart([]) if words else None
+
+    flow = started(body, "again")
+    flow.advance(2)
+    assert flow.state.notes == ["nobody 28"] * 2
+    assert (tenant.get(), decimal.getcontext().prec) == ("nobody", 28)
+
+
+def test_a_set_of_handles_has_the_same_order_in_each_replay():
+    async def body(self, _):
+        pending = {self.run(pack, count) for count in range(20)}
+        while pending:
+            pending.remove(done := await self.first(*pending))
+            await done
+
+    flow = started(body)
+    for left in reversed(range(20)):
+        flow.finish(pack, Line([]), index=left // 2)
+    assert flow.result(Flow.begin) == "done"
+
+
+@ovid.stored_as("Rejected")
+class Declined(ovid.Refused):
+    def __init__(self, code: int, bank: str) -> None:
+        super().__init__(f"{bank} says {code}")
+
+
+def test_a_refusal_of_a_task_keeps_its_class_up_to_the_result():
+    flow = started(lambda self, _: self.run(pack, 1))
+    flow.finish(pack, Declined(51, "acme"))
+    assert '"class":"Rejected"' in flow._state
+    with pytest.raises(Declined, match="^acme says 51$"):
+        flow.result(Flow.begin)
+
+
 TYPED = """
 from typing import Any, assert_type
 import ovid
@@ -536,6 +581,9 @@ class Trip(ovid.Workflow, retention=60):
         assert_type(await self.gather(*[seats]), tuple[int, ...])
         assert_type(await self.first(paid, seats, timeout=1), Handle[str | int])
         assert_type(await self.first(*[seats]), Handle[int])
+        winner = await self.first(paid, self.approve, self.cancel, timeout=1)
+        if winner is self.approve or winner == self.cancel or winner is paid:
+            paid.cancel()
         assert_type(await self.receive(self.approve, timeout=1), float)
         assert_type(client.call(Trip.book, "k", "LH1"), None)
         assert_type(client.call(Trip.approve, "k", 1), bool)
@@ -560,7 +608,7 @@ MISTYPED = [
     'await self.receive(self.book, timeout=1)', 'await self.gather(self.sleep(1))',
     'self.run(charge, seats)', 'self.after(1, self.cancel)', 'client.call(Trip.book, "k", 1)',
     'client.result(Seats.reserve, "k")', 'box.call(Trip.approve, "1")',
-    'caller.call(Trip.book, "k")']
+    'caller.call(Trip.book, "k")', 'await self.first(paid, self.book)']
 
 
 @pytest.mark.skipif(not shutil.which("mypy"), reason="mypy is not installed")
