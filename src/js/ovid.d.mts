@@ -211,8 +211,14 @@ export class Table<K extends TableKey = any, V = any> {
   [Symbol.iterator](): IterableIterator<[K, V]>;
 }
 
-/** Declines a call or ends a task on purpose. The message is the reason. */
-export class Refused extends Error {}
+/**
+ * Declines a call or ends a task on purpose. The message is the reason. A workflow recognizes a
+ * subclass with `instanceof`, but gets only its message.
+ */
+export class Refused extends Error {
+  /** Keeps the stored name of a subclass that was renamed. */
+  static storedAs?: string;
+}
 
 /** The timeout of a `receive`, `within` or `first` has passed, or a child has ended with this. */
 export class TimedOut extends Refused {}
@@ -525,9 +531,14 @@ export interface Handle<T = unknown> extends Awaitable<T> {
   succeeded(): Awaitable<boolean>;
   /** Throws `TimedOut` after these seconds or at this date. The work then goes on. */
   within(timeout: number | Date): Awaitable<T>;
+  /**
+   * Says that the outcome is no longer needed. Unless it has arrived, a child is cancelled, and a
+   * task gets no further attempt, so that awaiting it throws `GaveUp`. A call goes on.
+   */
+  cancel(): void;
 }
 
-/** The handle that has ended first, and its index. An await would unwrap a bare handle. */
+/** The argument that was ready first, and its index. An await would unwrap a bare handle. */
 export interface First<H> {
   readonly handle: H;
   readonly index: number;
@@ -569,12 +580,17 @@ export abstract class Workflow {
   gather<H extends Handle[]>(
     ...handles: H
   ): Awaitable<{ [I in keyof H]: H[I] extends Handle<infer T> ? T : never }>;
-  /** Waits until one handle has ended, and reads no outcome. */
-  first<H extends Handle[]>(...handles: H): Awaitable<First<H[number]>>;
+  /**
+   * Waits until a handle has ended, a signal such as `this.paid` is queued, or, for `this.cancel`,
+   * the workflow is cancelled. It takes nothing. Without a handle, it needs a timeout.
+   */
+  first<H extends (Handle | Handler)[]>(...handles: H): Awaitable<First<H[number]>>;
   /** With a timeout in seconds or as a date, it may throw `TimedOut`. */
-  first<H extends Handle[]>(
+  first<H extends (Handle | Handler)[]>(
     ...args: [...handles: H, options: { readonly timeout?: number | Date | undefined }]
   ): Awaitable<First<H[number]>>;
+  /** Pass this to `first`, and compare the winner with it. The function cannot call it. */
+  readonly cancel: (this: never) => boolean;
   /** Waits for these seconds or until this date. It throws `Cancelled` after a cancellation. */
   sleep(when: number | Date): Awaitable<void>;
   /**

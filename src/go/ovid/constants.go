@@ -45,6 +45,7 @@ type sourceScan struct {
 	program      *program
 	module, root string
 	bytes        int
+	files        *token.FileSet
 	packages     map[string]map[string]declaration // by directory and name
 	methods      map[string][]declaration
 	roots        []declaration
@@ -67,7 +68,7 @@ type sourceFile struct {
 func newSourceScan(p *program) *sourceScan {
 	s := &sourceScan{program: p, packages: map[string]map[string]declaration{},
 		methods: map[string][]declaration{}, visited: map[ast.Node]bool{},
-		numbers: map[float64]bool{}}
+		numbers: map[float64]bool{}, files: token.NewFileSet()}
 	for _, number := range p.Constants {
 		s.add(number)
 	}
@@ -141,7 +142,7 @@ func (s *sourceScan) parsePackage(directory string) {
 			continue
 		}
 		s.bytes += int(info.Size())
-		parsed, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		parsed, err := parser.ParseFile(s.files, name, nil, 0)
 		if err != nil {
 			continue
 		}

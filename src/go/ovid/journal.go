@@ -26,7 +26,9 @@ const (
 	smallOutcomeBytes = 1000 // The reserve of a state takes each outcome up to this size.
 	cutReasonBytes    = 150
 
-	gatherLevel = 6 // From this level on, a record may have Gather.
+	stoppingLevel = 6 // From this level on, a record may have Gather, and what stops work.
+
+	cancelMember = "@cancel" // stands for the cancellation in a first, as "@NAME" does for a signal
 )
 
 // The kinds of entries.
@@ -38,6 +40,7 @@ const (
 	sleepEntry    = "sleep"
 	receiveEntry  = "receive"
 	firstEntry    = "first"
+	cancelEntry   = "cancel"
 	elapsedEntry  = "now"
 	unixTimeEntry = "unix_time"
 	randomEntry   = "random"
@@ -77,6 +80,7 @@ type entry struct {
 type outcome struct {
 	Result    json.RawMessage `json:"result,omitempty"`
 	Refusal   *string         `json:"refusal,omitempty"`
+	Class     string          `json:"class,omitempty"` // Only other languages have classes of refusals.
 	GaveUp    *string         `json:"gave_up,omitempty"`
 	TimedOut  bool            `json:"timed_out,omitempty"`
 	Cancelled bool            `json:"cancelled,omitempty"`
@@ -221,7 +225,22 @@ func (r *record) openWait() entry {
 }
 
 func (r *record) awaitsSignal(name string) bool {
-	return r.openWait() == entry{Kind: receiveEntry, Name: name}
+	return r.openWait() == entry{Kind: receiveEntry, Name: name} || r.races("@"+name)
+}
+
+func (r *record) races(member string) bool {
+	wait := r.openWait()
+	return wait.Kind == firstEntry && strings.Contains(","+wait.Name+",", ","+member+",")
+}
+
+// isReady returns whether a signal is queued, or for cancelMember whether there is a cancellation.
+func (r *record) isReady(member string) bool {
+	for _, each := range r.Signals {
+		if "@"+each.Name == member {
+			return true
+		}
+	}
+	return member == cancelMember && r.Cancelled
 }
 
 // noteOutcome returns whether the outcome of the handle at this position may let the function go on.
@@ -230,9 +249,7 @@ func (r *record) noteOutcome(position int) bool {
 		r.Gather = without(r.Gather, func(each int) bool { return each == position })
 		return len(r.Gather) == 0
 	}
-	wait := r.openWait()
-	return wait.Kind == "" ||
-		wait.Kind == firstEntry && contains(strings.Split(wait.Name, ","), strconv.Itoa(position))
+	return r.openWait().Kind == "" || r.races(strconv.Itoa(position))
 }
 
 // A queueFull refuses a signal for which a workflow has no room. A box lets a send of it wait.
@@ -314,6 +331,8 @@ func (e *entry) String() string {
 		return "a receive of the signal " + e.Name
 	case firstEntry:
 		return "a First or Within of the entries " + e.Name
+	case cancelEntry:
+		return "a Cancel of entry " + e.Name
 	case elapsedEntry:
 		return "ctx.Elapsed()"
 	case unixTimeEntry:

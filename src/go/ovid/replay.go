@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,10 +27,13 @@ type WorkflowContext struct {
 	entity *loadedEntity
 
 	position   int  // counts the entries that the function has passed
+	known      int  // counts the entries that the journal had before this replay
 	awaits     int  // counts the awaits that it has begun
 	hasEntered bool // whether it has added an entry
 	handles    []*handle
 	restart    *restart
+	winner     string        // is the member that has won the latest First
+	wonAt      int           // is the number of that await
 	timedOut   func() string // describes what the latest timeout has waited for
 	stack      []uintptr     // is that of the current use
 
@@ -48,12 +52,21 @@ type handle struct {
 	result   *codec // is nil for a method without a result
 	site     site
 	isRead   bool
+	isNew    bool   // whether this replay has started it
+	event    string // If this is not empty, the handle only stands for that member of a First.
 }
 
+// A restart is also the error that [Restart] returns.
 type restart struct {
 	arguments string
 	site      site
+	isAsked   atomic.Bool // whether the function has passed it to IsRestart
 }
+
+func (*restart) Error() string { return "the workflow restarts" }
+
+const restartHint = "ovid.Restart returns an error, so a deferred function must skip its " +
+	"compensation if ovid.IsRestart(err)"
 
 func (r *restart) notReturned() error {
 	return fmt.Errorf("the result of ovid.Restart (%s) was not returned; write `return "+
@@ -104,7 +117,9 @@ func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, do
 			}
 		}
 	}()
-	name <- goroutineName()
+	own := goroutineName()
+	defer c.step.watchRequests(own)()
+	name <- own
 	results = c.step.owner.function.function.Call(
 		[]reflect.Value{c.entity.Value, reflect.ValueOf(c), args})
 }
@@ -220,7 +235,8 @@ func (c *WorkflowContext) suspend(describe func() string) error {
 		return errStopped
 	}
 	if c.restart != nil {
-		panic(c.restart.notReturned())
+		panic(fmt.Errorf("it awaits after ovid.Restart (%s); write `return ovid.Restart(...)`; %s",
+			c.restart.site, restartHint))
 	}
 	if err := c.record.checkPassed(c.position, "waits before it"); err != nil {
 		panic(err)
@@ -248,6 +264,13 @@ func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
 			restartAdvice)
 	}
 	c.hasEntered = c.hasEntered || isNew
+	if isEffect := contains([]string{sendEntry, taskEntry, callEntry, childEntry}, wanted.Kind); isEffect &&
+		c.restart != nil && !c.restart.isAsked.Load() {
+		if err := c.step.reportHazard(fmt.Sprintf("it starts %s after ovid.Restart (%s); %s", found,
+			c.site(), restartHint)); err != nil {
+			c.step.hazard.CompareAndSwap(nil, &err)
+		}
+	}
 	return found, isNew
 }
 
@@ -293,7 +316,7 @@ func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subje
 // newHandle returns the handle of the entry that the function has just passed.
 func (c *WorkflowContext) newHandle(e *entry, label string, result *codec) *handle {
 	h := &handle{replay: c, entry: e, position: c.position - 1, label: label, result: result,
-		site: c.site()}
+		site: c.site(), isNew: c.position > c.known}
 	c.handles = append(c.handles, h)
 	return h
 }
@@ -301,13 +324,18 @@ func (c *WorkflowContext) newHandle(e *entry, label string, result *codec) *hand
 func (c *WorkflowContext) own(given ...AnyStarted) []*handle {
 	handles := make([]*handle, len(given))
 	for i, each := range given {
-		if each == nil || each.awaitable() == nil || each.awaitable().replay != c {
+		if _, isEvent := each.(firstEvent); isEvent {
+			panic("only ctx.First takes ovid.OnSignal and ovid.OnCancel")
+		} else if each == nil || each.awaitable() == nil || each.awaitable().replay != c {
 			panic("this ovid.Started is a zero value, or comes from another step or workflow")
 		}
 		handles[i] = each.awaitable()
 	}
 	return handles
 }
+
+// member returns how the entry of a First or a Cancel names the handle.
+func (h *handle) member() string { return orDefault(h.event, strconv.Itoa(h.position)) }
 
 func (h *handle) hasEnded() bool { return h.entry.Outcome != nil }
 
@@ -349,7 +377,7 @@ func (c *WorkflowContext) checkEnd(isRestart bool) error {
 		} else if !h.isRead {
 			return fmt.Errorf("the outcome of %s (%s) would be lost, because the function returns "+
 				"without it; await it with Await, Succeeded or Gather, also after a timeout or "+
-				"First, or use ovid.Send for a method whose outcome does not matter", h.label, h.site)
+				"First, or call its Cancel", h.label, h.site)
 		}
 	}
 	return nil

@@ -113,6 +113,10 @@ func (s *Sandbox[E]) commit(step func(*request, *reply) error) error {
 		s.Awaited = *rep.Awaited
 	}
 	s.tables.apply(rep.TableChanges, p.Version)
+	if rep.SendsBeforeRestart != nil {
+		abandonCalls(lists["messages"])
+		abandonCalls(rep.Sends[:*rep.SendsBeforeRestart])
+	}
 	for _, sent := range rep.Sends {
 		sent.SenderType, sent.SenderKey = self.EntityType, s.key
 		lists["messages"] = append(lists["messages"], sent)
@@ -130,7 +134,7 @@ func (s *Sandbox[E]) commit(step func(*request, *reply) error) error {
 func (s *Sandbox[E]) changeTasks(done effects) {
 	tasks := s.tasks
 	for _, call := range done.Cancellations {
-		tasks = without(tasks, func(each *openTask) bool { return each.taskCall == call })
+		tasks = without(tasks, func(each *openTask) bool { return call.covers(&each.taskStart) })
 	}
 	for _, start := range done.Tasks {
 		open := &openTask{taskStart: *start, id: fmt.Sprintf("%s/%s/%d", s.owner.name, s.key,

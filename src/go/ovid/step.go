@@ -7,6 +7,7 @@ import (
 	"math/rand"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -22,6 +23,8 @@ type Context struct {
 	effects effects
 
 	workflow *workflowStep // is nil in a query, and for an entity
+
+	hazard atomic.Pointer[error] // fails a test, even if the handler ignores the error
 }
 
 // Key returns the entity's key.
@@ -301,7 +304,13 @@ func (p *program) step(t *entityType, req *request, rep *reply, readOnly bool,
 	if req.Level < tablesLevel {
 		entity.dropped = nil // No table can have entries yet, so these markers were strings.
 	}
-	if err := ctx.during(func() error { return run(entity.Value, ctx) }); err != nil {
+	if req.InTest || !p.isWorker {
+		defer ctx.watchRequests(goroutineName())()
+	}
+	err = ctx.during(func() error { return run(entity.Value, ctx) })
+	if hazard := ctx.hazard.Load(); hazard != nil {
+		return fmt.Errorf("%s: %v", ctx.holder(), *hazard)
+	} else if err != nil {
 		return err
 	}
 	done := ctx.effects

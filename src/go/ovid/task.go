@@ -181,7 +181,7 @@ func Run[A, R any](ctx AnyContext, task *Task[A, R], args A) Started[R] {
 func (c *Context) run(declared AnyTask, args any) started {
 	defer c.enter("ovid.Run").Unlock()
 	t := c.program.taskOf(declared)
-	stored := encoder{isIdentity: c.workflow == nil} // A workflow cancels no task.
+	stored := encoder{isIdentity: c.workflow == nil} // A workflow cancels by position.
 	arguments := stored.arguments(t.parameters, reflect.ValueOf(args))
 	start := &taskStart{taskCall: taskCall{t.name, arguments}}
 	c.effects.Tasks = append(c.effects.Tasks, start)
@@ -195,8 +195,8 @@ func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 	defer ctx.enter("ovid.CancelTask").Unlock()
 	t, done := ctx.program.taskOf(task), &ctx.effects
 	for _, text := range identities(encoder{}, t.parameters, args) {
-		call := taskCall{t.name, text}
-		done.Tasks = without(done.Tasks, func(each *taskStart) bool { return each.taskCall == call })
+		call := cancellation{taskCall: taskCall{t.name, text}}
+		done.Tasks = without(done.Tasks, call.covers)
 		done.Cancellations = append(done.Cancellations, call)
 	}
 }

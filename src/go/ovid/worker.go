@@ -124,14 +124,14 @@ type callsRead struct {
 }
 
 type effects struct {
-	State         string        `json:"state,omitempty"`
-	Deletes       bool          `json:"deletes,omitempty"`
-	Sends         []item        `json:"sends,omitempty"`
-	Timers        []item        `json:"timers,omitempty"`
-	Tasks         []*taskStart  `json:"tasks,omitempty"`
-	Cancellations []taskCall    `json:"cancellations,omitempty"`
-	TableChanges  []tableChange `json:"table_changes,omitempty"`
-	Awaited       *string       `json:"awaited,omitempty"`
+	State         string         `json:"state,omitempty"`
+	Deletes       bool           `json:"deletes,omitempty"`
+	Sends         []item         `json:"sends,omitempty"`
+	Timers        []item         `json:"timers,omitempty"`
+	Tasks         []*taskStart   `json:"tasks,omitempty"`
+	Cancellations []cancellation `json:"cancellations,omitempty"`
+	TableChanges  []tableChange  `json:"table_changes,omitempty"`
+	Awaited       *string        `json:"awaited,omitempty"`
 
 	SendsBeforeRestart *int `json:"sends_before_restart,omitempty"`
 }
@@ -139,6 +139,19 @@ type effects struct {
 type taskCall struct {
 	Name      string `json:"name"`
 	Arguments string `json:"arguments"`
+}
+
+// A cancellation of a workflow's task has its position in the journal, and no arguments.
+type cancellation struct {
+	taskCall
+	Position *int `json:"position,omitempty"`
+}
+
+func (c cancellation) covers(task *taskStart) bool {
+	if c.Position == nil {
+		return task.taskCall == c.taskCall
+	}
+	return task.Then != nil && positionIn(task.Then.Context) == *c.Position
 }
 
 type taskStart struct {
@@ -256,7 +269,7 @@ func (w *worker) serve() {
 			req = w.receive()
 		}
 		req.readTable = func(read *tableRead) tableAnswer { return w.readTable(req.ID, read) }
-		if req.Type == "attempt" {
+		if req.Type == "attempt" || req.InTest {
 			w.confined.Do(confine)
 		}
 		switch {
@@ -397,7 +410,7 @@ func (p *program) hello(req *request) object {
 	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
 		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true,
-		"constants": constants}
+		"constants": constants, "uses_utc": true}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.

@@ -3,6 +3,7 @@ package ovid
 // This file has what the author of a workflow uses.
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -290,6 +291,43 @@ func (s Started[R]) Within(ctx *WorkflowContext, timeout time.Duration) (result 
 	return result, err
 }
 
+// Cancel says that the outcome is no longer needed, and counts as reading it. Unless the outcome has
+// arrived, a child is cancelled, and a task gets no further attempt. A running attempt may still
+// succeed, so awaiting that task returns a [GaveUp]. A call goes on.
+func (s Started[R]) Cancel(ctx *WorkflowContext) {
+	ctx.do("Started.Cancel", func() { ctx.cancel(ctx.own(s)[0]) })
+}
+
+func (c *WorkflowContext) cancel(h *handle) {
+	c.requireLevel("cancelling a handle")
+	h.isRead = true
+	if _, isNew := c.pass(entry{Kind: cancelEntry, Name: h.member()}); !isNew || h.hasEnded() {
+		return
+	}
+	switch done := &c.step.effects; h.entry.Kind {
+	case childEntry:
+		c.step.cancelChild(h.position)
+	case taskEntry:
+		reason, call := "it was cancelled", cancellation{taskCall{h.entry.Name, "[]"}, &h.position}
+		h.entry.Outcome = &outcome{GaveUp: &reason}
+		if done.Tasks = without(done.Tasks, call.covers); !h.isNew {
+			done.Cancellations = append(done.Cancellations, call)
+		}
+	}
+}
+
+// hasLevel is true in a sandbox and in a dry run, which have no level.
+func (c *WorkflowContext) hasLevel() bool {
+	return c.request.Level == 0 || c.request.Level >= stoppingLevel
+}
+
+func (c *WorkflowContext) requireLevel(use string) {
+	if !c.hasLevel() && c.position >= len(c.record.Journal) {
+		panic(fmt.Sprintf("%s needs level %d; run `ovid upgrade` once every box has this release", use,
+			stoppingLevel))
+	}
+}
+
 // Gather waits for all handles, and returns their results in order. If any has given up, the error
 // is the first such [GaveUp], and otherwise the first [Refused].
 func Gather[R any](ctx *WorkflowContext, handles ...Started[R]) ([]R, error) {
@@ -329,14 +367,51 @@ func First[R any](ctx *WorkflowContext, timeout time.Duration, handles ...Starte
 	return ctx.First(timeout, erasedHandles(handles)...)
 }
 
-// First is like the function [First], for results of different types.
+// A firstEvent stands for a signal or, without a method, for the cancellation.
+type firstEvent struct{ signal any }
+
+func (firstEvent) awaitable() *handle { return nil }
+
+// OnSignal is an argument of [WorkflowContext.First] that is ready while such a signal is queued.
+// If it wins, a [Receive] as the next await gets the value, even in a cancelled workflow.
+func OnSignal[E, A, V any](signal func(*E, *SignalContext, A) (V, error)) AnyStarted {
+	return firstEvent{signal}
+}
+
+// OnCancel is an argument of [WorkflowContext.First] that is ready after a cancellation.
+func OnCancel() AnyStarted { return firstEvent{} }
+
+// First is like the function [First], for results of different types, and for [OnSignal] and
+// [OnCancel]. Without a handle, the timeout cannot be [NoTimeout].
 func (c *WorkflowContext) First(timeout time.Duration, handles ...AnyStarted) (int, error) {
 	index := -1
 	err := c.await("First", func() (err error) {
-		index, err = c.race(timeout, c.own(handles...))
+		index, err = c.race(timeout, c.members(handles, timeout))
 		return err
 	})
 	return index, err
+}
+
+func (c *WorkflowContext) members(given []AnyStarted, timeout time.Duration) (members []*handle) {
+	hasHandle := false
+	for _, each := range given {
+		e, isEvent := each.(firstEvent)
+		switch {
+		case !isEvent:
+			members, hasHandle = append(members, c.own(each)...), true
+			continue
+		case e.signal == nil:
+			members = append(members, &handle{event: cancelMember, label: "the cancellation"})
+		default:
+			h := c.step.ownTarget(e.signal)
+			members = append(members, &handle{event: "@" + h.storedName, label: "the signal " + h.name})
+		}
+		c.requireLevel("First with a signal or the cancellation")
+	}
+	if len(given) > 0 && !hasHandle && timeout == NoTimeout {
+		panic("First needs a timeout unless it has a handle, because a signal may never come")
+	}
+	return members
 }
 
 func erasedHandles[R any](handles []Started[R]) []AnyStarted {
@@ -350,7 +425,7 @@ func erasedHandles[R any](handles []Started[R]) []AnyStarted {
 // join stops the replay unless all handles have ended.
 func (c *WorkflowContext) join(handles []*handle) error {
 	if open := without(handles, (*handle).hasEnded); len(open) > 0 {
-		if len(handles) > 1 && c.request.Level >= gatherLevel {
+		if len(handles) > 1 && c.hasLevel() {
 			for _, h := range open {
 				if !contains(c.record.Gather, h.position) {
 					c.record.Gather = append(c.record.Gather, h.position)
@@ -369,20 +444,27 @@ func (c *WorkflowContext) race(timeout time.Duration, handles []*handle) (int, e
 	}
 	positions := make([]string, len(handles))
 	for i, h := range handles {
-		positions[i] = strconv.Itoa(h.position)
+		positions[i] = h.member()
 	}
 	end, err := c.wait(entry{Kind: firstEntry, Name: strings.Join(positions, ",")},
 		func() time.Duration { return timeout }, func() string { return labelsOf(handles, "or") },
 		func() *outcome {
 			for _, h := range handles {
-				if h.hasEnded() {
+				if h.event != "" && c.record.isReady(h.event) {
+					return &outcome{Result: must(json.Marshal(h.event))}
+				} else if h.event == "" && h.hasEnded() {
 					return numberOutcome(h.position)
 				}
 			}
 			return nil
 		})
+	if err == nil {
+		if c.winner, c.wonAt = string(end.Result), c.awaits; end.Result[0] == '"' {
+			c.winner = unquoted(c.winner)
+		}
+	}
 	for i := 0; err == nil && i < len(handles); i++ {
-		if handles[i].position == int(end.number()) {
+		if positions[i] == c.winner {
 			return i, nil
 		}
 	}
@@ -425,7 +507,8 @@ func Receive[E, A, V any](ctx *WorkflowContext, signal func(*E, *SignalContext, 
 		end, err := ctx.wait(entry{Kind: receiveEntry, Name: h.storedName},
 			func() time.Duration { return timeout }, func() string { return "the signal " + h.name },
 			func() *outcome {
-				if end := ctx.cancellation(); end != nil {
+				hasWon := ctx.wonAt == ctx.awaits-1 && ctx.winner == "@"+h.storedName
+				if end := ctx.cancellation(); end != nil && !hasWon {
 					return end
 				}
 				return ctx.record.takeSignal(h.storedName)
@@ -438,7 +521,18 @@ func Receive[E, A, V any](ctx *WorkflowContext, signal func(*E, *SignalContext, 
 	return value, err
 }
 
-var errRestart = errors.New("the workflow restarts")
+// IsRestart returns whether the error is the one that [Restart] has returned, which is no failure.
+// A deferred compensation must ask:
+//
+//	if err != nil && !ovid.IsRestart(err) {
+func IsRestart(err error) bool {
+	var made *restart
+	if !errors.As(err, &made) {
+		return false
+	}
+	made.isAsked.Store(true)
+	return true
+}
 
 // Restart runs the function again with these arguments and an empty journal. The fields, the queued
 // signals and a cancellation stay. The function must return what Restart returns:
@@ -446,12 +540,14 @@ var errRestart = errors.New("the workflow restarts")
 //	return ovid.Restart(ctx, (*Plan).Bill, args)
 func Restart[E, A, R any](ctx *WorkflowContext, function func(*E, *WorkflowContext, A) (R, error),
 	args A) (none R, _ error) {
+	made := new(restart)
 	ctx.do("ovid.Restart", func() {
 		h := ctx.step.ownTarget(function)
 		if ctx.restart != nil {
 			panic(ctx.restart.notReturned())
 		}
-		ctx.restart = &restart{new(encoder).arguments(h.parameters, reflect.ValueOf(args)), ctx.site()}
+		made.arguments = new(encoder).arguments(h.parameters, reflect.ValueOf(args))
+		made.site, ctx.restart = ctx.site(), made
 	})
-	return none, errRestart
+	return none, made
 }

@@ -44,6 +44,15 @@ func (s *Sandbox[E]) OpenCalls() (calls []string) {
 	return calls
 }
 
+// abandonCalls gives the calls of an earlier run a context that fits no entry of a journal.
+func abandonCalls(sends []item) {
+	for i := range sends {
+		if sends[i].Context != "" {
+			sends[i].Context = hiddenArguments(-1, "")
+		}
+	}
+}
+
 // Answer ends the oldest open call of this method and key. The answer is the method's result, nil
 // if it has none, or a [Refused]. A signal's result is a bool, and a child may end with
 // [ErrCancelled] or [ErrTimedOut].

@@ -294,15 +294,20 @@ func (s *workflowStep) cancel() (wasOpen bool, err error) {
 	r.Cancelled = true
 	for position, e := range r.Journal {
 		if e.Kind == childEntry && e.Outcome == nil {
-			s.effects.Sends = append(s.effects.Sends, item{EntityType: s.childType(e), EntityKey: e.Key,
-				Method:    cancelMethod,
-				Arguments: hiddenArguments(s.owner.StoredName, s.request.EntityKey, position)})
+			s.cancelChild(position)
 		}
 	}
-	if kind := r.openWait().Kind; kind == sleepEntry || kind == receiveEntry {
+	if kind := r.openWait().Kind; kind == sleepEntry || kind == receiveEntry || r.races(cancelMember) {
 		err = s.advance()
 	}
 	return true, err
+}
+
+func (s *workflowStep) cancelChild(position int) {
+	e := s.record.Journal[position]
+	s.effects.Sends = append(s.effects.Sends, item{EntityType: s.childType(e), EntityKey: e.Key,
+		Method:    cancelMethod,
+		Arguments: hiddenArguments(s.owner.StoredName, s.request.EntityKey, position)})
 }
 
 // childType returns the stored type in an entry's name. Either part of that may contain a period.
@@ -393,8 +398,11 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 		return false, fmt.Errorf("cannot read its stored arguments: %w", err)
 	}
 	c := &WorkflowContext{lease: lease{program: s.program, request: s.request}, step: s,
-		record: s.record}
+		record: s.record, known: len(s.record.Journal)}
 	if c.entity, err = s.loadFields(s.program.Version); err != nil {
+		return false, err
+	}
+	if err := s.checkSource(); err != nil {
 		return false, err
 	}
 	*recordOf(c.entity.Value) = s.record
@@ -402,7 +410,7 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 		return false, err
 	}
 	returned := errorIn(c.results)
-	end, hasRestarted := refusalOutcome(returned), errors.Is(returned, errRestart) && c.restart != nil
+	end, hasRestarted := refusalOutcome(returned), c.restart != nil && errors.Is(returned, c.restart)
 	if errors.As(returned, new(GaveUp)) {
 		return false, fmt.Errorf("the work may have happened, so the function must handle "+
 			"ovid.GaveUp: %v", returned)
@@ -468,9 +476,23 @@ func (p *program) dryRun(workflow *loadedEntity, req *request, rep *reply) error
 			return fmt.Errorf("cannot read the stored result of %s: %v", t.function.label, err)
 		}
 	}
-	if s.record.isOpen() {
-		err = s.advance()
-		rep.Traceback = discarded.Traceback
+	if !s.record.isOpen() {
+		return nil
 	}
-	return err
+	before, awaits := s.fields, s.record.Awaits
+	err = s.advance()
+	if rep.Traceback = discarded.Traceback; err != nil || s.record.Awaits != awaits {
+		return err
+	}
+	for _, f := range t.state.fields {
+		stored, _ := cutMember(req.State, f.name)
+		old, _ := cutMember(before, f.name)
+		// A field that the stored state lacks is new, and may have any value.
+		if now, _ := cutMember(s.fields, f.name); stored != "" && now != old {
+			return fmt.Errorf("a replay changes the field %s.%s from %.100s to %.100s; raise "+
+				"App.Version, and guard the change with `ctx.Version() > %d`", t.name, f.name, old, now,
+				s.record.Version)
+		}
+	}
+	return nil
 }

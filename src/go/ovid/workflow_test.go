@@ -198,7 +198,7 @@ func TestMistakesOfAWorkflowFailItsStep(t *testing.T) {
 		{"at least one handle", recovering(func(ctx *WorkflowContext) { _, _ = ctx.First(1) })},
 		{"100 years", recovering(func(ctx *WorkflowContext) { _ = ctx.Sleep(NoTimeout) })},
 		{"was not returned", recovering(func(ctx *WorkflowContext) { _, _ = Restart(ctx, (*Job).Work, addArgs{}) })},
-		{"was not returned", recovering(func(ctx *WorkflowContext) {
+		{"awaits after ovid.Restart", recovering(func(ctx *WorkflowContext) {
 			_, _ = Restart(ctx, (*Job).Work, addArgs{})
 			_ = ctx.Sleep(1)
 		})},

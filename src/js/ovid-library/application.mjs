@@ -36,39 +36,25 @@ import {
   unlessThrown,
   Unstorable,
 } from "./errors.mjs";
+import { installGuards, inThePast } from "./hazards.mjs";
 import { Fake, FakedAttempt } from "./outside.mjs";
 import { Attempt, services, Task } from "./task.mjs";
 import { encodeResult } from "./values.mjs";
 
-/** Runs an action while the clock shows 1970, so that a handler which reads it differs. */
-function inThePast(action) {
-  const real = Date;
-  globalThis.Date = new Proxy(real, {
-    apply: () => String(new real(0)),
-    construct: (_, args, derived) => Reflect.construct(real, args.length ? args : [0], derived),
-    get: (_, name) => (name === "now" ? () => 0 : real[name]),
-  });
-  const restore = () => (globalThis.Date = real);
-  let result;
-  try {
-    result = action();
-    return result instanceof Promise ? result.finally(restore) : result;
-  } finally {
-    if (!(result instanceof Promise)) restore();
-  }
-}
-
-function outcomeOfThrown({ access, label }, error) {
-  if (!isInstance(error, NotYet)) return refusalOrFailure(error);
+function outcomeOfThrown({ access, label }, error, { level, reply_to: isAwaited }) {
+  if (!isInstance(error, NotYet)) return refusalOrFailure(error, isAwaited ? level : 0);
   if (access === "query") return { not_yet: reasonOf(error) };
   return { error: `${label} has thrown NotYet, which only a query may throw` };
 }
+
+const wordIn = (name) => new RegExp(`(?<![\\w$])${name.replace(/\W/g, "\\$&")}(?![\\w$])`);
 
 /** Translates between the requests of the protocol and the code of an application. */
 export class Application {
   #entries = new Map(); // This has the `name` and the `storedName` of each class and task.
   #running = new Set();
   #features = [];
+  texts = []; // These are the sources of the application's own modules.
   #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
 
   constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
@@ -254,8 +240,9 @@ export class Application {
     const step = new Step(request.entity_key, inputs);
     const entity = type.decode(step, this.stored(request, readTable));
     for (const { name } of type.tables) entity[name].entries();
-    if (type.isWorkflow) type.checkSignals(step.journal);
-    return step.journal?.isOpen ? type.proceed(step).then(() => ({}), failure) : {};
+    if (!type.isWorkflow) return {};
+    const mentions = (name) => this.texts.some((text) => wordIn(name).test(text));
+    return type.verify(step, entity, request.state, mentions).then(() => ({}), failure);
   }
 
   /** Throws unless the stored arguments fit their task or method, and runs neither. */
@@ -289,19 +276,21 @@ export class Application {
       random,
       names: this,
       replyTo: request.reply_to ?? undefined,
+      isTested: request.in_test,
     });
+    if (step.isTested) installGuards();
     let outcome;
     try {
       const end = method.run(step, args, this.stored(request, readTable));
       if (end instanceof Promise) {
         return end
           .then((end) => this.#outcome(step, end))
-          .catch((error) => outcomeOfThrown(method, error))
+          .catch((error) => outcomeOfThrown(method, error, request))
           .then((outcome) => this.#completed(step, outcome, choices));
       }
       outcome = step.isQuery ? { result: end.result } : this.#outcome(step, end);
     } catch (error) {
-      outcome = outcomeOfThrown(method, error);
+      outcome = outcomeOfThrown(method, error, request);
     }
     return this.#completed(step, outcome, choices);
   }
@@ -326,9 +315,10 @@ export class Application {
 
   #outcome(step, { result, state, tableChanges }) {
     const { deletes, sends, timers, tasks, cancellations, awaited } = step;
-    const cancelled = unlessEmpty(cancellations)?.map(({ task, args }) => ({
+    const cancelled = unlessEmpty(cancellations)?.map(({ task, args, position }) => ({
       name: this.storedNameOf(task),
       arguments: args,
+      position,
     }));
     if (cancelled && !this.#features.includes("cancel_tasks")) {
       fail(needsNewerBox(`cancelling the task ${this.tasks.get(cancelled[0].name).name}`));
@@ -378,8 +368,8 @@ export class Application {
   }
 
   /** Returns the reply for a task that has thrown. */
-  #thrown(error) {
-    const reply = refusalOrFailure(error);
+  #thrown(error, level = undefined) {
+    const reply = refusalOrFailure(error, level);
     const seconds = unlessThrown(() => error instanceof RetryAfter && error.seconds);
     if (!isDelay(seconds)) return reply;
     if (this.#features.includes("retry_after")) return { error: reply.error, retry_after: seconds };
@@ -398,7 +388,7 @@ export class Application {
         if (unlessThrown(() => value?.then)) value = await value;
         return this.#returned(value, `the result of ${task.name}`);
       } catch (error) {
-        return this.#thrown(error);
+        return this.#thrown(error, request.level ?? 0);
       }
     };
     this.#running.add(attempt);

@@ -7,7 +7,8 @@
 import { promiseHooks } from "node:v8";
 
 import { watch } from "./entity.mjs";
-import { fail, GaveUp, isInstance, Refused } from "./errors.mjs";
+import { fail, failure, GaveUp, isInstance, Refused } from "./errors.mjs";
+import { noteHazard } from "./hazards.mjs";
 import { placeIn } from "./sources.mjs";
 
 const AWAITS_MAX = 20_000; // A loop over handles that have ended adds no entry to the journal.
@@ -79,6 +80,7 @@ export class Thread {
   #mistakes = 0;
   #open = [];
   #unawaited = new Map(); // This has the site of each wait and promise that nothing has awaited.
+  #unheard = new Set(); // This has the derived promises of new code that have no handler.
   #sites = []; // These are the first awaits of the microtasks since the latest answer.
 
   /** Earlier steps have begun `replayed` awaits. `isTraced` keeps the site of everything. */
@@ -136,6 +138,8 @@ export class Thread {
     if (this.#isOver) return;
     if (!parent) return void this.#unawaited.set(promise, this.site());
     this.#unawaited.delete(parent);
+    this.#unheard.delete(parent);
+    if (this.isLive) this.#unheard.add(promise);
     if (!newest && (this.isLive || this.#isTraced)) this.#sites.push(siteHere());
   }
 
@@ -177,16 +181,31 @@ export class Thread {
       for (;;) {
         await drained();
         this.#check(end);
-        if (end) return "error" in end ? { refusal: end.error } : end;
         const open = this.#open.pop();
+        if (!open?.end) await this.#checkRejections();
+        if (end) return "error" in end ? { refusal: end.error } : end;
         if (!open.end) return open;
         this.#answer(open);
       }
     } finally {
       this.#isOver = true;
       // The failure of a forgotten helper must not end the process of a test.
-      for (const each of this.#unawaited.keys()) if (each instanceof Promise) each.catch(() => {});
+      for (const each of [...this.#unawaited.keys(), ...this.#unheard]) {
+        if (each instanceof Promise) each.catch(() => {});
+      }
     }
+  }
+
+  async #checkRejections() {
+    const rejections = [];
+    for (const each of this.#unheard) each.catch((error) => rejections.push(error));
+    this.#unheard.clear();
+    await undefined; // The handlers of the rejected promises run first.
+    if (rejections.length === 0) return;
+    const { error, traceback } = failure(rejections[0]);
+    const deed = `left a rejection unhandled, ${error}${placeIn(traceback, { isOfError: true })}`;
+    noteHazard(this.step, deed, "write await before the helper, and use try in place of then");
+    if (this.step.hazard) throw this.step.hazard;
   }
 
   #answer({ wait, site, end, resolve, reject }) {
@@ -201,7 +220,7 @@ export class Thread {
 
   /** Throws unless the function has ended properly, or has exactly one open await. */
   #check(end) {
-    if (this.step.mistake) throw this.step.mistake;
+    if (this.step.mistake || this.step.hazard) throw this.step.mistake ?? this.step.hazard;
     const named = ({ wait, site }) => `${wait.describe()}${this.placeOf(site)}`;
     const [open, second] = this.#open;
     if (second) {

@@ -58,6 +58,8 @@ export function watch(step) {
   running = step;
 }
 
+export const runningStep = () => running;
+
 /** Returns whether the application has called process.nextTick. Streams and loggers do so too. */
 function isOwnTick() {
   const [, caller] = /nextTick \(node:.*\n(.*)/.exec(stackTrace()) ?? [];
@@ -108,6 +110,7 @@ export class Step {
   cancellations = []; // These apply to the tasks of earlier steps.
   log = [];
   tables; // This is the entity's TableSession, once its state is decoded.
+  hazard; // This error of hazards.mjs fails a test, whatever the handler catches.
   // Only workflows use the following.
   journal;
   codeVersion;
@@ -118,8 +121,8 @@ export class Step {
   awaited; // This describes a new await. It is empty if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
-  constructor(key, { now, unixTime, random, names, replyTo } = {}) {
-    Object.assign(this, { key, now, unixTime, random, names, replyTo });
+  constructor(key, { now, unixTime, random, names, replyTo, isTested } = {}) {
+    Object.assign(this, { key, now, unixTime, random, names, replyTo, isTested });
   }
 }
 
@@ -381,6 +384,7 @@ export class Method {
     watch(undefined);
     step.isOpen = step.tables.isOpen = false;
     thrown = step.tables.failure ?? thrown;
+    if (step.hazard) throw step.hazard;
     if (thrown) throw thrown.error;
     if (!step.hasDeferred) return value;
     fail(`${label} leaves work to a callback, a promise or a timer; use this.after or a task`);

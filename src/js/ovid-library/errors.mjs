@@ -8,8 +8,21 @@ const TRACEBACK_LENGTH_MAX = 16384;
 export const RESULT_BYTES_MAX = 2 ** 20;
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
 
+// This has the names of the classes of each refusal that has come from a journal.
+const storedClasses = new WeakMap();
+const storedNameOf = (Class) => own(Class, "storedAs") ?? Class.name;
+const { isPrototypeOf } = Object.prototype;
+
 export class Refused extends Error {
   name = "Refused";
+
+  /** JavaScript cannot list subclasses, so a stored refusal gets its class when code names that. */
+  static [Symbol.hasInstance](value) {
+    if (isPrototypeOf.call(this.prototype, value)) return true;
+    if (!isAuthors(this) || !storedClasses.get(value)?.includes(storedNameOf(this))) return false;
+    Object.setPrototypeOf(value, this.prototype);
+    return true;
+  }
 }
 
 export class TimedOut extends Refused {
@@ -22,6 +35,24 @@ export class Cancelled extends Refused {
 
 /** Refuses a signal for which a workflow has no room. A box lets a send of it wait. */
 export class QueueFull extends Refused {}
+
+const isAuthors = (Class) => ![Refused, TimedOut, Cancelled, QueueFull].includes(Class);
+
+/** Returns the stored names of the author's classes that a refusal has, with its own first. */
+export function classNamesOf(refusal) {
+  const names = [];
+  for (let each = refusal.constructor; isAuthors(each); each = Object.getPrototypeOf(each)) {
+    names.push(storedNameOf(each));
+  }
+  return (storedClasses.get(refusal) ?? names).filter(Boolean).join(" ") || undefined;
+}
+
+/** Gives a refusal the classes that `classNamesOf` has returned, and runs no constructor. */
+export function withClasses(refusal, names) {
+  if (!names) return refusal;
+  storedClasses.set(refusal, names.split(" "));
+  return Object.assign(refusal, { name: names.split(" ")[0] });
+}
 
 export class GaveUp extends Error {
   name = "GaveUp";
@@ -149,9 +180,16 @@ export function reasonOf(error) {
   return reason.length > RESULT_BYTES_MAX ? shortened(reason, ERROR_LENGTH_MAX) : reason;
 }
 
-export const refusalOrFailure = (error) =>
-  isInstance(error, Refused)
-    ? { refusal: reasonOf(error), queue_full: isInstance(error, QueueFull) || undefined }
-    : failure(error);
+/** From this level on, a record may have `gather`, the class of a refusal, and what stops work. */
+export const STOPPING_LEVEL = 6;
+
+export function refusalOrFailure(error, level = STOPPING_LEVEL) {
+  if (!isInstance(error, Refused)) return failure(error);
+  return {
+    refusal: reasonOf(error),
+    refusal_class: level >= STOPPING_LEVEL ? unlessThrown(() => classNamesOf(error)) : undefined,
+    queue_full: isInstance(error, QueueFull) || undefined,
+  };
+}
 
 export const needsNewerBox = (what) => `${what} needs Ovid 0.6.0 or later`;

@@ -6,6 +6,7 @@
 
 import {
   Cancelled,
+  classNamesOf,
   fail,
   GaveUp,
   isInstance,
@@ -17,6 +18,8 @@ import {
   shortened,
   TimedOut,
   unlessEmpty,
+  unlessThrown,
+  withClasses,
 } from "./errors.mjs";
 import { decode } from "./values.mjs";
 
@@ -65,11 +68,12 @@ const storable = (text, length) => shortened(text, length).replace(/\p{Cs}/gu, "
 export const contextOf = (position, label) =>
   JSON.stringify([position, storable(label, LABEL_LENGTH_MAX)]);
 
-export function outcomeOfRefusal(error) {
+export function outcomeOfRefusal(error, keepsClass = true) {
   const reason = reasonOf(error);
   const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
   return {
     refusal: storable(reason, read),
+    class: keepsClass ? unlessThrown(() => classNamesOf(error)) : undefined,
     cancelled: isInstance(error, Cancelled) || undefined,
     timed_out: isInstance(error, TimedOut) || undefined,
   };
@@ -90,10 +94,10 @@ export function abridged(outcome) {
 export function resultOf(outcome, subject) {
   const { result } = outcome;
   if (result !== undefined) return isObject(result) ? decode(textOf(result)) : result;
-  if (outcome.cancelled) throw new Cancelled(outcome.refusal ?? "cancelled");
-  if (outcome.timed_out) throw new TimedOut(outcome.refusal ?? `timed out waiting for ${subject}`);
   if ("gave_up" in outcome) throw new GaveUp(`${subject}: ${outcome.gave_up}`);
-  throw new Refused(outcome.refusal);
+  const Class = outcome.cancelled ? Cancelled : outcome.timed_out ? TimedOut : Refused;
+  const reason = outcome.cancelled ? "cancelled" : `timed out waiting for ${subject}`;
+  throw withClasses(new Class(outcome.refusal ?? reason), outcome.class);
 }
 
 function described({ kind, name, key }) {
@@ -181,8 +185,7 @@ export class Journal {
       this.mayGoOn = this.gather.length === 0;
       return;
     }
-    const wait = this.#openWait;
-    this.mayGoOn = !wait || (wait.kind === "first" && wait.name.split(",").includes(`${position}`));
+    this.mayGoOn = !this.#openWait || this.#races(position);
   }
 
   recordTimeout(position) {
@@ -193,19 +196,20 @@ export class Journal {
   }
 
   recordSignal(name, value) {
-    this.mayGoOn = this.#openWait?.kind === "receive" && this.#openWait.name === name;
+    const wait = this.#openWait;
+    this.mayGoOn = (wait?.kind === "receive" && wait.name === name) || this.#races(`@${name}`);
     const signals = [...this.signals, { name, value }];
     if (!this.mayGoOn) checkQueue(signals);
     this.signals = signals;
   }
 
-  /** Returns the children that must be cancelled too. */
+  /** Returns the positions of the children that must be cancelled too. */
   recordCancellation() {
     if (!this.isOpen || this.isCancelled) return [];
     this.isCancelled = true;
-    this.mayGoOn = ["sleep", "receive"].includes(this.#openWait?.kind);
-    return this.entries.flatMap(({ kind, name, key, outcome }, position) =>
-      kind === "child" && !outcome ? { type: name.replace(/\.[^.]*$/, ""), key, position } : [],
+    this.mayGoOn = ["sleep", "receive"].includes(this.#openWait?.kind) || this.#races("@cancel");
+    return this.entries.flatMap(({ kind, outcome }, at) =>
+      kind === "child" && !outcome ? at : [],
     );
   }
 
@@ -247,13 +251,15 @@ export class Journal {
     );
   }
 
-  /** Gives an open sleep, receive or first its outcome, if it can have one without its timer. */
-  settle(entry) {
+  /**
+   * Gives an open sleep, receive or first its outcome, if it can have one without its timer.
+   * A first has `members`. `hasWon` says that the previous await was a first, won by this signal.
+   */
+  settle(entry, { members, hasWon }) {
     if (entry.kind === "first") {
-      const positions = entry.name.split(",").map(Number);
-      const winner = positions.find((each) => this.entries[each].outcome);
+      const winner = members.find((each) => this.#isReady(each));
       if (winner !== undefined) entry.outcome = { result: winner };
-    } else if (this.isCancelled) {
+    } else if (this.isCancelled && !hasWon) {
       entry.outcome = { cancelled: true };
     } else if (entry.kind === "receive") {
       const at = this.signals.findIndex(({ name }) => name === entry.name);
@@ -265,6 +271,17 @@ export class Journal {
   timeoutOf(position) {
     const { kind, name } = this.entries[position];
     return contextOf(position, kind === "receive" ? name : kind);
+  }
+
+  #races(member) {
+    const wait = this.#openWait;
+    return wait?.kind === "first" && `,${wait.name},`.includes(`,${member},`);
+  }
+
+  #isReady(member) {
+    if (typeof member === "number") return Boolean(this.entries[member].outcome);
+    if (member === "@cancel") return this.isCancelled;
+    return this.signals.some(({ name }) => `@${name}` === member);
   }
 
   /** This is the sleep, receive or first that has not ended, if there is one. */

@@ -1,8 +1,5 @@
 // Outside services, their fakes, and attempts of tasks against those.
 
-import { AsyncLocalStorage } from "node:async_hooks";
-import { createRequire, syncBuiltinESMExports } from "node:module";
-import { Server, Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { inspect } from "node:util";
 
@@ -20,6 +17,7 @@ import {
   stackTrace,
   unlessThrown,
 } from "./errors.mjs";
+import { installGuards, tested } from "./hazards.mjs";
 import { placeIn } from "./sources.mjs";
 import { services } from "./task.mjs";
 import { attemptArguments, encodeForClient } from "./values.mjs";
@@ -59,8 +57,6 @@ export function frozen(value) {
   return Object.freeze(value);
 }
 
-/** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
-const tested = new AsyncLocalStorage();
 /** Only a box's process for tasks may touch real services. */
 let runsRealTasks = false;
 
@@ -137,49 +133,6 @@ export function outside(real, options) {
 
 const never = () => new Promise(() => {});
 const ignore = () => {};
-let hasGuards = false;
-
-/**
- * Keeps the bodies of tasks under test from the network and from other processes. An attempt that
- * tries has made a mistake, and gets no answer. All other code of the process is not affected.
- */
-function installGuards() {
-  if (hasGuards) return;
-  hasGuards = true;
-  const guard = (owner, names, deed, instead = (self) => self, isHarmless = ignore) => {
-    for (const name of names.filter((each) => typeof owner?.[each] === "function")) {
-      const apply = (original, self, args) => {
-        const attempt = tested.getStore()?.attempt;
-        if (!attempt || isHarmless(self)) return Reflect.apply(original, self, args);
-        const hint = "in a test it can reach only the fakes of the services in its uses";
-        return instead(self, attempt.reject(`has ${deed}; ${hint}`));
-      };
-      owner[name] = new Proxy(owner[name], { apply });
-    }
-  };
-  const load = createRequire(process.execPath);
-  const processes = load("node:child_process");
-  const raise = (_, error) => {
-    throw error;
-  };
-  const isOutput = ({ fd }) => fd === 1 || fd === 2;
-  guard(globalThis, ["fetch"], "called fetch", never);
-  guard(Socket.prototype, ["connect"], "opened a socket");
-  guard(Socket.prototype, ["write"], "written to a socket", () => false, isOutput);
-  guard(Server.prototype, ["listen"], "opened a socket");
-  guard(load("node:dgram").Socket.prototype, ["bind", "connect", "send"], "opened a socket");
-  const dns = load("node:dns");
-  const lookups = Object.keys(dns).filter((name) => /^(lookup|resolve|reverse)/.test(name));
-  for (const owner of [dns, dns.promises].flatMap((each) => [each, each.Resolver.prototype])) {
-    guard(owner, lookups, "looked up a host", never);
-  }
-  guard(processes.ChildProcess.prototype, ["spawn"], "started a process");
-  guard(processes, ["spawnSync", "execSync", "execFileSync"], "started a process", raise);
-  // CommonJS modules have their own references to those three functions, which all call this one.
-  const binding = unlessThrown(() => process.binding("spawn_sync"));
-  guard(binding, ["spawn"], "started a process", raise);
-  syncBuiltinESMExports();
-}
 
 /** Copies what can be stored. Other values, such as a signal, cannot be part of a state. */
 export function copied(value, copies = new Map()) {

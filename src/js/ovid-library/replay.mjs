@@ -3,19 +3,28 @@
 
 import { Thread } from "./awaits.mjs";
 import { checkKey, delayUntil, randomOver, typeOf } from "./entity.mjs";
-import { fail, isObject, isRecord, rejectOptions, show, stackTrace } from "./errors.mjs";
-import { checksumOf, contextOf, outcomeOfRefusal, resultOf } from "./journal.mjs";
+import {
+  fail,
+  isObject,
+  isRecord,
+  rejectOptions,
+  show,
+  stackTrace,
+  STOPPING_LEVEL,
+  unlessThrown,
+} from "./errors.mjs";
+import { reportHazard } from "./hazards.mjs";
+import { checksumOf, contextOf, outcomeOfRefusal, resultOf, textOf } from "./journal.mjs";
 import { placeIn } from "./sources.mjs";
 import { runOf, Task } from "./task.mjs";
-import { encode, withoutOmitted } from "./values.mjs";
+import { decode, encode, withoutOmitted } from "./values.mjs";
 
 const LISTED_MAX = 4;
-const GATHER_LEVEL = 6; // From this level on, a record may have the member `gather`.
 const RESTART = Symbol("what restart returns");
 const RETURN_RESTART = "write `return this.restart(...)`, and await nothing after it";
 const HINTS_OF_FIRST = {
   sleep: "use { timeout } in place of a sleep",
-  receive: "to wait for one of several events, use one signal with a value",
+  receive: "pass the signal itself, as in this.first(this.approve, { timeout: 60 })",
 };
 
 const placeHere = () => placeIn(stackTrace());
@@ -77,6 +86,10 @@ class Handle extends Awaitable {
   within(timeout) {
     return this.#replay.within(this, timeout);
   }
+
+  cancel() {
+    this.#replay.cancel(this);
+  }
 }
 
 const copiedText = (value) => encode(value, "", { copies: true });
@@ -109,6 +122,16 @@ function earlierChecksumsOfCall({ parameters }, args) {
   ).flat();
 }
 
+/** Returns whether a schema would transform a value again that it has already transformed. */
+function isTransformedTwice([input, current, passed, next]) {
+  const all = [input, current, passed, next];
+  const [before, value, given, after] = all.map((each) => copiedText(each ?? null));
+  if (before === value || given === after) return false;
+  if (value === given) return true;
+  const isRepeatedAt = (key) => isTransformedTwice(all.map((each) => each?.[key]));
+  return isObject(passed) && Object.keys(passed).some(isRepeatedAt);
+}
+
 export class Replay {
   #type;
   #step;
@@ -116,6 +139,7 @@ export class Replay {
   #position = 0;
   #handles = new Map(); // This has the wait of each Handle.
   #restart; // This has the encoded `args` and the `site` of a call of restart.
+  #latestFirst; // This has the `entry` of the latest first, and the `awaits` that preceded it.
 
   constructor(type, step, { isTraced }) {
     this.#type = type;
@@ -144,17 +168,29 @@ export class Replay {
     if (wait) {
       if (thread.isLive) this.#step.awaited = awaited();
       this.#journal.awaits = thread.passed + 1;
-      if (this.#step.level >= GATHER_LEVEL) this.#journal.gather = wait.gather ?? [];
+      if (this.#hasLevel) this.#journal.gather = wait.gather ?? [];
       return {};
     }
     for (const { isRead, describe, site } of this.#handles.values()) {
       if (isRead) continue;
       const end = refusal ? `ends with ${refusal.name}` : this.#restart ? "restarts" : "ends";
-      const hint = "await the handle or its succeeded() first, so that no outcome is lost";
+      const hint = "await the handle or its succeeded(), or call its cancel()";
       fail(`${label} ${end} but has not read ${describe()}${thread.placeOf(site)}; ${hint}`, Error);
     }
     if (this.#restart) return { args: this.#restart.args };
-    return { outcome: refusal ? outcomeOfRefusal(refusal) : this.#type.start.outcomeOf(value) };
+    if (refusal) return { outcome: outcomeOfRefusal(refusal, this.#hasLevel) };
+    return { outcome: this.#type.start.outcomeOf(value) };
+  }
+
+  /** A sandbox and a dry run have no level. */
+  get #hasLevel() {
+    return (this.#step.level ?? STOPPING_LEVEL) >= STOPPING_LEVEL;
+  }
+
+  #requireLevel(use) {
+    if (this.#hasLevel || this.#position < this.#journal.entries.length) return;
+    const hint = "run `ovid upgrade` once every box has this release";
+    fail(`${use}${placeHere()} needs level ${STOPPING_LEVEL}; ${hint}`, Error);
   }
 
   /** Returns the number that `draw` has given in the first run. */
@@ -184,9 +220,9 @@ export class Replay {
       const { entry, position, isNew } = this.#pass(wanted);
       if (isNew) {
         const next = { method: this.#type.reply, context: contextOf(position, label) };
-        tasks.push({ ...start, onResult: next, onRefusal: next });
+        tasks.push({ ...start, position, onResult: next, onRefusal: next });
       }
-      return { entry, position, text: `the task ${label}` };
+      return { entry, position, task, isNew, text: `the task ${label}` };
     });
   }
 
@@ -205,6 +241,24 @@ export class Replay {
       this.thread.checkUse("call");
       const kind = method.startsWorkflow ? "child" : "call";
       return this.#handle(() => this.#message(kind, method, key, args));
+    });
+  }
+
+  cancel(handle) {
+    this.thread.checkUse("a handle");
+    this.thread.guarded(() => {
+      const [wait] = this.#waitsOf("cancel", [handle]);
+      const { entry, position, task } = wait;
+      const step = this.#step;
+      this.#requireLevel("cancelling a handle");
+      wait.isRead = true;
+      if (!this.#pass({ kind: "cancel", name: `${position}` }).isNew || entry.outcome) return;
+      if (entry.kind === "child") this.#type.cancelChildAt(step, position);
+      if (entry.kind !== "task") return;
+      entry.outcome = { gave_up: "it was cancelled" };
+      wait.isReady = true;
+      if (wait.isNew) step.tasks = step.tasks.filter((each) => each.position !== position);
+      else step.cancellations.push({ task, args: "[]", position });
     });
   }
 
@@ -239,9 +293,14 @@ export class Replay {
       const { timeout, ...others } = hasOptions ? args.at(-1) : {};
       rejectOptions(others, "first");
       const handles = hasOptions ? args.slice(0, -1) : args;
-      if (handles.length === 0) fail("first needs at least one handle");
-      const waits = this.#waitsOf("first", handles);
+      if (handles.length === 0) fail("first needs at least one handle or signal");
+      const waits = handles.map((each) => this.#eventOf(each) ?? this.#waitsOf("first", [each])[0]);
+      if (waits.every(({ isEvent }) => isEvent) && (timeout ?? undefined) === undefined) {
+        fail(`first needs a timeout${placeHere()} unless it has a handle; a signal may never come`);
+      }
+      if (waits.some(({ isEvent }) => isEvent)) this.#requireLevel("first with a signal or cancel");
       const race = this.#race(waits, timeout ?? undefined);
+      this.#latestFirst = { entry: race.entry, awaits: this.thread.passed };
       const read = () => {
         const winner = race.read();
         const index = waits.findIndex(({ position }) => position === winner);
@@ -275,10 +334,14 @@ export class Replay {
         fail(`receive expects a signal of this workflow, ${example}, not ${show(body)}`);
       const { timeout, ...others } = isRecord(options) ? options : {};
       rejectOptions(others, "receive");
+      const { entry, awaits } = this.#latestFirst ?? {};
+      const hasWon =
+        awaits === this.thread.passed - 1 && entry.outcome?.result === `@${signal.storedName}`;
       return this.#wait(
         { kind: "receive", name: signal.storedName },
         timeout ?? fail(`receive needs a timeout, ${example}`),
         () => `the signal ${signal.name}`,
+        { hasWon },
       );
     });
   }
@@ -287,8 +350,30 @@ export class Replay {
     this.thread.guarded(() => {
       if (this.#restart) fail(`restart is called twice${placeHere()}; ${RETURN_RESTART}`);
       this.#restart = { args: this.#type.start.encodeArguments(args), site: this.thread.site() };
+      this.#checkTransforms();
     });
     return RESTART;
+  }
+
+  #checkTransforms() {
+    const { start } = this.#type;
+    const texts = [textOf(this.#journal.arguments), this.#restart.args];
+    const lists = texts.flatMap((text) => [decode(text), start.decodeArguments(text)]);
+    start.parameters?.forEach(({ name }, at) => {
+      if (!unlessThrown(() => isTransformedTwice(lists.map((list) => list[at])))) return;
+      reportHazard(
+        `passed its own argument ${name} to restart`,
+        "its schema would transform it again, so keep it in a field, or convert it in the function",
+      );
+    });
+  }
+
+  /** Returns the member of a first for a signal or for `cancel`, and otherwise undefined. */
+  #eventOf(body) {
+    const method = this.#type.methods.find((each) => each.body === body);
+    if (!method?.isSignal && method?.name !== "cancel") return undefined;
+    const describe = () => (method.isSignal ? `the signal ${method.name}` : "the cancellation");
+    return { isEvent: true, position: `@${method.storedName}`, describe };
   }
 
   #pass(wanted, otherSums = undefined) {
@@ -319,10 +404,9 @@ export class Replay {
   #handle(begin) {
     const started = this.thread.guarded(begin);
     if (!started) return new Handle(this, NEVER);
-    const { entry, position, text } = started;
+    const { entry, text } = started;
     const wait = {
-      entry,
-      position,
+      ...started,
       site: this.thread.site(),
       isRead: false,
       isReady: entry.outcome !== undefined,
@@ -358,16 +442,17 @@ export class Replay {
   }
 
   #race(waits, timeout) {
-    const name = waits.map(({ position }) => position).join();
-    return this.#wait({ kind: "first", name }, timeout, () => listed(waits, "or"));
+    const members = waits.map(({ position }) => position);
+    const wanted = { kind: "first", name: members.join() };
+    return this.#wait(wanted, timeout, () => listed(waits, "or"), { members });
   }
 
   /** Passes the entry of a sleep, a receive or a first, and sets or cancels its timer. */
-  #wait(wanted, timeout, subject = () => undefined) {
+  #wait(wanted, timeout, subject = () => undefined, details = {}) {
     const { entry, position, isNew } = this.#pass(wanted);
     const delay = isNew && timeout !== undefined ? delayUntil(this.#step, timeout) : undefined;
     if (!entry.outcome) {
-      this.#journal.settle(entry);
+      this.#journal.settle(entry, details);
       if (entry.outcome ? !isNew : delay !== undefined) {
         const args = this.#journal.timeoutOf(position);
         this.#step.timers.push({ method: this.#type.timeout, args, delay });

@@ -12,12 +12,15 @@ import {
   show,
   unlessThrown,
 } from "./errors.mjs";
+import { installGuards } from "./hazards.mjs";
 import { outcomeOfRefusal } from "./journal.mjs";
 import { MemoryTables } from "./memory-tables.mjs";
 import { copied, FakedAttempt, fakeTypeOf, frozen } from "./outside.mjs";
 import { Table } from "./table.mjs";
 import { Attempt, Task, withoutRun } from "./task.mjs";
 import { decode, decodeOrdinary, encode, Encoder, encodeResult } from "./values.mjs";
+
+const EARLIER_RUN = '[-1,""]'; // A reply with this context fits no entry of a journal.
 
 const ordinary = (value) => decodeOrdinary(encode(value, "", { copies: true }));
 const shownSend = ({ method, key, args }) => [
@@ -286,7 +289,9 @@ export class Sandbox {
 
   #nextStep() {
     const now = this.#now / 1e9;
-    return new Step(this.#key, { now, unixTime: 1.7e9 + now, random: this.#random, names });
+    const inputs = { now, unixTime: 1.7e9 + now, random: this.#random, names, isTested: true };
+    installGuards();
+    return new Step(this.#key, inputs);
   }
 
   #step(method, args, delayMin = 0) {
@@ -312,6 +317,11 @@ export class Sandbox {
     const changes = step.deletes || step.isQuery ? [] : outcome.tableChanges;
     this.#tables.checkLimits(this.#type.Class.name, this.#key, changes);
     this.#tables.commit(changes);
+    if (step.sendsBeforeRestart !== undefined) {
+      for (const each of [...this.#calls, ...step.sends.slice(0, step.sendsBeforeRestart)]) {
+        each.context &&= EARLIER_RUN;
+      }
+    }
     for (const send of step.sends) {
       if (send.context) this.#calls.push(send);
       else if (!send.method.isHidden) this.sends.push(shownSend(send));

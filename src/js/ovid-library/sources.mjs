@@ -15,7 +15,7 @@ const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
 const realPath = realpathSync.native;
 
 /** Returns whether a file belongs to a package or to this library. */
-const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
+export const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
 
 const sourceMaps = new Map();
 
@@ -32,11 +32,14 @@ function sourceMapOf(path) {
   return sourceMaps.get(path);
 }
 
-/** Names the innermost line of the application in a stack, such as " (shop.mjs:17)", if any. */
-export function placeIn(stack) {
+/**
+ * Names the innermost line of the application in a stack, such as " (shop.mjs:17)", if any.
+ * The first file of a stack that this library has captured is the library's, even in a bundle.
+ */
+export function placeIn(stack, { isOfError = false } = {}) {
   const places = Array.from(String(stack).matchAll(/(file:)?(\/.*):(\d+):(\d+)\)?$/gm));
   const isOwn = ([, , path]) =>
-    path !== places[0][2] && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
+    (isOfError || path !== places[0][2]) && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
   const [, scheme, name, line, column] = places.find(isOwn) ?? [];
   if (!name) return "";
   const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;

@@ -41,8 +41,11 @@ export const runOf = (task, args) => ({
   task,
   args: encode(withoutOmitted(args), "the task's arguments", { isCompared: true }),
 });
-export const withoutRun = (runs, { task, args }) =>
-  runs.filter((each) => each.task !== task || each.args !== args);
+/** Only the tasks of a workflow have a `position`, which then identifies them. */
+export const withoutRun = (runs, { task, args, position }) =>
+  runs.filter((each) =>
+    position === undefined ? each.task !== task || each.args !== args : each.position !== position,
+  );
 
 /** One execution of a task. */
 export class Attempt {

@@ -125,6 +125,7 @@ async function work(file, definition) {
       const description = application.greet(features);
       const sources = new Sources(file);
       if (role !== "tasks") {
+        application.texts = sources.texts;
         description.constants = unlessThrown(() => application.constants(sources.texts));
       }
       return { protocol: PROTOCOL, ...sources.describe(), pipelining: true, ...description };

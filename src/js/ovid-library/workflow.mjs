@@ -10,7 +10,8 @@ import {
   steps,
   TYPE_CLASS,
 } from "./entity.mjs";
-import { fail, isDelay, own, Refused, RESULT_BYTES_MAX, show } from "./errors.mjs";
+import { fail, isDelay, own, Refused, RESULT_BYTES_MAX, shortened, show } from "./errors.mjs";
+import { installGuards } from "./hazards.mjs";
 import { abridged, ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
 import { Replay } from "./replay.mjs";
 import { boolean, json, publicMethod, query } from "./schema.mjs";
@@ -245,11 +246,7 @@ class ResultQuery extends Method {
 
 class Cancel extends Event {
   record(step) {
-    const parent = [step.names.storedNameOf(this.type.Class), step.key];
-    for (const { position, ...child } of step.journal.recordCancellation()) {
-      const args = JSON.stringify([...parent, position]);
-      step.sends.push({ ...child, method: this.type.cancelChild, args });
-    }
+    for (const each of step.journal.recordCancellation()) this.type.cancelChildAt(step, each);
     if (!step.journal.hasStarted) dropSignals(step, "was cancelled before its start");
     return step.journal.isOpen;
   }
@@ -348,12 +345,41 @@ class WorkflowType extends EntityType {
     return super.decode(step, stored, decodeParsed(fields));
   }
 
-  /** Throws unless each queued signal still has its method. */
-  checkSignals({ signals }) {
-    for (const { name } of signals) {
+  /**
+   * Rejects unless this code can go on with a decoded workflow, whose stored state is `state`.
+   * `mentions` tells whether the program's source has a name.
+   */
+  async verify(step, workflow, state, mentions) {
+    const { journal } = step;
+    const { name: label } = this.Class;
+    for (const { name } of journal.signals) {
       if (this.methods.some((each) => each.isSignal && each.storedName === name)) continue;
-      fail(`${this.Class.name} has a queued signal ${name}, but no method is stored so`);
+      fail(`${label} has a queued signal ${name}, but no method is stored so`);
     }
+    if (!journal.isOpen) return;
+    for (const [name] of journal.entries.map(({ outcome }) => outcome?.class?.split(" ") ?? [])) {
+      if (!name || mentions(name)) continue;
+      const hint = `if it was renamed, give it \`static storedAs = "${name}"\``;
+      fail(`a stored refusal has the class ${name}, which the program lacks; ${hint}`);
+    }
+    const { awaits } = journal;
+    const stored = JSON.parse(state);
+    const before = JSON.parse(this.encode(workflow));
+    const after = JSON.parse(await this.proceed(step));
+    // A field that the stored state lacks is new, and may have any value.
+    for (const { name, storedName } of this.fields.filter((each) => each.storedName in stored)) {
+      const [old, now] = [before, after].map((each) => textOf(each[storedName] ?? null, true));
+      if (old === now || !journal.isOpen || journal.awaits !== awaits) continue;
+      const change = `from ${shortened(old, 100)} to ${shortened(now, 100)}`;
+      const hint = `raise codeVersion, and guard the change with \`this.version > ${journal.version}\``;
+      fail(`a replay changes the field ${label}.${name} ${change}; ${hint}`, Error);
+    }
+  }
+
+  cancelChildAt(step, position) {
+    const { name, key } = step.journal.entries[position];
+    const args = JSON.stringify([step.names.storedNameOf(this.Class), step.key, position]);
+    step.sends.push({ type: name.replace(/\.[^.]*$/, ""), key, method: this.cancelChild, args });
   }
 
   /** Sets the timer that deletes the workflow. Without a delay, it cancels that timer. */
@@ -382,6 +408,7 @@ class WorkflowType extends EntityType {
     const { journal, log } = step;
     const args = this.start.decodeArguments(textOf(journal.arguments));
     const workflow = super.decode(step, { state: journal.fields && textOf(journal.fields) });
+    installGuards();
     const replay = new Replay(this, step, { isTraced });
     Object.assign(step, { replay, isOpen: true });
     try {

@@ -63,6 +63,8 @@ class Trip extends ovid.Workflow {
     const { handle, index } = await this.first(seat, paid, { timeout: 5 });
     typed<string | Set<string>>()(await handle, true);
     typed<number>()(index, true);
+    const race = await this.first(paid, this.approve, this.cancel, { timeout: 5 });
+    if (race.handle === this.approve || race.handle === this.cancel) paid.cancel();
     if ((await this.first(seat, paid)).handle === paid) await this.sleep(5);
     // @ts-expect-error: The task takes a number.
     this.run(charge, "1");

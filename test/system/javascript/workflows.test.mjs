@@ -73,7 +73,7 @@ const MISTAKES = [
   [/write this.gather\(\.\.\.handles\)/, async (w) => await w.gather([w.run(charge, 1)])],
   [/call a child workflow/, async (w) => await w.gather(w.run(charge, 1), w.sleep(5))],
   [/wait for 5 s.*use { timeout }/, async (w) => await w.first(w.run(charge, 1), w.sleep(5))],
-  [/one signal with a value/, async (w) => await w.first(w.receive(w.tell, { timeout: 1 }))],
+  [/pass the signal itself/, async (w) => await w.first(w.receive(w.tell, { timeout: 1 }))],
   [/the task charge is used as a string/, async (w) => `id-${w.run(charge, 1)}`],
   [/return this.restart/, async (w) => void w.restart()],
 ];
@@ -477,4 +477,24 @@ test("an existing parameter may gain a default", async () => {
   };
   for (const args of [[], [1], [1, 1]]) await replayWith(...args);
   for (const args of [[2], [1, 2]]) await assert.rejects(replayWith(...args), /other arguments/);
+});
+
+test("a restart may not pass an argument that its schema would transform again", async () => {
+  const shape = () => ({ type: "object" });
+  const validate = (plan) => ({ value: { ...plan, price: plan.price * 100 } });
+  const standard = { version: 1, validate, jsonSchema: { input: shape, output: shape } };
+  const billed = async (next) => {
+    class Plan extends ovid.Workflow {
+      static api = { bill: ovid.public(["plan", { "~standard": standard }]) };
+      async bill(plan) {
+        return plan.left > 0 ? this.restart(next(plan)) : undefined;
+      }
+    }
+    await new ovid.Sandbox(Plan, "k").call.bill({ price: 9, left: 1 });
+  };
+  await billed((plan) => ({ price: plan.price / 100, left: 0 }));
+  await assert.rejects(
+    billed((plan) => ({ ...plan, left: 0 })),
+    /own argument plan to restart \(workflows.test.mjs:\d+\); its schema would transform it again/,
+  );
 });

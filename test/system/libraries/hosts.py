@@ -209,6 +209,12 @@ class OpenTask:
     deadline: float
     continuations: Fields  # `then` and `otherwise`
 
+    def is_cancelled_by(self, cancelled: Fields) -> bool:
+        if (position := cancelled.get("position")) is not None:
+            return bool(json.loads(self.continuations["then"]["context"])[0] == position)
+        return (self.name, json.loads(self.arguments)) == (cancelled["name"],
+                                                           json.loads(cancelled["arguments"]))
+
 
 class Worker(contextlib.ExitStack):
     """Plays the box. It stores effects by the rules of src/entities, but its time is virtual."""
@@ -234,6 +240,7 @@ class Worker(contextlib.ExitStack):
         self._warnings: list[str] = []
         self._awaited = ""
         self._level = LEVEL
+        self._in_test = False
 
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
@@ -283,10 +290,8 @@ class Worker(contextlib.ExitStack):
                                      *json.loads(each["arguments"])])
             else:
                 self._sends.append((each["entity_key"], each["arguments"]))
-        cancelled = [(each["name"], json.loads(each["arguments"]))
-                     for each in reply.get("cancellations", ())]
-        self._tasks = [each for each in self._tasks
-                       if (each.name, json.loads(each.arguments)) not in cancelled]
+        for cancelled in reply.get("cancellations", ()):
+            self._tasks = [each for each in self._tasks if not each.is_cancelled_by(cancelled)]
         for each in reply.get("tasks", ()):
             limit = self.describe(each["name"]).get("give_up_after") or math.inf
             self._tasks.append(OpenTask(each["name"], each["arguments"], self._now + limit, each))
@@ -306,7 +311,7 @@ class Worker(contextlib.ExitStack):
         reply = self._checked(self._process("handlers").ask(
             type="handle", cause=cause, **self._entity, method=method, arguments=arguments,
             state=self._state, state_version=self._state_version if self._state else 0, choices=[],
-            now=self._now, unix_time=self._now, level=self._level, **more))
+            now=self._now, unix_time=self._now, level=self._level, in_test=self._in_test, **more))
         self._warnings += [each["text"] for each in reply.get("log", ())
                            if each["severity"] == "warning"]
         self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
@@ -333,6 +338,14 @@ class Worker(contextlib.ExitStack):
     def level(self, number: str) -> Fields:
         self._level = int(number)
         return {}
+
+    def tested(self) -> Fields:
+        """Makes the further steps those of a test, in a worker of their own."""
+        self._in_test = True
+        return self.hello("handlers", "+unknown")
+
+    def answer_class(self, key: str, names: str) -> Fields:
+        return self._reply(key, {"refusal": "no", "class": names})
 
     def answer_long(self, key: str, end: str, length: str) -> Fields:
         """`end` is `result` or `refusal`."""

@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 
@@ -46,6 +47,9 @@ func (f *Flow) Act(ctx *ovid.WorkflowContext, script Script) (result string, err
 	run := &flowRun{Flow: f, ctx: ctx}
 	var last Script
 	defer func() {
+		if len(last) > 0 && last[0][0] == "asked" && ovid.IsRestart(err) {
+			last = last[1:]
+		}
 		for _, action := range last {
 			if failure := run.perform(action); failure != nil {
 				err = failure
@@ -143,6 +147,12 @@ func (r *flowRun) perform(action []string) (err error) {
 	case "swallow":
 		defer func() { _ = recover() }()
 		_ = r.perform(words)
+	case "cancel":
+		r.selected(words)[0].Cancel(ctx)
+	case "hazard": // The others are found in the source, which the library's own tests cover.
+		if reply, err := http.DefaultClient.Head("http://127.0.0.1:1"); err == nil {
+			return reply.Body.Close()
+		}
 	case "keep":
 		kept = ctx
 	case "late":
@@ -172,6 +182,8 @@ func (r *flowRun) await(name string, words []string) error {
 		}
 		index, err := ovid.First(ctx, timeout, r.selected(words[1:])...)
 		return r.note("first "+words[1+index], err)
+	case "race":
+		return r.race(words[0], words[1:])
 	case "sleep":
 		return ctx.Sleep(seconds(number(words[0])))
 	case "receive":
@@ -179,6 +191,28 @@ func (r *flowRun) await(name string, words []string) error {
 	}
 	os.Exit(2)
 	return nil
+}
+
+func (r *flowRun) race(limit string, names []string) error {
+	timeout, members := ovid.NoTimeout, []ovid.AnyStarted{}
+	if limit != "never" {
+		timeout = seconds(number(limit))
+	}
+	for _, name := range names {
+		switch name {
+		case "tell":
+			members = append(members, ovid.OnSignal((*Flow).Tell))
+		case "cancel":
+			members = append(members, ovid.OnCancel())
+		default:
+			members = append(members, r.handles[int(number(name))])
+		}
+	}
+	index, err := r.ctx.First(timeout, members...)
+	if err != nil {
+		return err
+	}
+	return r.note("won "+names[index], nil)
 }
 
 func (r *flowRun) catch(err error) error {

@@ -1,5 +1,6 @@
 // The workflow that cases/workflows.txt drives. ../python/flow.py explains the actions.
 
+import { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
@@ -9,10 +10,32 @@ const IS_LATER = process.env.VARIANT === "later";
 const script = ["script", ovid.array(ovid.array(ovid.string))];
 const kept = []; // These workflows have outlived their steps.
 
+class Declined extends ovid.Refused {}
+
+class NoFunds extends Declined {
+  constructor(cents) {
+    super(`${cents.toFixed()} short`);
+  }
+}
+
+const { now } = Date;
+const log = () => new Date().toISOString();
+
+function hazard(kind) {
+  if (kind === "clock") Date.now();
+  if (kind === "alias") now();
+  if (kind === "date") new Date();
+  if (kind === "block") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  if (kind === "network") new Socket().connect(1, "127.0.0.1");
+  if (kind === "logger") log();
+  if (kind === "rejection") (async () => log().missing())().then(() => {});
+}
+
 export class Desk extends ovid.Entity {
   static api = { look: ovid.query().returns(ovid.string) };
 
   serve(label) {
+    if (label === "poor") throw new NoFunds(5);
     if (label === "no") throw new ovid.Refused("closed");
     return `${label}!`;
   }
@@ -78,7 +101,15 @@ export class Flow extends ovid.Workflow {
       const timeout = first === "never" ? undefined : Number(first);
       const { handle } = await this.first(...named(words.slice(1)), { timeout });
       note(`first ${handles.indexOf(handle)}`);
-    } else if (verb === "sleep") await this.sleep(Number(first));
+    } else if (verb === "race") {
+      const timeout = first === "never" ? undefined : Number(first);
+      const members = words.slice(1).map((each) => handles[each] ?? this[each]);
+      const { handle } = await this.first(...members, { timeout });
+      note(`won ${words[1 + members.indexOf(handle)]}`);
+    } else if (verb === "cancel") handles[first].cancel();
+    else if (verb === "hazard") hazard(first);
+    else if (verb === "poor") throw new NoFunds(5);
+    else if (verb === "sleep") await this.sleep(Number(first));
     else if (verb === "receive") note(await this.receive(this.tell, { timeout: Number(first) }));
     else if (verb === "now") note(`at ${this.now}`);
     else if (verb === "unix_time") note(this.unixTime >= 0 ? "dated" : "");
@@ -102,6 +133,8 @@ export class Flow extends ovid.Workflow {
 function caught(error) {
   if (error instanceof ovid.TimedOut) return "timed out";
   if (error instanceof ovid.Cancelled) return "cancelled";
+  if (error instanceof NoFunds) return `no funds: ${error.message}`;
+  if (error instanceof Declined) return `declined: ${error.message}`;
   if (error instanceof ovid.Refused) return `refused: ${error.message}`;
   if (error instanceof ovid.GaveUp) return `lost: ${error.message}`;
   throw error;

@@ -3,7 +3,12 @@
 `Flow.act` performs a script, as the handlers of subject.py do. Its handles are numbered from 0, in
 the order of the actions that have made them since the start or the latest restart.
 """
+import logging
 import os
+import socket
+import time
+from datetime import datetime
+from time import monotonic
 from typing import Any
 
 import ovid
@@ -14,8 +19,39 @@ IS_LATER = os.environ.get("VARIANT") == "later"
 kept: list["Flow"] = []  # workflows that have outlived their steps
 
 
+class Declined(ovid.Refused):
+    pass
+
+
+class NoFunds(Declined):
+    def __init__(self, cents: int) -> None:
+        self.cents = cents
+
+    def __str__(self) -> str:
+        return f"{self.cents} short"
+
+
+def hazard(kind: str) -> None:
+    match kind:
+        case "clock":
+            time.time()
+        case "alias":
+            monotonic()
+        case "date":
+            datetime.now()
+        case "block":
+            time.sleep(0.001)
+        case "network":
+            socket.socket().close()
+        case "logger":
+            logging.getLogger("flow").makeRecord("flow", 0, "", 0, "", (), None)
+            print(time.time(), datetime.now(), file=open(os.devnull, "w"))
+
+
 class Desk(ovid.Entity):
     def serve(self, label: str) -> str:
+        if label == "poor":
+            raise NoFunds(5)
         if label == "no":
             raise ovid.Refused("closed")
         return f"{label}!"
@@ -95,6 +131,19 @@ class Flow(ovid.Workflow, retention=600):
                 winner = await self.first(*(handles[int(each)] for each in indexes),
                                           timeout=None if seconds == "never" else float(seconds))
                 note(f"first {handles.index(winner)}")
+            case ["race", seconds, *names]:  # Each is a handle's number, `tell` or `cancel`.
+                members = [handles[int(each)] if each.isdigit() else getattr(self, each)
+                           for each in names]
+                won = await self.first(*members,
+                                       timeout=None if seconds == "never" else float(seconds))
+                note("won " + ("tell" if won is self.tell else "cancel" if won is self.cancel
+                               else names[members.index(won)]))
+            case ["cancel", index]:
+                handles[int(index)].cancel()
+            case ["hazard", kind]:
+                hazard(kind)
+            case ["poor"]:
+                raise NoFunds(5)
             case ["sleep", seconds]:
                 await self.sleep(float(seconds))
             case ["receive", seconds]:
@@ -130,6 +179,10 @@ class Flow(ovid.Workflow, retention=600):
                     note("timed out")
                 except ovid.Cancelled:
                     note("cancelled")
+                except NoFunds as refusal:
+                    note(f"no funds: {refusal.reason}")
+                except Declined as refusal:
+                    note(f"declined: {refusal.reason}")
                 except ovid.Refused as refusal:
                     note(f"refused: {refusal.reason}")
                 except ovid.GaveUp as error:

@@ -1,0 +1,192 @@
+package ovid
+
+// This file notices code that would give another result in a replay, or that would leave a test.
+// Such a hazard fails a test. A box only warns of it, because earlier releases have accepted it.
+// Go has no hook for the clock, so most of them are found in the source.
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync"
+)
+
+const useATask = "only a task may reach the network or other programs, so move that into one"
+
+// hazardousCalls has the remedy for each function that a workflow must not call.
+var hazardousCalls = []struct {
+	function *regexp.Regexp
+	remedy   string
+}{
+	{regexp.MustCompile(`^time\.(Now|Since|Until)$`),
+		"each replay would get another time, so use ctx.Now or ctx.Elapsed"},
+	{regexp.MustCompile(`^time\.(Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)$`), "use ctx.Sleep"},
+	{regexp.MustCompile(`^(math|crypto)/rand(/v2)?\.(Int|Uint|Float|Perm|Shuffle|Read|N$)|/uuid\.New(String|Random)?$`),
+		"each replay would get another value, so use ctx.Rand or a task"},
+	{regexp.MustCompile(`^(net\.(Dial|Listen|Lookup)|net/http\.(Get|Head|Post)|net/smtp\.SendMail|os/exec\.Command)`),
+		useATask},
+}
+
+// reportHazard returns an error in a test. Otherwise it warns, once in each process.
+func (c *Context) reportHazard(text string) error {
+	if c.request.InTest || !c.program.isWorker {
+		return errors.New(text)
+	}
+	if c.request.Type == "handle" {
+		if _, isKnown := warnedHazards.LoadOrStore(text, true); !isKnown {
+			c.Logf(Warning, "%s: %s", c.holder(), text)
+		}
+	}
+	return nil
+}
+
+var (
+	warnedHazards sync.Map // by text
+	sourceHazards sync.Map // has the text for each workflow's reflect.Type, which may be empty
+	watchedSteps  sync.Map // has the Context of each goroutine that runs a watched handler, by name
+)
+
+// The default transport calls its Proxy for each request, in the goroutine that makes it.
+func init() {
+	transport, ok := http.DefaultTransport.(*http.Transport)
+	if !ok || transport.Proxy == nil {
+		return
+	}
+	proxy := transport.Proxy
+	transport.Proxy = func(request *http.Request) (*url.URL, error) {
+		if step, ok := watchedSteps.Load(goroutineName()); ok {
+			if err := step.(*Context).reportRequest(); err != nil {
+				return nil, err
+			}
+		}
+		return proxy(request)
+	}
+}
+
+func (c *Context) reportRequest() error {
+	place := "unknown"
+	for frames := runtime.CallersFrames(callers(nil)); ; {
+		frame, more := frames.Next()
+		if isOwnSource(frame.File) && !strings.HasPrefix(frame.Function, "net/http.") {
+			place = fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)
+		}
+		if place != "unknown" || !more {
+			break
+		}
+	}
+	err := c.reportHazard(fmt.Sprintf("it has sent an HTTP request (%s); %s", place, useATask))
+	if err != nil {
+		c.hazard.CompareAndSwap(nil, &err)
+	}
+	return err
+}
+
+// watchRequests attributes the goroutine's HTTP requests to this step, until the result is called.
+func (c *Context) watchRequests(goroutine string) (stop func()) {
+	watchedSteps.Store(goroutine, c)
+	return func() { watchedSteps.Delete(goroutine) }
+}
+
+// checkSource reports the first hazard in the source of the workflow's function, if that is present.
+func (s *workflowStep) checkSource() error {
+	text, isKnown := sourceHazards.Load(s.owner.state.Type)
+	if !isKnown {
+		text = newSourceScan(s.program).hazardIn(s.owner.function)
+		sourceHazards.Store(s.owner.state.Type, text)
+	}
+	if text == "" {
+		return nil
+	}
+	return s.reportHazard(text.(string))
+}
+
+func (s *sourceScan) hazardIn(function *handler) (text string) {
+	defer func() { _ = recover() }() // No source may fail a step.
+	code := runtime.FuncForPC(function.function.Pointer())
+	file, _ := code.FileLine(code.Entry())
+	executable, _ := os.Executable()
+	working, _ := os.Getwd()
+	directory := ""
+	// With -trimpath, the name of a file begins with its module.
+	for _, start := range []string{filepath.Dir(file), executable, working} {
+		if directory == "" && s.findModule("", start) {
+			if directory = s.directoryOf(path.Dir(file)); filepath.IsAbs(file) {
+				directory = filepath.Dir(file)
+			}
+		}
+	}
+	s.parsePackage(directory)
+	receiver, name := function.owner.state.Name(), code.Name()[strings.LastIndex(code.Name(), ".")+1:]
+	return s.firstHazard(s.method(receiver, name))
+}
+
+func (s *sourceScan) method(receiver, name string) declaration {
+	for _, each := range s.methods[name] {
+		if typeName(each.node.(*ast.FuncDecl).Recv.List[0].Type) == receiver {
+			return each
+		}
+	}
+	return declaration{}
+}
+
+var loggingName = regexp.MustCompile(`(^|[^a-zA-Z])(s?log|logger|logf|print|debug)($|[^a-z])|(Log|Logger|Logf|Print[a-z]*|Fprint[a-z]*)($|[^a-z])`)
+
+// firstHazard follows the calls of functions, and those of methods of the same receiver. It skips
+// the statements that print or log.
+func (s *sourceScan) firstHazard(d declaration) (text string) {
+	function, ok := d.node.(*ast.FuncDecl)
+	if !ok || s.visited[function] {
+		return ""
+	}
+	s.visited[function] = true
+	ast.Inspect(function, func(node ast.Node) bool {
+		switch n := node.(type) {
+		case *ast.ExprStmt:
+			if call, ok := n.X.(*ast.CallExpr); ok && loggingName.MatchString(calleeText(call.Fun)) {
+				return false
+			}
+		case *ast.CallExpr:
+			if text == "" {
+				text = s.hazardOfCall(d.file, function, n)
+			}
+		}
+		return text == ""
+	})
+	return text
+}
+
+// calleeText returns the names in an expression such as logger.With(...).Info.
+func calleeText(callee ast.Expr) string {
+	switch e := callee.(type) {
+	case *ast.SelectorExpr:
+		return calleeText(e.X) + "." + e.Sel.Name
+	case *ast.CallExpr:
+		return calleeText(e.Fun)
+	}
+	return typeName(callee)
+}
+
+func (s *sourceScan) hazardOfCall(file *sourceFile, caller *ast.FuncDecl, call *ast.CallExpr) string {
+	importPath, name := file.qualified(call.Fun)
+	for _, each := range hazardousCalls {
+		if each.function.MatchString(importPath + "." + name) {
+			place := s.files.Position(call.Pos())
+			return fmt.Sprintf("it calls %s.%s (%s:%d); %s", importPath, name,
+				filepath.Base(place.Filename), place.Line, each.remedy)
+		}
+	}
+	if selector, ok := call.Fun.(*ast.SelectorExpr); ok && caller.Recv != nil {
+		if own := caller.Recv.List[0]; len(own.Names) > 0 && typeName(selector.X) == own.Names[0].Name {
+			return s.firstHazard(s.method(typeName(own.Type), selector.Sel.Name))
+		}
+	}
+	return s.firstHazard(s.resolve(file, bareType(call.Fun)))
+}

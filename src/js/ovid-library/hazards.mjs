@@ -1,0 +1,173 @@
+// Notices code that would give another result in a replay, or that would leave a test. Such a
+// *hazard* fails a test. A box only warns of it, because earlier releases have accepted it.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { readFileSync } from "node:fs";
+import { createRequire, syncBuiltinESMExports } from "node:module";
+import { Server, Socket } from "node:net";
+
+import { runningStep } from "./entity.mjs";
+import { stackTrace, unlessThrown } from "./errors.mjs";
+import { isLibraryFile, placeIn } from "./sources.mjs";
+
+const LOGGING_WORDS = /^(log|logger|logging|console|pino|winston|bunyan|debug|stdout|stderr)$/i;
+const USE_A_TASK = "only a task may reach the network or other programs, so move that into one";
+const OTHER_TIME = "each replay would get another time, so use this.unixTime or this.now";
+const OTHER_NUMBER = "each replay would get another one, so use this.random or a task";
+
+/** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
+export const tested = new AsyncLocalStorage();
+const warned = new Set();
+let hasGuards = false;
+let isInThePast = false;
+
+export function noteHazard(step, deed, remedy) {
+  const text = `the code has ${deed}; ${remedy}`;
+  if (step.isTested) step.hazard ??= new Error(text);
+  else if (!warned.has(text)) step.log.push({ severity: "warning", text });
+  if (!step.isTested) warned.add(text);
+}
+
+/** Reports what the running handler is doing now. */
+export function reportHazard(deed, remedy, stack = stackTrace()) {
+  noteHazard(runningStep(), `${deed}${placeIn(stack)}`, remedy);
+}
+
+const isLogging = (name) =>
+  name.split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/).some((word) => LOGGING_WORDS.test(word));
+const sourceLines = new Map();
+
+/** Returns the function that a line begins to call, such as "console.log". */
+function calleeAt(path, line) {
+  if (!sourceLines.has(path)) {
+    const file = path.startsWith("file:") ? new URL(path) : path;
+    sourceLines.set(path, unlessThrown(() => readFileSync(file, "utf8").split("\n")) ?? []);
+  }
+  return /^\s*([\w.$#]+)(?<!\.push|\.add|\.set)\(/.exec(sourceLines.get(path)[line - 1])?.[1] ?? "";
+}
+
+/** Returns whether the application's code has caused this stack, and not for printing or logging. */
+function isAuthors(stack) {
+  const frames = [...stack.matchAll(/^ +at (?:(.*) \()?((?:file:|node:|\/).*):(\d+):\d+\)?$/gm)];
+  const callers = frames.filter(([, , path]) => !path.endsWith("/hazards.mjs")).slice(1);
+  const end = callers.findIndex(([, , path]) => path.includes("/ovid-library/"));
+  const own = end < 0 ? callers : callers.slice(0, end);
+  const logs = ([, name = "", path, line]) => {
+    if (path.startsWith("node:") || isLibraryFile(path)) {
+      return isLogging(path.replace(/.*\/node_modules\//, ""));
+    }
+    return isLogging(calleeAt(path, line)) || isLogging(name.replace(/^(async )?.*\./, ""));
+  };
+  return own.some(([, , path]) => !path.startsWith("node:")) && !own.some(logs);
+}
+
+/** Reports the deed if new code of a workflow's function does it. */
+function checkReplay(deed, remedy) {
+  const step = runningStep();
+  if (!step?.replay?.thread.isLive || step.hazard) return;
+  const stack = stackTrace();
+  if (isAuthors(stack)) reportHazard(deed, remedy, stack);
+}
+
+/** Makes each of these functions call `apply`, as a trap of a Proxy does. */
+function intercept(owner, names, apply) {
+  for (const name of names.filter((each) => typeof owner?.[each] === "function")) {
+    owner[name] = new Proxy(owner[name], { apply: (...call) => apply(name, ...call) });
+  }
+}
+
+const readsClock = (name) => checkReplay(`read the system's clock with ${name}`, OTHER_TIME);
+
+// A program may keep this function under another name before its first handler runs.
+intercept(Date, ["now"], (_, now) => (readsClock("Date.now"), isInThePast ? 0 : now()));
+
+function guardClocks(load) {
+  const RealDate = Date;
+  const present = () => (readsClock("Date"), isInThePast ? [0] : []);
+  globalThis.Date = RealDate.prototype.constructor = new Proxy(RealDate, {
+    apply: () => String(new RealDate(...present())),
+    construct: (_, args, derived) =>
+      Reflect.construct(RealDate, args.length > 0 ? args : present(), derived),
+  });
+  const watch = (owner, names, note) =>
+    intercept(owner, names, (name, ...call) => (note(name), Reflect.apply(...call)));
+  watch(Object.getPrototypeOf(performance), ["now"], () => readsClock("performance.now"));
+  watch(process.hrtime, ["bigint"], () => readsClock("process.hrtime"));
+  watch(process, ["hrtime", "uptime"], (name) => readsClock(`process.${name}`));
+  const draws = (name) => checkReplay(`drawn a random value with ${name}`, OTHER_NUMBER);
+  watch(Math, ["random"], () => draws("Math.random"));
+  watch(load("node:crypto"), ["randomUUID", "randomInt", "randomBytes"], draws);
+  watch(
+    Object.getPrototypeOf(load("node:crypto").webcrypto),
+    ["randomUUID", "getRandomValues"],
+    draws,
+  );
+  intercept(Atomics, ["wait"], (_, ...call) => {
+    checkReplay("blocked in Atomics.wait", "write `await this.sleep(seconds)`");
+    return runningStep()?.hazard ? "timed-out" : Reflect.apply(...call);
+  });
+}
+
+/** A handler or a task's body that tries to leave a test gets no answer. */
+function guardOutside(load) {
+  const guard = (owner, names, deed, instead = (self) => self, isHarmless = () => false) =>
+    intercept(owner, names, (_, original, self, args) => {
+      const [step, attempt] = [runningStep(), tested.getStore()?.attempt];
+      if (isHarmless(self)) return Reflect.apply(original, self, args);
+      if (attempt) {
+        const hint = "in a test it can reach only the fakes of the services in its uses";
+        return instead(self, attempt.reject(`has ${deed}; ${hint}`));
+      }
+      if (step?.isTested) {
+        reportHazard(deed, USE_A_TASK);
+        return instead(self, step.hazard);
+      }
+      checkReplay(deed, USE_A_TASK);
+      return Reflect.apply(original, self, args);
+    });
+  const processes = load("node:child_process");
+  const never = () => new Promise(() => {});
+  const raise = (_, error) => {
+    throw error;
+  };
+  const isOutput = ({ fd }) => fd === 1 || fd === 2;
+  guard(globalThis, ["fetch"], "called fetch", never);
+  guard(Socket.prototype, ["connect"], "opened a socket");
+  guard(Socket.prototype, ["write"], "written to a socket", () => false, isOutput);
+  guard(Server.prototype, ["listen"], "opened a socket");
+  guard(load("node:dgram").Socket.prototype, ["bind", "connect", "send"], "opened a socket");
+  const dns = load("node:dns");
+  const lookups = Object.keys(dns).filter((name) => /^(lookup|resolve|reverse)/.test(name));
+  for (const owner of [dns, dns.promises].flatMap((each) => [each, each.Resolver.prototype])) {
+    guard(owner, lookups, "looked up a host", never);
+  }
+  guard(processes.ChildProcess.prototype, ["spawn"], "started a process");
+  guard(processes, ["spawnSync", "execSync", "execFileSync"], "started a process", raise);
+  // CommonJS modules have their own references to those three functions, which all call this one.
+  const binding = unlessThrown(() => process.binding("spawn_sync"));
+  guard(binding, ["spawn"], "started a process", raise);
+}
+
+/** All code of the process but handlers and the bodies of tasks under test goes on as before. */
+export function installGuards() {
+  if (hasGuards) return;
+  hasGuards = true;
+  const load = createRequire(process.execPath);
+  guardClocks(load);
+  guardOutside(load);
+  syncBuiltinESMExports();
+}
+
+/** Runs an action while the clock shows 1970, so that a handler which reads it differs. */
+export function inThePast(action) {
+  installGuards();
+  const restore = () => (isInThePast = false);
+  let result;
+  try {
+    isInThePast = true;
+    result = action();
+    return result instanceof Promise ? result.finally(restore) : result;
+  } finally {
+    if (!(result instanceof Promise)) restore();
+  }
+}
