@@ -70,6 +70,7 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
     log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
     if (on_timeout_) on_timeout_(agent, event, error, suspension);
   };
+  parts.version = kind.version;
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
 }
 

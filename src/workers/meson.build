@@ -4,6 +4,7 @@ workers_files = files(
   'direct_worker.cpp',
   'program_files.cpp',
   'reply_line.cpp',
+  'supervision/gathered_reply.cpp',
   'supervision/handler_worker.cpp',
   'supervision/lifecycle.cpp',
   'supervision/request_queue.cpp',

@@ -7,6 +7,7 @@
 
 #include "core/base/check.hpp"
 #include "entities/limits.hpp"
+#include "workers/supervision/gathered_reply.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -48,6 +49,8 @@ HandlerWorker::RunId HandlerWorker::start(entities::HandlerInput input, base::Du
   run.ended = parts_.now();
   if (std::string why = parts_.bind ? parts_.bind(run.input.event) : ""; !why.empty())
     run.end(Finished{{entities::Outcome::End::Invalid, std::move(why)}});
+  else if (auto recorded = gathered_reply(run.input, parts_.version))
+    run.end(Finished{*std::move(recorded)});
   else if (is_unavailable())
     run.end(entities::Unavailable{parts_.explain_obstacle(restarts())});
   else if (auto refused = refusal(run))

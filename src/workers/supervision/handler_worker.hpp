@@ -32,6 +32,7 @@ class HandlerWorker : public entities::HandlerRunner {
     /// If set, gets the event and the error of each handler that exceeds its deadline, and the
     /// time for which its method now fails for all entities.
     std::function<void(const entities::Event&, const std::string&, base::Duration)> on_timeout{};
+    std::uint32_t version = 0;  ///< of the code
   };
 
   explicit HandlerWorker(Parts parts);
