@@ -1,11 +1,38 @@
 #include "server/service/call_meters.hpp"
 
+#include <chrono>
+#include <cstdlib>
+#include <ctime>
+
+#include <fmt/format.h>
+
 #include "config/registry.hpp"
 #include "drivers/net/now.hpp"
 #include "entities/application.hpp"
 #include "operator/method_health.hpp"
 
 namespace ovid::app {
+namespace {
+
+/// Workers inherit the zone of their box. Two names of one zone have the same offsets.
+std::string local_time_zone() {
+  const auto offset_in = [](std::chrono::month month) {
+    const auto today = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now());
+    const std::time_t time = std::chrono::system_clock::to_time_t(
+        std::chrono::sys_days(std::chrono::year_month_day(today).year() / month / 15));
+    std::tm local{};
+    ::localtime_r(&time, &local);
+    const auto minutes = std::abs(local.tm_gmtoff) / 60;
+    return fmt::format("{}{:02}:{:02}", local.tm_gmtoff < 0 ? '-' : '+', minutes / 60,
+                       minutes % 60);
+  };
+  ::tzset();
+  const std::string january = offset_in(std::chrono::January);
+  const std::string july = offset_in(std::chrono::July);
+  return january == july ? january : january + "/" + july;
+}
+
+}  // namespace
 
 entities::CallMeter* CallMeters::find(const std::string& agent) {
   const auto& agents = supervisor_.layout().spec.agents;
@@ -27,7 +54,11 @@ entities::CallMeter* CallMeters::find(const std::string& agent) {
 std::map<std::string, entities::ApplicationFigures> CallMeters::figures() {
   std::map<std::string, entities::ApplicationFigures> all;
   for (const auto& [agent, spec] : supervisor_.layout().spec.agents)
-    if (const entities::CallMeter* meter = find(agent)) all[agent] = meter->figures();
+    if (const entities::CallMeter* meter = find(agent)) {
+      all[agent] = meter->figures();
+      if (!kind_of(kinds_, spec.type).application->schema().uses_utc)
+        all[agent].time_zone = local_time_zone();
+    }
   return all;
 }
 

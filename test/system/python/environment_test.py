@@ -125,3 +125,17 @@ def test_a_box_keeps_its_values_until_it_restarts_and_inherited_ones_win(applica
     assert variables(application)[:2] == ["bye", "7"]
     application.await_log("the inherited variable RETRIES overrides")
     assert "[environment]" not in application.check("status", application.file)
+
+
+def test_status_warns_of_boxes_in_different_time_zones():
+    boxes = {"a": "127.0.0.1:5101", "b": "127.0.0.1:5102", "c": "127.0.0.1:5103"}
+    settings = {"name": "zones", "boxes": boxes, "agents": {"it": {"type": "python:it"}}}
+    with Service(settings) as service:
+        (service.directory / "it.py").write_text("import ovid\nclass It(ovid.Entity): pass\n")
+        for box, zone in zip("abc", ("UTC", "GMT0", "JST-9")):
+            service.environment["TZ"] = zone
+            service.start(box)
+        service.wait_healthy()
+        status = service.run("status", service.file)
+        assert status.returncode == 0
+        assert "time zones (UTC+00:00 on a, b; UTC+09:00 on c)" in status.stdout + status.stderr

@@ -215,6 +215,29 @@ void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
         warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
 }
 
+/// A workflow that reads the local time replays differently after a change of leader.
+void add_time_zone_warnings(const Survey& survey, rpc::Errors& warnings) {
+  for (const auto& [agent, spec] : survey.layout.spec.agents) {
+    std::map<std::string, std::string> boxes_by_zone;
+    for (const auto& [box, reply] : survey.replies)
+      if (const auto own = reply.traffic.applications.find(agent);
+          own != reply.traffic.applications.end() && !own->second.time_zone.empty() &&
+          std::ranges::count(spec.boxes, box) > 0) {
+        std::string& boxes = boxes_by_zone[own->second.time_zone];
+        boxes += (boxes.empty() ? "" : ", ") + box;
+      }
+    if (boxes_by_zone.size() < 2) continue;
+    std::string zones;
+    for (const auto& [zone, boxes] : boxes_by_zone)
+      zones +=
+          fmt::format("{}UTC{} on {}", zones.empty() ? "" : "; ", base::on_one_line(zone), boxes);
+    warnings.push_back(fmt::format(
+        "the handlers of {} have different time zones ({}); set TZ = \"UTC\" in [environment], "
+        "and unset TZ in the boxes' own environments",
+        agent, zones));
+  }
+}
+
 StatusJson report_methods(const Survey& survey, StatusProblems& problems) {
   const std::vector<MethodHealth> methods = review_methods(survey);
   for (const MethodHealth& each : methods)
@@ -253,6 +276,7 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const std::string& each : cluster::time_warnings(layout, survey.reports))
     warnings.push_back(each);
   add_replica_warnings(survey, warnings);
+  add_time_zone_warnings(survey, warnings);
   for (const auto& [agent, spec] : layout.spec.agents)
     if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
       problems.add({ProblemKind::Paused, {}, agent}, pause);
