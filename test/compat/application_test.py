@@ -9,7 +9,7 @@ import unittest
 
 from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
-from services import (DAY, LEVEL_5, MAIL_SEARCH, V0_5, application_fields, entities,
+from services import (DAY, LEVEL_5, LEVEL_6, MAIL_SEARCH, V0_5, application_fields, entities,
                       entity_contents, pending_work, post, request, stored_work, unpacked)
 from support import has_feature, isolate, wait_until
 
@@ -200,15 +200,15 @@ class TasksOfLevel5(unittest.TestCase):
                          ["sent in attempt 2", "sent in attempt 5"])
 
 
-class StateOfLevel5(unittest.TestCase):
+class StateOfLevels(unittest.TestCase):
     """The code in each archive says what it has stored."""
 
-    def open_twice(self, name, day, check):
+    def open_twice(self, name, day, check, level=LEVEL_5):
         """Checks the directory, and then the backup."""
         if not has_feature("http"):
             self.skipTest("this build has no HTTP gateway")
         for is_restored in False, True:
-            with self.subTest(is_restored), unpacked(name, LEVEL_5) as (service, expected):
+            with self.subTest(is_restored), unpacked(name, level) as (service, expected):
                 (service.directory / "repaired").touch()
                 set_date(service, expected["unix_time"] + day * DAY)
                 service.start_all()
@@ -237,6 +237,14 @@ class StateOfLevel5(unittest.TestCase):
                 self.assertEqual(request("GET", f"/Mailbox/{key}/result?wait=60"), (200, result))
 
         self.open_twice("workflows", 4, check)
+
+    def test_workflows_keep_their_runs_races_and_waiting_signals(self):
+        def check(service):
+            service.check("entities", service.file, "it", "retry", "--all")
+            self.assertEqual(request("GET", "/Mailbox/box/result?wait=60"),
+                             (200, "True GaveUp Declined GaveUp x fresh quick slow 0 1 2"))
+
+        self.open_twice("workflows", 1, check, LEVEL_6)
 
 
 class Worker(Application):

@@ -51,7 +51,7 @@ if python_package.length() > 0
     depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
   test('compat application python', package_python,
     args: ['-B', files('application_test.py'), 'Python', 'KeysOfLevel5', 'TasksOfLevel5',
-      'StateOfLevel5'],
+      'StateOfLevels'],
     env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
     depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
 endif
