@@ -60,7 +60,8 @@ NOT_KEYS = ["`ovid restore`", "Start the missing boxes", "time synchronization",
             "that a refusal could call", "would have called", '"timer or send"', "takes a TYPE",
             "or else pass --all", "the shard is frozen", "refuse writes that add data",
             "make all shards refuse", "hold back the messages", "refuse new idempotency keys",
-            "refuse calls, messages and timers", "above all from", '"{}; see the attribute {}"',
+            "refuse calls, messages and timers", "above all from", "it holds above all",
+            '"{}; see the attribute {}"',
             '"create a socket"', '"create a pipe"', '"restart the box"', "renew its library"]
 
 
