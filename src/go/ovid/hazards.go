@@ -176,6 +176,9 @@ func calleeText(callee ast.Expr) string {
 
 func (s *sourceScan) hazardOfCall(file *sourceFile, caller *ast.FuncDecl, call *ast.CallExpr) string {
 	importPath, name := file.qualified(call.Fun)
+	if alias := s.resolve(file, call.Fun); alias.node != nil { // as after `var now = time.Now`
+		importPath, name = alias.file.qualified(alias.node)
+	}
 	for _, each := range hazardousCalls {
 		if each.function.MatchString(importPath + "." + name) {
 			place := s.files.Position(call.Pos())

@@ -17,7 +17,7 @@ import (
 )
 
 var task = Task{Func: func() { clock.Sleep(1) }}
-
+var now = clock.Now
 func stamp() clock.Time { return clock.Now() }
 func logLine()          { println(clock.Now()) }
 func (j *Job) nap()     { clock.Sleep(1) }
@@ -31,6 +31,7 @@ func (j *Job) Work() {
 func TestTheSourceOfAWorkflowShowsItsHazards(t *testing.T) {
 	for body, wanted := range map[string]string{
 		"_ = clock.Since(start)":           "time.Since (job.go:18); each replay would get another time",
+		"_ = now()":                        "time.Now (job.go:18)",
 		"_ = stamp()":                      "time.Now (job.go:12)",
 		"defer func() { j.nap() }()":       "time.Sleep (job.go:14); use ctx.Sleep",
 		"_ = rand.Intn(6)":                 "math/rand.Intn (job.go:18)",

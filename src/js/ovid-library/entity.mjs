@@ -36,6 +36,7 @@ import {
 const KEY_BYTES_MAX = 1024;
 const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 const { MAX_SAFE_INTEGER } = Number;
+const unwatchedRandom = Math.random; // hazards.mjs replaces that function afterwards.
 const LEVELS = ["debug", "info", "warning", "error"];
 
 // What a handler defers would run after its step has ended, and its changes would be lost.
@@ -86,7 +87,7 @@ export const randomOver = (int) => ({
 });
 
 /** Takes each number from `choices` while they last, and records its bound in `bounds`. */
-export function randomFrom(choices, bounds, fraction = Math.random) {
+export function randomFrom(choices, bounds, fraction = unwatchedRandom) {
   return randomOver((count) => {
     if (!Number.isInteger(count) || count < 1 || count >= 2 ** 32) {
       fail(`cannot choose among ${show(count)} values; expected 1 to 2 ** 32 - 1`, RangeError);

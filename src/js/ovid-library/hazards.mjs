@@ -10,9 +10,11 @@ import { runningStep } from "./entity.mjs";
 import { stackTrace, unlessThrown } from "./errors.mjs";
 import { isLibraryFile, placeIn } from "./sources.mjs";
 
-const LOGGING_WORDS = /^(log|logger|logging|console|pino|winston|bunyan|debug|stdout|stderr)$/i;
+const LOGGING_WORDS =
+  /^(log|logger|logging|console|pino|winston|bunyan|debug|trace|stdout|stderr)$/i;
 const USE_A_TASK = "only a task may reach the network or other programs, so move that into one";
-const OTHER_TIME = "each replay would get another time, so use this.unixTime or this.now";
+const OTHER_TIME =
+  "each replay would get another time, so use this.unixTime or this.now, or this.log";
 const OTHER_NUMBER = "each replay would get another one, so use this.random or a task";
 
 /** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
@@ -37,13 +39,17 @@ const isLogging = (name) =>
   name.split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/).some((word) => LOGGING_WORDS.test(word));
 const sourceLines = new Map();
 
-/** Returns the function that a line begins to call, such as "console.log". */
-function calleeAt(path, line) {
+/** Returns the functions that the statements of a line call, such as "console.log". */
+function calleesAt(path, line) {
   if (!sourceLines.has(path)) {
     const file = path.startsWith("file:") ? new URL(path) : path;
     sourceLines.set(path, unlessThrown(() => readFileSync(file, "utf8").split("\n")) ?? []);
   }
-  return /^\s*([\w.$#]+)(?<!\.push|\.add|\.set)\(/.exec(sourceLines.get(path)[line - 1])?.[1] ?? "";
+  const statement = /(?:^|[;{)]|=>|\belse)\s*([\w.$#]+)(?<!\.push|\.add|\.set)\(/g;
+  return Array.from(
+    (sourceLines.get(path)[line - 1] ?? "").matchAll(statement),
+    ([, name]) => name,
+  );
 }
 
 /** Returns whether the application's code has caused this stack, and not for printing or logging. */
@@ -56,7 +62,7 @@ function isAuthors(stack) {
     if (path.startsWith("node:") || isLibraryFile(path)) {
       return isLogging(path.replace(/.*\/node_modules\//, ""));
     }
-    return isLogging(calleeAt(path, line)) || isLogging(name.replace(/^(async )?.*\./, ""));
+    return calleesAt(path, line).some(isLogging) || name.includes("Logger.");
   };
   return own.some(([, , path]) => !path.startsWith("node:")) && !own.some(logs);
 }
@@ -77,8 +83,12 @@ function intercept(owner, names, apply) {
 }
 
 const readsClock = (name) => checkReplay(`read the system's clock with ${name}`, OTHER_TIME);
+const draws = (name) => checkReplay(`drawn a random value with ${name}`, OTHER_NUMBER);
+const watch = (owner, names, note) =>
+  intercept(owner, names, (name, ...call) => (note(name), Reflect.apply(...call)));
 
-// A program may keep this function under another name before its first handler runs.
+// A program may keep these two under other names before its first handler runs.
+watch(Math, ["random"], () => draws("Math.random"));
 intercept(Date, ["now"], (_, now) => (readsClock("Date.now"), isInThePast ? 0 : now()));
 
 function guardClocks(load) {
@@ -89,13 +99,9 @@ function guardClocks(load) {
     construct: (_, args, derived) =>
       Reflect.construct(RealDate, args.length > 0 ? args : present(), derived),
   });
-  const watch = (owner, names, note) =>
-    intercept(owner, names, (name, ...call) => (note(name), Reflect.apply(...call)));
   watch(Object.getPrototypeOf(performance), ["now"], () => readsClock("performance.now"));
   watch(process.hrtime, ["bigint"], () => readsClock("process.hrtime"));
   watch(process, ["hrtime", "uptime"], (name) => readsClock(`process.${name}`));
-  const draws = (name) => checkReplay(`drawn a random value with ${name}`, OTHER_NUMBER);
-  watch(Math, ["random"], () => draws("Math.random"));
   watch(load("node:crypto"), ["randomUUID", "randomInt", "randomBytes"], draws);
   watch(
     Object.getPrototypeOf(load("node:crypto").webcrypto),

@@ -43,9 +43,9 @@ _DATES = ("now", "utcnow", "today")
 _SUSPECTS = frozenset({*_CLOCKS, *_DEFAULTING_CLOCKS, *_DATES, "sleep", "send", "sendall", "random",
                        "getrandbits", "urandom"})
 _WORD = re.compile("[A-Z]?[a-z]+|[A-Z]+")
-_CALLEE = re.compile(r"\s*([\w.]+)(?<!\.append)(?<!\.add)\(")
+_CALLEE = re.compile(r"(?:^|[:;])\s*([\w.]+)(?<!\.append)(?<!\.add)\(")  # of a statement
 _LOGGING_WORDS = {"log", "logger", "logging", "structlog", "loguru", "print", "stderr", "stdout",
-                  "importlib"}
+                  "debug", "trace", "importlib"}
 _USE_A_TASK = "only a task may reach the network or other programs, so move that into one"
 _warned: set[str] = set()
 _running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("running")
@@ -122,7 +122,8 @@ def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
     elif (owner is time and (name in _CLOCKS or _argument_count(frame) == _DEFAULTING_CLOCKS[name])
           or name in _DATES and isinstance(owner, type) and issubclass(owner, date)):
         _report(frame, f"read the system's clock with {owner.__name__}.{name}",
-                "each replay would get another time, so use self.unix_time or self.now")
+                "each replay would get another time, so use self.unix_time or self.now, or "
+                "self.log for a line of the log")
     elif function is os.urandom or owner is getattr(random.random, "__self__", random):
         _report(frame, "drawn a random number or a UUID",
                 "each replay would get another one, so use self.random or a task")
@@ -147,12 +148,14 @@ def _is_authors(frame: types.FrameType) -> bool:
 
 def _serves_logger(frames: list[types.FrameType]) -> bool:
     """Returns whether one of the callers, which are innermost first, prints or logs."""
-    for each in frames:
-        callee = _CALLEE.match(linecache.getline(each.f_code.co_filename, each.f_lineno))
-        owner = (callee[1] if callee else "") if _is_authors(each) else each.f_globals["__name__"]
-        if _is_logging(owner) or each is not frames[-1] and _is_logging(each.f_code.co_name):
-            return True
-    return False
+    def names(frame: types.FrameType) -> list[str]:
+        if not _is_authors(frame):
+            return [frame.f_globals.get("__name__", "")]
+        in_logger = ["logger"] if "Logger." in frame.f_code.co_qualname else []
+        line = linecache.getline(frame.f_code.co_filename, frame.f_lineno)
+        return in_logger + _CALLEE.findall(line)
+
+    return any(_is_logging(name) for each in frames for name in names(each))
 
 
 def _report(frame: types.FrameType | None, deed: str, remedy: str,

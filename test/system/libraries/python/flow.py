@@ -31,12 +31,21 @@ class NoFunds(Declined):
         return f"{self.cents} short"
 
 
+class Logger:
+    def info(self) -> None:
+        self.stamp = time.time()
+
+
+def make_log_id() -> float:
+    return monotonic()
+
+
 def hazard(kind: str) -> None:
     match kind:
         case "clock":
             time.time()
         case "alias":
-            monotonic()
+            _ = make_log_id()
         case "date":
             datetime.now()
         case "block":
@@ -44,6 +53,7 @@ def hazard(kind: str) -> None:
         case "network":
             socket.socket().close()
         case "logger":
+            Logger().info()
             logging.getLogger("flow").makeRecord("flow", 0, "", 0, "", (), None)
             print(time.time(), datetime.now(), file=open(os.devnull, "w"))
 
