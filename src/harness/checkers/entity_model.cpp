@@ -222,9 +222,7 @@ EntityModel::Work EntityModel::take_send(const Observation& seen, const Step& st
   const EntityPartition::Message taken = *found;
   for (const EntityPartition::Message& earlier : queue) {
     if (earlier.message.sequence >= send.sequence) break;
-    // A call that is refused for the signals that wait has had no effect.
-    if (!(earlier.lacks_room && seen.outcome.obstacle == entities::Outcome::Obstacle::FullQueue) &&
-        !WorkflowOrder(partitions_, queues_).may_pass(schema_, send, earlier))
+    if (!WorkflowOrder(partitions_, queues_).may_pass(schema_, seen, earlier, step))
       violate("{} has overtaken {}", send_text(send), send_text(earlier.message));
   }
   if (step.version < taken.message.version)

@@ -84,9 +84,17 @@ void WorkflowOrder::check_timeout(const entities::Observation& seen, const Step&
                     event_text(event), base::in_ms(*reached - deadline)));
 }
 
-bool WorkflowOrder::may_pass(const entities::Schema& schema, const entities::Message& send,
-                             const EntityPartition::Message& earlier) {
-  if (!earlier.lacks_room) return false;
+bool WorkflowOrder::may_pass(const entities::Schema& schema, const entities::Observation& seen,
+                             const EntityPartition::Message& earlier, const Step& step) {
+  const entities::Message& send = seen.message;
+  // A signal that waits and is admitted within one step leaves no record.
+  const auto admits = [&](const entities::Observation& each) {
+    return each.message.from == send.from && each.message.sequence == earlier.message.sequence &&
+           &each > &seen && entities::is_signal(schema, each.message.event);
+  };
+  if (!earlier.lacks_room && std::ranges::none_of(step.observations, admits)) return false;
+  // A call that is refused for the signals that wait has had no effect.
+  if (seen.outcome.obstacle == entities::Outcome::Obstacle::FullQueue) return true;
   if (!entities::is_signal(schema, send.event)) return true;
   const entities::OpenWait wait = wait_of(send.event.entity);
   return (wait.has_ended() && send.event.reply_to) ||

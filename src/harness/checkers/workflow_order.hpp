@@ -24,8 +24,8 @@ class WorkflowOrder {
   /// Checks a handler that has returned, before the model has followed it.
   void check_timeout(const entities::Observation& seen, const Step& step);
   /// Returns whether a send may take effect before an earlier one of its sender.
-  bool may_pass(const entities::Schema& schema, const entities::Message& send,
-                const EntityPartition::Message& earlier);
+  bool may_pass(const entities::Schema& schema, const entities::Observation& seen,
+                const EntityPartition::Message& earlier, const Step& step);
 
  private:
   entities::OpenWait wait_of(const entities::EntityId& workflow);
