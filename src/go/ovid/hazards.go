@@ -31,7 +31,8 @@ var hazardousCalls = []struct {
 	{regexp.MustCompile(`^time\.(Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)$`), "use ctx.Sleep"},
 	{regexp.MustCompile(`^(math|crypto)/rand(/v2)?\.(Int|Uint|Float|Perm|Shuffle|Read|N$)|/uuid\.New(String|Random)?$`),
 		"each replay would get another value, so use ctx.Rand or a task"},
-	{regexp.MustCompile(`^(net\.(Dial|Listen|Lookup)|net/http\.(Get|Head|Post)|net/smtp\.SendMail|os/exec\.Command)`),
+	{regexp.MustCompile(`^(net\.(Dial|Listen|Lookup[A-Z]\w+)(TCP|UDP|Timeout|Packet)?|net/http\.(Get|Head|Post|PostForm)|` +
+		`net/smtp\.SendMail|os/exec\.Command(Context)?)$`),
 		useATask},
 }
 
@@ -137,7 +138,8 @@ func (s *sourceScan) method(receiver, name string) declaration {
 	return declaration{}
 }
 
-var loggingName = regexp.MustCompile(`(^|[^a-zA-Z])(s?log|logger|logf|print|debug)($|[^a-z])|(Log|Logger|Logf|Print[a-z]*|Fprint[a-z]*)($|[^a-z])`)
+var loggingName = regexp.MustCompile(`(^|[^a-zA-Z])(s?log|logger|logf|print|println|debug|trace)($|[^a-z])|` +
+	`(Log|Logger|Logf|Debug|Trace|Print[a-z]*|Fprint[a-z]*)($|[^a-z])`)
 
 // firstHazard follows the calls of functions, and those of methods of the same receiver. It skips
 // the statements that print or log.
@@ -151,6 +153,10 @@ func (s *sourceScan) firstHazard(d declaration) (text string) {
 		switch n := node.(type) {
 		case *ast.ExprStmt:
 			if call, ok := n.X.(*ast.CallExpr); ok && loggingName.MatchString(calleeText(call.Fun)) {
+				return false
+			}
+		case *ast.DeferStmt:
+			if loggingName.MatchString(calleeText(n.Call.Fun)) {
 				return false
 			}
 		case *ast.CallExpr:

@@ -12,7 +12,7 @@ const hazardousSource = `package main
 import (
 	"log"
 	"math/rand"
-	"net"
+	"net"; "net/http"
 	clock "time"
 )
 
@@ -30,18 +30,20 @@ func (j *Job) Work() {
 
 func TestTheSourceOfAWorkflowShowsItsHazards(t *testing.T) {
 	for body, wanted := range map[string]string{
-		"_ = clock.Since(start)":           "time.Since (job.go:18); each replay would get another time",
-		"_ = now()":                        "time.Now (job.go:18)",
-		"_ = stamp()":                      "time.Now (job.go:12)",
-		"defer func() { j.nap() }()":       "time.Sleep (job.go:14); use ctx.Sleep",
-		"_ = rand.Intn(6)":                 "math/rand.Intn (job.go:18)",
-		`net.Dial("tcp", "")`:              "net.Dial (job.go:18); only a task",
-		"login(clock.Now())":               "time.Now (job.go:18)",
-		"log.Println(clock.Now())":         "",
-		"logger.With(1).Info(clock.Now())": "",
-		"logLine()":                        "",
-		"Run(task); other.nap()":           "",
-		"_ = clock.Unix(0, 0)":             "",
+		"_ = clock.Since(start)":                      "time.Since (job.go:18); each replay would get another time",
+		"_ = now()":                                   "time.Now (job.go:18)",
+		"_ = stamp()":                                 "time.Now (job.go:12)",
+		"defer func() { j.nap() }()":                  "time.Sleep (job.go:14); use ctx.Sleep",
+		"_ = rand.Intn(6)":                            "math/rand.Intn (job.go:18)",
+		`net.Dial("tcp", "")`:                         "net.Dial (job.go:18); only a task",
+		"login(clock.Now())":                          "time.Now (job.go:18)",
+		"log.Println(clock.Now())":                    "",
+		"logger.With(1).Info(clock.Now())":            "",
+		"defer println(clock.Now())":                  "",
+		"_ = http.Header(nil); _ = net.Listener(nil)": "",
+		"logLine()":                                   "",
+		"Run(task); other.nap()":                      "",
+		"_ = clock.Unix(0, 0)":                        "",
 	} {
 		directory := t.TempDir()
 		text := strings.Replace(hazardousSource, "BODY", body, 1)

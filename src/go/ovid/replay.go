@@ -235,8 +235,8 @@ func (c *WorkflowContext) suspend(describe func() string) error {
 		return errStopped
 	}
 	if c.restart != nil {
-		panic(fmt.Errorf("it awaits after ovid.Restart (%s); write `return ovid.Restart(...)`; %s",
-			c.restart.site, restartHint))
+		panic(fmt.Errorf("it awaits after ovid.Restart (%s); return its results at once, and in a "+
+			"deferred function skip the await if ovid.IsRestart(err)", c.restart.site))
 	}
 	if err := c.record.checkPassed(c.position, "waits before it"); err != nil {
 		panic(err)

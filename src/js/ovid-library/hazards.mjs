@@ -11,7 +11,10 @@ import { stackTrace, unlessThrown } from "./errors.mjs";
 import { isLibraryFile, placeIn } from "./sources.mjs";
 
 const LOGGING_WORDS =
-  /^(log|logger|logging|console|pino|winston|bunyan|debug|trace|stdout|stderr)$/i;
+  /^(log|logger|logging|console|pino|winston|bunyan|print|debug|trace|stdout|stderr)$/i;
+// This matches a text that ends with the function which a statement calls.
+const CALLEE = /(?:^|[;{})\n]|=>|\belse)\s*(?:await\s+)?([\w.$#]+)(?<!\.push|\.add|\.set)$/;
+const STATEMENT_LINES_MAX = 20;
 const USE_A_TASK = "only a task may reach the network or other programs, so move that into one";
 const OTHER_TIME =
   "each replay would get another time, so use this.unixTime or this.now, or this.log";
@@ -39,30 +42,34 @@ const isLogging = (name) =>
   name.split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/).some((word) => LOGGING_WORDS.test(word));
 const sourceLines = new Map();
 
-/** Returns the functions that the statements of a line call, such as "console.log". */
-function calleesAt(path, line) {
+/** Returns whether this place is within a statement that calls a logger. */
+function isInLoggingStatement(path, line, column) {
   if (!sourceLines.has(path)) {
     const file = path.startsWith("file:") ? new URL(path) : path;
     sourceLines.set(path, unlessThrown(() => readFileSync(file, "utf8").split("\n")) ?? []);
   }
-  const statement = /(?:^|[;{)]|=>|\belse)\s*([\w.$#]+)(?<!\.push|\.add|\.set)\(/g;
-  return Array.from(
-    (sourceLines.get(path)[line - 1] ?? "").matchAll(statement),
-    ([, name]) => name,
-  );
+  const lines = sourceLines.get(path).slice(Math.max(0, line - STATEMENT_LINES_MAX), line);
+  const last = lines.pop() ?? "";
+  const text = [...lines, last.slice(0, last.indexOf("(", column - 1) + 1)].join("\n");
+  const open = [];
+  for (const { 0: bracket, index } of text.matchAll(/[()]/g)) {
+    if (bracket === "(") open.push(index);
+    else open.pop();
+  }
+  return open.some((index) => isLogging(CALLEE.exec(text.slice(0, index))?.[1] ?? ""));
 }
 
 /** Returns whether the application's code has caused this stack, and not for printing or logging. */
 function isAuthors(stack) {
-  const frames = [...stack.matchAll(/^ +at (?:(.*) \()?((?:file:|node:|\/).*):(\d+):\d+\)?$/gm)];
+  const frames = [...stack.matchAll(/^ +at (?:(.*) \()?((?:file:|node:|\/).*):(\d+):(\d+)\)?$/gm)];
   const callers = frames.filter(([, , path]) => !path.endsWith("/hazards.mjs")).slice(1);
   const end = callers.findIndex(([, , path]) => path.includes("/ovid-library/"));
   const own = end < 0 ? callers : callers.slice(0, end);
-  const logs = ([, name = "", path, line]) => {
+  const logs = ([, name = "", path, line, column]) => {
     if (path.startsWith("node:") || isLibraryFile(path)) {
       return isLogging(path.replace(/.*\/node_modules\//, ""));
     }
-    return calleesAt(path, line).some(isLogging) || name.includes("Logger.");
+    return isInLoggingStatement(path, line, column) || name.includes("Logger.");
   };
   return own.some(([, , path]) => !path.startsWith("node:")) && !own.some(logs);
 }
@@ -102,7 +109,7 @@ function guardClocks(load) {
   watch(Object.getPrototypeOf(performance), ["now"], () => readsClock("performance.now"));
   watch(process.hrtime, ["bigint"], () => readsClock("process.hrtime"));
   watch(process, ["hrtime", "uptime"], (name) => readsClock(`process.${name}`));
-  watch(load("node:crypto"), ["randomUUID", "randomInt", "randomBytes"], draws);
+  watch(load("node:crypto"), ["randomUUID", "randomInt", "randomBytes", "randomFillSync"], draws);
   watch(
     Object.getPrototypeOf(load("node:crypto").webcrypto),
     ["randomUUID", "getRandomValues"],

@@ -359,7 +359,7 @@ class WorkflowType extends EntityType {
     if (!journal.isOpen) return;
     for (const [name] of journal.entries.map(({ outcome }) => outcome?.class?.split(" ") ?? [])) {
       if (!name || mentions(name)) continue;
-      const hint = `if it was renamed, give it \`static storedAs = "${name}"\``;
+      const hint = `import it by that name, or if it was renamed give it \`static storedAs = "${name}"\``;
       fail(`a stored refusal has the class ${name}, which the program lacks; ${hint}`);
     }
     const { awaits } = journal;

@@ -2,16 +2,19 @@
 
 Such a *hazard* fails a test. A box only warns of it, because earlier releases have accepted it.
 """
+import ast
 import contextvars
 import decimal
 import dis
 import functools
+import itertools
 import linecache
 import os
 import random
 import re
 import socket
 import sys
+import threading
 import time
 import types
 from collections.abc import Callable
@@ -43,10 +46,11 @@ _DATES = ("now", "utcnow", "today")
 _SUSPECTS = frozenset({*_CLOCKS, *_DEFAULTING_CLOCKS, *_DATES, "sleep", "send", "sendall", "random",
                        "getrandbits", "urandom"})
 _WORD = re.compile("[A-Z]?[a-z]+|[A-Z]+")
-_CALLEE = re.compile(r"(?:^|[:;])\s*([\w.]+)(?<!\.append)(?<!\.add)\(")  # of a statement
 _LOGGING_WORDS = {"log", "logger", "logging", "structlog", "loguru", "print", "stderr", "stdout",
-                  "debug", "trace", "importlib"}
+                  "debug", "trace"}
+_HARMLESS_MODULES = ("importlib", "threading", "queue")  # Their readings of the clock stay inside.
 _USE_A_TASK = "only a task may reach the network or other programs, so move that into one"
+_tested: list[tuple[Step, list[threading.Thread]]] = []  # with the threads that it has not started
 _warned: set[str] = set()
 _running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("running")
 
@@ -68,9 +72,13 @@ def isolated(step: Step, function: Callable[[], _Result], is_replay: bool = Fals
 def _run(step: Step, function: Callable[[], _Result], is_replay: bool) -> _Result:
     decimal.setcontext(decimal.getcontext().copy())
     _running.set((step, is_replay))
+    if step.is_tested:
+        _tested.append((step, threading.enumerate()))
     try:
         return function()
     finally:
+        if step.is_tested:
+            _tested.remove(next(each for each in _tested if each[0] is step))
         if step.hazard:  # The handler may have caught it.
             raise step.hazard
 
@@ -111,6 +119,10 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         step, is_replay = _running.get((None, False))
         if step and (step.is_tested or is_replay):
             _report(sys._getframe(1), deed, _USE_A_TASK, spares_loggers=not step.is_tested)
+        for step, earlier in [] if step else _tested[:]:
+            if threading.current_thread() not in earlier:
+                step.hazard = StepError(f"a thread of the handler has {deed}; {_USE_A_TASK}")
+                raise step.hazard
 
 
 def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
@@ -146,16 +158,36 @@ def _is_authors(frame: types.FrameType) -> bool:
     return not file.startswith((_PACKAGE, _STANDARD, "<")) and "-packages" + os.sep not in file
 
 
+@functools.cache
+def _logging_statements(file: str) -> list[tuple[tuple[int, int], tuple[int, int]]]:
+    """Returns where each statement that calls a logger begins and ends, by line and column."""
+    try:
+        nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
+    except (SyntaxError, ValueError):  # The file has changed since its import.
+        return []
+    spans = []
+    for node in (each for each in nodes if isinstance(each, ast.Expr)):
+        call = node.value.value if isinstance(node.value, ast.Await) else node.value
+        callee = ast.unparse(call.func) if isinstance(call, ast.Call) else ""
+        if _is_logging(callee) and not callee.endswith((".append", ".add")):
+            spans.append(((node.lineno, node.col_offset),
+                          (node.end_lineno or 0, node.end_col_offset or 0)))
+    return spans
+
+
 def _serves_logger(frames: list[types.FrameType]) -> bool:
     """Returns whether one of the callers, which are innermost first, prints or logs."""
-    def names(frame: types.FrameType) -> list[str]:
+    def logs(frame: types.FrameType) -> bool:
         if not _is_authors(frame):
-            return [frame.f_globals.get("__name__", "")]
-        in_logger = ["logger"] if "Logger." in frame.f_code.co_qualname else []
-        line = linecache.getline(frame.f_code.co_filename, frame.f_lineno)
-        return in_logger + _CALLEE.findall(line)
+            module = frame.f_globals.get("__name__", "")
+            return module.partition(".")[0] in _HARMLESS_MODULES or _is_logging(module)
+        code = frame.f_code
+        line, _, column, _ = next(itertools.islice(code.co_positions(), frame.f_lasti // 2, None))
+        return "Logger." in code.co_qualname or any(
+            begin <= (line or 0, column or 0) < end
+            for begin, end in _logging_statements(code.co_filename))
 
-    return any(_is_logging(name) for each in frames for name in names(each))
+    return any(map(logs, frames))
 
 
 def _report(frame: types.FrameType | None, deed: str, remedy: str,

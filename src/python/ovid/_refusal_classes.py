@@ -46,7 +46,8 @@ def class_objection(names: str) -> str:
         return ""
     return (f"a stored refusal has the class {name}, but "
             + (f"that may be {' or '.join(found)}; rename the new one" if found else
-               f'no subclass of ovid.Refused is stored so; use @ovid.stored_as("{name}")'))
+               f'no subclass of ovid.Refused is stored so; import it in the '
+               f'application\'s module, or use @ovid.stored_as("{name}")'))
 
 
 def _with_plain_texts(cls: type[Refused]) -> type[Refused]:

@@ -233,16 +233,16 @@ class Workflow(Addressed):
     def first(self, *handles: Handle[R], timeout: Time | None = None) -> Awaited[Handle[R]]: ...
 
     @overload
-    def first(self, *members: Handle[Any] | Signal[Any, Any, Any] | Callable[[], bool],
+    def first(self, *handles: Handle[Any] | Signal[Any, Any, Any] | Callable[[], bool],
               timeout: Time | None = None) -> Awaited[object]: ...
 
-    def first(self, *members: Any, timeout: Time | None = None) -> Awaited[Any]:
+    def first(self, *handles: Any, timeout: Time | None = None) -> Awaited[Any]:
         """Gives the leftmost argument that is ready, or raises `TimedOut`. It takes nothing.
 
         A handle is ready when it has ended, a signal such as ``self.paid`` while one is queued, and
         ``self.cancel`` after a cancellation. Without a handle, the timeout is required.
         """
-        return self._ovid.replay("first").awaitable("first", Replay.first, members, timeout)
+        return self._ovid.replay("first").awaitable("first", Replay.first, handles, timeout)
 
     def sleep(self, seconds: Time) -> Awaited[None]:
         """Waits for a time or until a date, as `Entity.after` does. It may raise `Cancelled`."""

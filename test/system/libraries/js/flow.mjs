@@ -22,12 +22,17 @@ const { now } = Date;
 const log = () => new Date().toISOString();
 
 function hazard(kind) {
-  if (kind === "clock") Date.now();
+  if (kind === "clock" && Date.now() < 0) log();
   if (kind === "alias") now();
   if (kind === "date") new Date();
   if (kind === "block") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
   if (kind === "network") new Socket().connect(1, "127.0.0.1");
-  if (kind === "logger") log();
+  if (kind === "logger") {
+    log(
+      "A statement that prints a text of this length is so long that it has to take several lines.",
+      Date.now(),
+    );
+  }
   if (kind === "rejection") (async () => log().missing())().then(() => {});
 }
 

@@ -7,6 +7,7 @@ import logging
 import os
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from time import monotonic
 from typing import Any
@@ -55,7 +56,11 @@ def hazard(kind: str) -> None:
         case "logger":
             Logger().info()
             logging.getLogger("flow").makeRecord("flow", 0, "", 0, "", (), None)
-            print(time.time(), datetime.now(), file=open(os.devnull, "w"))
+            print(time.time(),
+                  datetime.now(), file=open(os.devnull, "w"))
+        case "thread":
+            with ThreadPoolExecutor() as pool:
+                pool.submit(socket.socket).result().close()
 
 
 class Desk(ovid.Entity):
