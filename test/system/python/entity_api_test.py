@@ -434,7 +434,7 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert (end, result, upgraded) == (End.RETURNED, "25", '{"cents":25,"added":true}')
     assert cancelled == (*timer[:2], None) and answer[:3] == send[:3] == ("A", "other", "add")
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
-    assert task[:2] in removed
+    assert (*task[:2], None) in removed
     assert new.fake(*task[:2], "id", "k", 1, lambda *_: 0)[:2] == (0, '"id k me none"')
     [(name, stored_name, [method], *_)], tasks = new.schema()
     assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))

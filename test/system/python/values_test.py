@@ -371,7 +371,7 @@ def test_the_timers_and_tasks_of_the_last_release_are_replaced_and_cancelled():
     plain = '"2031-03-29T09:00:00+01:00"'
     assert [each[1:] for each in step.timers] == [
         (f'[{plain},"\\ud83d\\udc1d\\u007f"]', 10**9), (f"[{plain}]", None)]
-    assert {f'["\\u0436",{plain}]', f'["ж",{plain}]'} <= {each for _, each in step.cancellations}
+    assert {f'["\\u0436",{plain}]', f'["ж",{plain}]'} <= {each[1] for each in step.cancellations}
 
 
 def test_text_counts_with_its_bytes():
@@ -383,7 +383,7 @@ def test_text_counts_with_its_bytes():
     step, state, _ = effects(action, level=5)
     assert '"notes":["ж\\ud800"]' in state
     assert [len(each.encode()) < 2**16 for _, each, _ in step.timers] == [True]
-    assert max(len(each.encode()) for _, each in step.cancellations) < 2**20
+    assert max(len(each[1].encode()) for each in step.cancellations) < 2**20
 
 
 def test_a_query_reads_a_state_of_the_last_release():

@@ -37,7 +37,7 @@ class WorkflowShard : public testing::Test {
   /// Lets Box/a come to a wait, with this journal and a timeout of a minute.
   void wait_at(const std::string& journal, const std::function<void(Outcome&)>& more = {}) {
     state = R"({"#workflow":{"format":1,"arguments":[],"journal":[)" + journal + "]}}";
-    shard.application->on_act([&](Outcome& outcome) {
+    shard.application->on_act([this, more](Outcome& outcome) {
       outcome.state = state;
       outcome.timers = {{kTimeoutMethod, "[]", std::chrono::seconds(60)}};
       outcome.awaited = "something";

@@ -136,7 +136,10 @@ TEST_F(WorkflowRuns, ASalvageAlsoGivesUpALostTask) {
 TEST_F(WorkflowRuns, WhatASalvageGivesUpReachesNoLaterRun) {
   wait_at(
       R"({"kind":"child","name":"Box.act","key":"b"},{"kind":"child","name":"Box.act","key":"c"})");
-  on_event = [](const Event&, Outcome& outcome) { outcome.sends_before_restart = 0; };
+  on_event = [](const Event&, Outcome& outcome) {
+    outcome.sends_before_restart = 0;
+    outcome.awaited = "again";
+  };
   salvage();
   EXPECT_EQ(handled, "#reply ");
 }
