@@ -17,7 +17,6 @@ entities::OpenWait WorkflowOrder::wait_of(const entities::EntityId& workflow) {
 }
 
 void WorkflowOrder::note_kept(const Step& step) {
-  using Cause = entities::Event::Cause;
   for (const std::string_view key : step.written) {
     const auto space = static_cast<entities::Space>(table::space_of(key));
     if (space != entities::Space::Parked && space != entities::Space::WaitingSignal) continue;
@@ -35,20 +34,19 @@ void WorkflowOrder::note_kept(const Step& step) {
         timer != partition.timers.end() && event.method == entities::kTimeoutMethod)
       timer->second.is_parked = true;
     if (const auto result = partition.results.find(parked.message.sequence);
-        result != partition.results.end() && event.cause == Cause::Result)
+        result != partition.results.end() && event.cause == entities::Event::Cause::Result)
       note(result->second);
     if (const auto queue = queues_.find({parked.message.from, event.entity});
-        queue != queues_.end() && event.cause == Cause::Send)
+        queue != queues_.end() && event.cause == entities::Event::Cause::Send)
       std::ranges::for_each(queue->second, note);
   }
 }
 
 void WorkflowOrder::check_timeout(const entities::Observation& seen, const Step& step) {
-  using Cause = entities::Event::Cause;
   const entities::Event& event = seen.message.event;
   EntityPartition& partition = partition_of(event.entity);
-  const auto timer =
-      partition.timers.lower_bound({Cause::Timer, event.entity, entities::kTimeoutMethod});
+  const auto timer = partition.timers.lower_bound(
+      {entities::Event::Cause::Timer, event.entity, entities::kTimeoutMethod});
   if (timer == partition.timers.end() || timer->first.entity != event.entity ||
       timer->first.method != entities::kTimeoutMethod || seen.outcome.keeps_state)
     return;
@@ -60,7 +58,8 @@ void WorkflowOrder::check_timeout(const entities::Observation& seen, const Step&
       time_of(step.table, entities::partition_of(event.entity.key), step.elapsed);
   const auto check = [&](const EntityPartition::Message& other) {
     if (other.message.event == event && other.message.sequence == seen.message.sequence &&
-        (event.cause == Cause::Result || other.message.from == seen.message.from)) {
+        (event.cause == entities::Event::Cause::Result ||
+         other.message.from == seen.message.from)) {
       if (other.reached || other.was_parked) reached = other.reached;
     } else if (event == timer->first && other.reached && *other.reached < deadline &&
                other.message.event.entity == event.entity &&
