@@ -117,12 +117,18 @@ def _install_audit_hook() -> None:
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event in _OUTSIDE_EVENTS and (deed := outside_deed(event, arguments)):
         step, is_replay = _running.get((None, False))
-        if step and (step.is_tested or is_replay):
+        if not step:
+            _check_thread(deed)
+        elif step.is_tested or is_replay:
             _report(sys._getframe(1), deed, _USE_A_TASK, spares_loggers=not step.is_tested)
-        for step, earlier in [] if step else _tested[:]:
-            if threading.current_thread() not in earlier:
-                step.hazard = StepError(f"a thread of the handler has {deed}; {_USE_A_TASK}")
-                raise step.hazard
+
+
+def _check_thread(deed: str) -> None:
+    """Fails the test of the handler that has started the current thread, if one has."""
+    for step, earlier in _tested[:]:
+        if threading.current_thread() not in earlier:
+            step.hazard = StepError(f"a thread of the handler has {deed}; {_USE_A_TASK}")
+            raise step.hazard
 
 
 def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:

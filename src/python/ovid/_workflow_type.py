@@ -104,7 +104,7 @@ class WorkflowType(EntityType):
         """A field that the stored state lacks is new, and may have any value."""
         before = from_json(self.encode(self.decode(Step(""), step.fields)))
         awaits = step.journal.awaits
-        isolated(Step(""), step.replay)
+        step.replay()
         after = from_json(step.fields)
         for name, stored_name, _, _ in self.fields.values():
             old, new = before[stored_name], after[stored_name]
