@@ -8,6 +8,8 @@ entities_files = files(
   'check/application_state.cpp',
   'check/determinism.cpp',
   'check/handler_coverage.cpp',
+  'check/settle.cpp',
+  'check/timer_order.cpp',
   'handler_runs.cpp',
   'host.cpp',
   'images.cpp',

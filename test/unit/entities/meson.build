@@ -2,6 +2,8 @@ unit_entities = files(
   'call_meter_test.cpp',
   'call_test.cpp',
   'check/determinism_test.cpp',
+  'check/settle_test.cpp',
+  'check/timer_order_test.cpp',
   'handler_runs_test.cpp',
   'host_test.cpp',
   'hosted_tables_test.cpp',
