@@ -181,6 +181,9 @@ func (p *program) addEntity(entity Entity) (err error) {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 		described["workflow"], described["methods"] = true, append(methods, hidden...)
+		if t.Retention != 0 {
+			described["retention"] = t.Retention.Seconds()
+		}
 	}
 	p.describedTypes = append(p.describedTypes, withDescription(described, t.Description))
 	return nil

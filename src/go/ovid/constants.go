@@ -23,8 +23,9 @@ const (
 	foldDepthMax   = 16
 )
 
-// constants returns the numbers of App.Constants, and those of the source if it is present.
-func (p *program) constants() []float64 {
+// constants returns the numbers of App.Constants. If the source is present, it adds its numbers, and
+// also returns its comparisons.
+func (p *program) constants() ([]float64, []comparison) {
 	s := newSourceScan(p)
 	if build, ok := debug.ReadBuildInfo(); ok {
 		executable, _ := os.Executable()
@@ -36,7 +37,7 @@ func (p *program) constants() []float64 {
 			s.scan(s.directoryOf(build.Path))
 		}
 	}
-	return s.sorted()
+	return s.sorted(), s.comparisons.described()
 }
 
 // A sourceScan follows names from the handlers. It knows no types, so a method that is called
@@ -51,6 +52,7 @@ type sourceScan struct {
 	roots        []declaration
 	visited      map[ast.Node]bool
 	numbers      map[float64]bool
+	comparisons  comparisonScan
 }
 
 // A declaration is a function, or the value of a constant or of a package's variable.
@@ -68,7 +70,8 @@ type sourceFile struct {
 func newSourceScan(p *program) *sourceScan {
 	s := &sourceScan{program: p, packages: map[string]map[string]declaration{},
 		methods: map[string][]declaration{}, visited: map[ast.Node]bool{},
-		numbers: map[float64]bool{}, files: token.NewFileSet()}
+		numbers: map[float64]bool{}, files: token.NewFileSet(),
+		comparisons: comparisonScan{compared: map[ast.Node]bool{}, assigned: map[any]bool{}}}
 	for _, number := range p.Constants {
 		s.add(number)
 	}
@@ -251,6 +254,10 @@ func (s *sourceScan) visit(d declaration) {
 		return
 	}
 	s.visited[d.node] = true
+	switch d.node.(type) {
+	case *ast.FuncDecl, *ast.FuncLit:
+		s.noteComparisons(d)
+	}
 	ast.Inspect(d.node, func(node ast.Node) bool {
 		if number, ok := s.fold(d.file, node, 0); ok {
 			s.add(number.value)

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
@@ -109,6 +110,27 @@ func (s *workflowStep) checkSource() error {
 	return s.reportHazard(text.(string))
 }
 
+// checkTransforms reports an UnmarshalJSON that changes an argument each time, and so would do that
+// again at each restart.
+func (s *workflowStep) checkTransforms(args reflect.Value) error {
+	function := s.owner.function
+	if len(s.record.Journal) > 0 {
+		return nil
+	}
+	once := new(encoder).arguments(function.parameters, args)
+	if once == string(s.record.Arguments) {
+		return nil
+	}
+	again, err := function.decode(once, false)
+	if err != nil || new(encoder).arguments(function.parameters, again[0]) == once {
+		return nil
+	}
+	code := runtime.FuncForPC(function.function.Pointer())
+	file, line := code.FileLine(code.Entry())
+	return s.reportHazard(fmt.Sprintf("it gets an argument that its type transforms again whenever "+
+		"it is stored, as by a restart (%s:%d); convert it in the function instead", path.Base(file), line))
+}
+
 func (s *sourceScan) hazardIn(function *handler) (text string) {
 	defer func() { _ = recover() }() // No source may fail a step.
 	code := runtime.FuncForPC(function.function.Pointer())
@@ -159,6 +181,11 @@ func (s *sourceScan) firstHazard(d declaration) (text string) {
 			if loggingName.MatchString(calleeText(n.Call.Fun)) {
 				return false
 			}
+		case *ast.SelectStmt:
+			if text == "" && channelsOf(n) > 1 {
+				text = fmt.Sprintf("it has a select (%s); each replay may take another case, so use "+
+					"ctx.First", s.placeOf(n))
+			}
 		case *ast.CallExpr:
 			if text == "" {
 				text = s.hazardOfCall(d.file, function, n)
@@ -167,6 +194,20 @@ func (s *sourceScan) firstHazard(d declaration) (text string) {
 		return text == ""
 	})
 	return text
+}
+
+func channelsOf(statement *ast.SelectStmt) (count int) {
+	for _, each := range statement.Body.List {
+		if each.(*ast.CommClause).Comm != nil {
+			count++
+		}
+	}
+	return count
+}
+
+func (s *sourceScan) placeOf(node ast.Node) string {
+	place := s.files.Position(node.Pos())
+	return fmt.Sprintf("%s:%d", filepath.Base(place.Filename), place.Line)
 }
 
 // calleeText returns the names in an expression such as logger.With(...).Info.
@@ -187,10 +228,13 @@ func (s *sourceScan) hazardOfCall(file *sourceFile, caller *ast.FuncDecl, call *
 	}
 	for _, each := range hazardousCalls {
 		if each.function.MatchString(importPath + "." + name) {
-			place := s.files.Position(call.Pos())
-			return fmt.Sprintf("it calls %s.%s (%s:%d); %s", importPath, name,
-				filepath.Base(place.Filename), place.Line, each.remedy)
+			return fmt.Sprintf("it calls %s.%s (%s); %s", importPath, name, s.placeOf(call), each.remedy)
 		}
+	}
+	if selector, ok := call.Fun.(*ast.SelectorExpr); ok && selector.Sel.Name == "Func" &&
+		s.isTask(file, selector.X) {
+		return fmt.Sprintf("it calls the function of the task %s (%s); each replay would run it "+
+			"again, so use ovid.Run", typeName(selector.X), s.placeOf(call))
 	}
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok && caller.Recv != nil {
 		if own := caller.Recv.List[0]; len(own.Names) > 0 && typeName(selector.X) == own.Names[0].Name {
@@ -198,4 +242,14 @@ func (s *sourceScan) hazardOfCall(file *sourceFile, caller *ast.FuncDecl, call *
 		}
 	}
 	return s.firstHazard(s.resolve(file, bareType(call.Fun)))
+}
+
+// isTask returns whether the name is that of a variable with a literal of [Task].
+func (s *sourceScan) isTask(file *sourceFile, name ast.Expr) bool {
+	value := s.resolve(file, name).node
+	if address, ok := value.(*ast.UnaryExpr); ok {
+		value = address.X
+	}
+	literal, ok := value.(*ast.CompositeLit)
+	return ok && strings.HasSuffix("."+calleeText(bareType(literal.Type)), ".Task")
 }

@@ -257,6 +257,11 @@ func (a *testAttempt) callFake(service AnyOutside, method, args any, call func(a
 	}
 	made.State = must(f.encode(made.Fake, fake.Elem()))
 	a.states[made.Fake], rep.Calls, hasReturned = made.State, append(rep.Calls, made), true
+	for _, each := range a.step.request.Resumptions {
+		if each.Calls == len(rep.Calls) {
+			a.states = each.Fakes
+		}
+	}
 }
 
 // methodName panics unless the function is a method of the interface. Any other function could make

@@ -88,6 +88,11 @@ type request struct {
 	Level    int               `json:"level"`
 	InTest   bool              `json:"in_test"`
 
+	Resumptions []struct {
+		Calls int               `json:"calls"`
+		Fakes map[string]string `json:"fakes"`
+	} `json:"resumptions"`
+
 	tableAnswer // if the Type is "entries", and this is no request
 	readTable   tableReader
 }
@@ -404,13 +409,14 @@ func (p *program) hello(req *request) object {
 			object{"name": c.name, "kind": c.kind, "further_calls": c.furtherCalls})
 	}
 	var constants []float64
+	var comparisons []comparison
 	if req.Role == "handlers" {
-		constants = p.constants()
+		constants, comparisons = p.constants()
 	}
 	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
 		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true,
-		"constants": constants, "uses_utc": true}
+		"constants": constants, "comparisons": comparisons, "resumes_attempts": true, "uses_utc": true}
 }
 
 // answer calls send once, even after a panic or runtime.Goexit, which become the reply's error.

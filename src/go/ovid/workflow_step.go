@@ -405,6 +405,9 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	if err := s.checkSource(); err != nil {
 		return false, err
 	}
+	if err := s.checkTransforms(args[0]); err != nil {
+		return false, err
+	}
 	*recordOf(c.entity.Value) = s.record
 	if err := c.replay(args[0]); err != nil || c.results == nil {
 		return false, err
