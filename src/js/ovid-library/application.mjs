@@ -126,6 +126,7 @@ export class Application {
         stored_name: storedName,
         description: type.description,
         workflow: type.isWorkflow,
+        retention: type.isWorkflow ? type.Class.retention : undefined,
         methods: type.methods.map(describeMethod),
       })),
       tasks,
@@ -136,10 +137,11 @@ export class Application {
       })),
       workload: Boolean(this.workload),
       decodes_arguments: true,
+      resumes_attempts: true,
     };
   }
 
-  /** Returns the numbers in the code that tests run, given the texts of its modules. */
+  /** Returns the constants and the comparisons in the code that tests run, given the texts of its modules. */
   constants(modules) {
     const classes = [...this.entities.values()].flatMap(({ type }) =>
       lineage(type.Class, type.Base),
@@ -403,7 +405,12 @@ export class Application {
     const choices = [];
     const random = randomFrom(request.choices ?? [], choices);
     const step = new Step(undefined, { now: request.now, unixTime: request.unix_time, random });
-    const faked = new FakedAttempt(attempt, Object.entries(request.fakes ?? {}), step);
+    const faked = new FakedAttempt(
+      attempt,
+      Object.entries(request.fakes ?? {}),
+      step,
+      request.resumptions,
+    );
     return faked.run({ isAlone: true }).then(({ value, ...outcome }) => ({
       ...("error" in outcome
         ? this.#thrown(outcome.error)

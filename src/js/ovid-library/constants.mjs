@@ -1,6 +1,8 @@
 // Reads an application's source: its numbers, from which tests derive arguments, and the names of
 // its parameters.
 
+import { comparisonsIn } from "./comparisons.mjs";
+
 const CONSTANTS_MAX = 200;
 const SCANNED_LENGTH_MAX = 2 ** 18; // This bounds the time that the search for constants takes.
 
@@ -69,13 +71,9 @@ const beginsOptions = (tokens, at) =>
   ((tokens[at] === "task" && tokens[at + 2] === "{") ||
     (tokens[at] === "serve" && ["import", "__filename"].includes(tokens[at + 2])));
 
-/** Returns the numbers in source text, with products folded. `named` collects its constants. */
-export function numbersIn(text, named) {
-  const tokens = tokensOf(text);
-  const numbers = [];
-  const valueAt = (at) =>
-    typeof tokens[at] === "number" ? tokens[at] : tokens[at - 1] !== "." && named.get(tokens[at]);
-  const hasValue = (at) => typeof valueAt(at) === "number";
+/** Leaves out the options of tasks and of `ovid.serve`. */
+function withoutOptions(tokens) {
+  const kept = [];
   for (let at = 0; at < tokens.length; at++) {
     if (beginsOptions(tokens, at)) {
       at += 1;
@@ -83,9 +81,30 @@ export function numbersIn(text, named) {
         depth += Number(tokens[at] === "(") - Number(tokens[at] === ")");
       }
     }
-    if (!hasValue(at)) continue;
+    kept.push(tokens[at]);
+  }
+  return kept;
+}
+
+/** Returns the tokens of source text, with products folded. `named` collects its constants. */
+export function foldedTokensOf(text, named) {
+  const tokens = withoutOptions(tokensOf(text));
+  const folded = [];
+  // After a dot, only a name in capitals is taken for a constant, as in `Order.LIMIT`.
+  const valueAt = (at) =>
+    typeof tokens[at] === "number"
+      ? tokens[at]
+      : (tokens[at - 1] !== "." || /^[A-Z][A-Z\d_]*$/.test(tokens[at])) && named.get(tokens[at]);
+  const hasValue = (at) => typeof valueAt(at) === "number";
+  for (let at = 0; at < tokens.length; at++) {
+    if (!hasValue(at)) {
+      folded.push(tokens[at]);
+      continue;
+    }
     const isNegative = tokens[at - 1] === "-" && !endsOperand(tokens[at - 2]);
     const before = isNegative ? at - 2 : at - 1;
+    if (isNegative) folded.pop();
+    while (folded.at(-1) === ".") folded.splice(-2);
     const follows = (...operators) => operators.includes(tokens[at + 1]) && hasValue(at + 2);
     const power = () => (follows("**") ? valueAt(at) ** valueAt((at += 2)) : valueAt(at));
     let value = isNegative ? -power() : power();
@@ -94,16 +113,17 @@ export function numbersIn(text, named) {
       at += 2;
       value = tokens[at - 1] === "*" ? value * power() : value / power();
     }
-    const isDeclared = tokens[before - 2] === "const" && tokens[before] === "=";
+    const isDeclared = ["const", "static"].includes(tokens[before - 2]) && tokens[before] === "=";
     if (isDeclared && !/^[-+*/%?<>=]/.test(tokens[at + 1])) named.set(tokens[before - 1], value);
-    numbers.push(value + 0); // This turns -0 into 0.
+    folded.push(value + 0); // This turns -0 into 0.
   }
-  return numbers;
+  return folded;
 }
 
 /**
- * Returns the sorted constants of the `first` functions and classes, and of the texts of the
- * modules without the `excluded` ones. If there are too many, the earlier ones have priority.
+ * Returns the sorted `constants` and the `comparisons` of the `first` functions and classes, and of
+ * the texts of the modules without the `excluded` ones. If there are too many, the earlier ones
+ * have priority.
  */
 export function constantsOf(first, modules, excluded) {
   const sourceOf = (code) => Function.prototype.toString.call(code);
@@ -114,7 +134,16 @@ export function constantsOf(first, modules, excluded) {
   const texts = [...first.map(sourceOf).filter(fits), ...modules.filter(fits).map(strip)];
   const named = new Map();
   // A module comes before those that it imports, whose constants it may use.
-  const lists = texts.reverse().map((text) => numbersIn(text, named));
-  const numbers = new Set(lists.reverse().flat().filter(Number.isFinite));
-  return [...numbers].slice(0, CONSTANTS_MAX).sort((a, b) => a - b);
+  const lists = texts.reverse().map((text) => foldedTokensOf(text, named));
+  const numbers = new Set([...lists].reverse().flat().filter(Number.isFinite));
+  // Other modules, such as the client of a real service, only lend their constants.
+  const classes = first.map(sourceOf);
+  const scanned = texts.map((text, index) => ({
+    tokens: lists[index],
+    counts: classes.some((each) => text.includes(each)),
+  }));
+  return {
+    constants: [...numbers].slice(0, CONSTANTS_MAX).sort((a, b) => a - b),
+    comparisons: comparisonsIn(scanned),
+  };
 }

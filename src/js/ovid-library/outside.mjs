@@ -184,8 +184,10 @@ export class FakedAttempt {
   #attempt;
   #label;
   #states;
+  #resumptions;
   #step;
   #count = 0;
+  #running = 0; // This counts the calls that have read a state, and have yet to store it.
   #queues = new Map(); // For each fake that is busy, this has a promise of the end of its calls.
   #answers = [];
   #sleepers = []; // The one that is due first is at the front.
@@ -193,8 +195,12 @@ export class FakedAttempt {
   #isOver = false;
   #end;
 
-  /** `states` has the fakes' JSON by name, and `step` their clock and random numbers. */
-  constructor(attempt, states, step) {
+  /**
+   * `states` has the fakes' JSON by name, and `step` their clock and random numbers.
+   * `resumptions` is as in the worker protocol.
+   */
+  constructor(attempt, states, step, resumptions = []) {
+    this.#resumptions = resumptions;
     this.#attempt = attempt;
     this.#label = attempt.task.name ? `the task ${attempt.task.name}` : "the task";
     this.#states = new Map(states);
@@ -347,10 +353,14 @@ export class FakedAttempt {
     const request = `${name}(${args.map(shownInTrace).join(", ")})`;
     const before = { state: this.#states.get(service.name) };
     const fake = this.#stored(service, () => type.decode(this.#step, before));
+    this.#running++;
     const record = (reply) => {
       const state = this.#stored(service, () => type.encode(fake));
       this.#states.set(service.name, state);
-      this.calls.push({ fake: service.name, request, reply, state });
+      const overlaps = --this.#running > 0 || undefined;
+      const count = this.calls.push({ fake: service.name, request, reply, state, overlaps });
+      const resumed = this.#resumptions.find(({ calls }) => calls === count);
+      if (resumed) this.#states = new Map(Object.entries(resumed.fakes));
     };
     const returned = (value) => {
       record(shownInTrace(value));

@@ -6,7 +6,7 @@ import { builtinModules, createRequire, SourceMap } from "node:module";
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
-import { numbersIn } from "./constants.mjs";
+import { foldedTokensOf } from "./constants.mjs";
 import { digest32, unlessThrown } from "./errors.mjs";
 
 const IMPORT = /\b(?:from|import|require)(?:[\s(]|\/\*[^*]*\*\/)*(?=(["'`])([^\n]{1,1024}?)\1)/g;
@@ -104,7 +104,7 @@ export class Sources {
     this.#hashed += text;
     if ([".json", ".node"].includes(extname(source))) return;
     // A bundle has this library within it, whose numbers must not count as the application's.
-    const isLibrary = isLibraryFile(source) || text.includes(String(numbersIn));
+    const isLibrary = isLibraryFile(source) || text.includes(String(foldedTokensOf));
     if (!isLibrary) this.texts.push(text);
     const scope = packageOf(source);
     const addFile = (name) => this.#addImported(dirname(path), dirname(source), name);

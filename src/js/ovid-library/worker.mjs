@@ -126,7 +126,10 @@ async function work(file, definition) {
       const sources = new Sources(file);
       if (role !== "tasks") {
         application.texts = sources.texts;
-        description.constants = unlessThrown(() => application.constants(sources.texts));
+        Object.assign(
+          description,
+          unlessThrown(() => application.constants(sources.texts)),
+        );
       }
       return { protocol: PROTOCOL, ...sources.describe(), pipelining: true, ...description };
     } catch (error) {
