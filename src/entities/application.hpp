@@ -86,6 +86,7 @@ struct Schema {
     std::vector<Method> methods{};
     std::string description{};
     bool is_workflow = false;
+    std::optional<base::Duration> retention{};  ///< if the class of a workflow sets one
 
     const Method* method_named(std::string_view wanted) const;
   };
@@ -103,6 +104,12 @@ struct Schema {
 
     bool may_give_up() const { return attempts || give_up_after; }
   };
+  /// A value that gets past a comparison in the code, such as 501 for `cents > 500`.
+  struct Comparison {
+    std::string name;          ///< of the variable or the field that is compared; may be empty
+    std::string value;         ///< a number or a string, as JSON
+    bool is_assigned = false;  ///< The code has this string elsewhere too, as it has a status.
+  };
 
   const Type* type_named(std::string_view wanted) const;
   const Type* stored_type(std::string_view stored) const;
@@ -115,8 +122,12 @@ struct Schema {
 
   std::vector<Type> types{};
   std::vector<Task> tasks{};
-  /// These are the numbers that occur in the application's code. Only tests use them.
+  /// These are the numbers that occur in the application's code. Only tests use them, and the next
+  /// three.
   std::vector<double> constants{};
+  std::vector<Comparison> comparisons{};
+  std::vector<std::string> awaits{};  ///< the places of those in workflows, such as "trip.py:37"
+  bool resumes_attempts = false;      ///< The library obeys TaskAttempt::resumptions.
   bool uses_utc = false;  ///< The local time of handlers is UTC, whatever the zone of their box.
 };
 
@@ -319,6 +330,15 @@ class Environment {
   virtual agent::Level level();
 };
 
+/// The states of the fakes of outside services as JSON, by name. An absent one has its defaults.
+using FakeStates = std::map<std::string, std::string>;
+
+/// In a search, other steps may run between two calls that an attempt makes to fakes.
+struct Resumption {
+  std::uint32_t calls = 0;  ///< After so many calls, the fakes have these states.
+  FakeStates fakes{};
+};
+
 struct TaskAttempt {
   std::string id;  ///< equal in all attempts of a task, and never reused
   EntityId entity;
@@ -328,6 +348,7 @@ struct TaskAttempt {
   base::Duration timeout{};
   bool has_crashed = false;  ///< An earlier attempt has ended a worker that ran nothing else.
   agent::Level level = 1;    ///< The result must have nothing that a later level has added.
+  std::vector<Resumption> resumptions{};
 };
 
 /// How an attempt has ended. A box of 0.5.0 takes each `end` after Failed for Failed.
@@ -358,15 +379,13 @@ struct TaskResult {
   auto operator<=>(const TaskResult&) const = default;
 };
 
-/// The states of the fakes of outside services as JSON, by name. An absent one has its defaults.
-using FakeStates = std::map<std::string, std::string>;
-
 /// One call that the body of a task has made to the fake of an outside service.
 struct OutsideCall {
   std::string fake;
-  std::string request;  ///< for people, such as `charge(450, "a-1")`
-  std::string reply;    ///< for people: the result, or what the fake has raised
-  std::string state;    ///< of the fake after the call, even if it has raised
+  std::string request;    ///< for people, such as `charge(450, "a-1")`
+  std::string reply;      ///< for people: the result, or what the fake has raised
+  std::string state;      ///< of the fake after the call, even if it has raised
+  bool overlaps = false;  ///< Another call is still in progress, so no other step can come next.
 
   bool operator==(const OutsideCall&) const = default;
 };
@@ -413,6 +432,8 @@ class Application {
                                     Environment& /*environment*/) {
     return {.mistake = "the application has no fakes of outside services"};
   }
+  /// Returns those of Schema::awaits that this process has reached.
+  virtual std::vector<std::string> reached_awaits() { return {}; }
   virtual WorkerProgram worker() const { return {}; }
 };
 

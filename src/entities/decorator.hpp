@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "entities/application.hpp"
 
@@ -28,6 +29,7 @@ class Decorator : public Application {
                             Environment& environment) override {
     return decorated_->run_with_fakes(attempt, fakes, environment);
   }
+  std::vector<std::string> reached_awaits() final { return decorated_->reached_awaits(); }
   WorkerProgram worker() const final { return decorated_->worker(); }
 
  protected:

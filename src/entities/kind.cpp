@@ -72,9 +72,7 @@ app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> app
     return scope_of(application->schema(), text);
   };
   kind.calls = [application](const app::WorkloadContext& context) {
-    app::TerminalWorkload workload = default_workload(application, context.random);
-    workload.next = DefaultCalls{std::move(workload.next)};
-    return workload;
+    return default_workload(application, context.random);
   };
   kind.application = std::move(application);
   return kind;

@@ -53,8 +53,8 @@ class Observer {
   /// Returns whether the timers that outlast a run should fire in a model before the final checks.
   /// The observer then also sees those steps, which no box has made.
   virtual bool wants_remaining_timers() const { return false; }
-  /// Returns whether the final checks would pass now, without recording a violation.
-  virtual bool passes_final_checks() { return true; }
+  /// Returns the name of a final check that would fail now, without recording a violation.
+  virtual std::optional<std::string> failing_final_check() { return std::nullopt; }
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
   /// Returns the methods and tasks whose pending work a simulated operator may drop or refuse.

@@ -113,6 +113,18 @@ class HandlerTrace {
       add(Traced::Note, "runs", invocation_text(schema_.shown_task(task.name), task.arguments));
   }
 
+  /// Shows what the fields of a workflow do not: a signal that has no effect, and a restart.
+  void add_run(std::string_view before) {
+    if (!handled_.outcome.keeps_state && is_signal(schema_, handled_.message.event) &&
+        !workflow_end_text(before).empty())
+      add(Traced::Note, "drops", "the signal, because it has ended");
+    if (!handled_.outcome.sends_before_restart) return;
+    const std::string_view arguments = workflow_arguments(handled_.outcome.state);
+    const bool has_arguments = !json_parts(arguments).empty();
+    add(Traced::Note, "restarts",
+        has_arguments ? invocation_text("with ", arguments) : "from the top");
+  }
+
   void add_wait() {
     const std::optional<std::string>& awaited = handled_.outcome.awaited;
     if (!awaited) return;
@@ -191,6 +203,7 @@ std::vector<AgentEvent> trace_handler(const Schema& schema, const Observation& h
     trace.events.back().text += " with the key " + handled.idempotency_key;
   for (const LogLine& line : outcome.log) trace.add(Traced::Note, {}, line.text);
   if (outcome.end == Outcome::End::Returned && event.cause != Event::Cause::Query) {
+    trace.add_run(before);
     trace.add_changes(before);
     trace.add_effects();
     trace.add_wait();

@@ -59,12 +59,30 @@ std::string hidden_invocation_text(std::string_view method, std::string_view arg
   return method == kForgetMethod ? "the end of the retention" : std::string(method);
 }
 
+std::string failure_text(const Schema& schema, const Event& event, const Outcome& outcome) {
+  if (outcome.end != Outcome::End::Refused) return outcome.text;
+  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  const bool is_kept =
+      method && method->starts_workflow && !schema.stored_type(event.entity.type)->retention;
+  return fmt::format(
+      "refused: {}{}", outcome.text,
+      is_kept ? "; tests forget a finished workflow only if its class sets `retention`" : "");
+}
+
 std::string workflow_end_text(std::string_view state) {
   const std::string_view end = member_text(member_text(state, kWorkflowField), "end");
   if (end.empty()) return {};
   if (const std::string_view result = member_text(end, "result"); !result.empty())
     return fmt::format("the result {}", result);
   return fmt::format("the refusal {}", member_text(end, "refusal"));
+}
+
+std::string_view workflow_refusal(std::string_view state) {
+  return member_text(member_text(member_text(state, kWorkflowField), "end"), "refusal");
+}
+
+std::string_view workflow_arguments(std::string_view state) {
+  return member_text(member_text(state, kWorkflowField), "arguments");
 }
 
 std::string without_record(std::string_view state) {
@@ -77,7 +95,7 @@ std::string without_record(std::string_view state) {
 }
 
 bool is_open_workflow(std::string_view state) {
-  return !member_text(member_text(state, kWorkflowField), "arguments").empty();
+  return !workflow_arguments(state).empty();
 }
 
 }  // namespace ovid::entities

@@ -32,9 +32,16 @@ bool is_signal(const Schema& schema, const Event& event);
 /// only the kind of event.
 std::string hidden_invocation_text(std::string_view method, std::string_view arguments = {});
 
+/// Says in a test why a handler has not returned.
+std::string failure_text(const Schema& schema, const Event& event, const Outcome& outcome);
+
 /// Returns how the workflow with this state has ended, as in `the result "r-1"` or
 /// `the refusal "sold out"`; empty if it has not.
 std::string workflow_end_text(std::string_view state);
+/// Returns the reason, as JSON, if it has ended with a refusal. The result borrows from the state.
+std::string_view workflow_refusal(std::string_view state);
+/// Returns the arguments of an open workflow as a JSON array, which borrows from the state.
+std::string_view workflow_arguments(std::string_view state);
 
 /// Returns a state without the record of a workflow, which leaves the author's fields.
 std::string without_record(std::string_view state);

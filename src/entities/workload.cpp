@@ -1,27 +1,85 @@
 #include "entities/workload.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "core/base/counted.hpp"
+
 namespace ovid::entities {
 namespace {
 
 constexpr double kDrawnNumberMax = 1e15;
 constexpr std::size_t kShownNumbersMax = 24;
+constexpr std::size_t kComparedPerParameterMax = 8;
+constexpr std::uint64_t kCallsPerFreshKeys = 6;
+
+using Json = nlohmann::json;
 
 /// What a workload draws from.
 struct ValuePool {
   std::size_t keys = 2;
   std::vector<double> numbers{};  ///< besides the smallest ones
+  /// Each goes to the parameters with its plain_name(), or to all if it has no name.
+  std::vector<Schema::Comparison> compared{};
+  std::string fresh_suffix{};
+  bool renews_entities = false;
+
+  std::string key(std::size_t index, bool is_workflow, const app::RandomBelow& random) const {
+    const bool is_fresh = is_workflow || (renews_entities && random(2) == 1);
+    return std::string(kWorkloadKeys.at(index)) + (is_fresh ? fresh_suffix : "");
+  }
 };
+
+/// The field `TotalCents` of Go is the parameter `total_cents`.
+std::string plain_name(std::string_view name) {
+  std::string plain;
+  for (const char each : name)
+    if (each != '_') plain += static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  return plain;
+}
+
+void add_property_names(const Json& schema, std::set<std::string>& names) {
+  if (!schema.is_structured()) return;
+  if (const auto properties = schema.find("properties"); properties != schema.end())
+    for (const auto& each : properties->items()) names.insert(plain_name(each.key()));
+  for (const Json& each : schema) add_property_names(each, names);
+}
+
+/// Returns ValuePool::compared, with the named ones first.
+std::vector<Schema::Comparison> compared_in(const Schema& schema, Compared which) {
+  std::vector<Schema::Comparison> named, others;
+  if (which == Compared::None || schema.comparisons.empty()) return named;
+  std::set<std::string> parameters;
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      if (method.access == Schema::Access::Public)
+        add_property_names(Json::parse(method.parameters, nullptr, false), parameters);
+  for (const Schema::Comparison& each : schema.comparisons)
+    if (std::string name = plain_name(each.name); parameters.contains(name))
+      named.push_back({std::move(name), each.value});
+    else if (which == Compared::All && !each.is_assigned && each.value != R"("")")
+      others.push_back({"", each.value});
+  named.insert(named.end(), others.begin(), others.end());
+  return named;
+}
+
+/// Leaves out the empty string, which is no valid key.
+std::vector<std::string> compared_strings(const Schema& schema) {
+  std::set<std::string> strings;
+  for (const Schema::Comparison& each : schema.comparisons)
+    if (each.value.starts_with('"') && each.value.size() > 2) strings.insert(each.value);
+  return {strings.begin(), strings.end()};
+}
 
 /// Returns -1, and each constant with the integers on both sides of it.
 std::vector<std::vector<double>> unusual_numbers(const Schema& schema) {
@@ -34,7 +92,10 @@ std::vector<std::vector<double>> unusual_numbers(const Schema& schema) {
 
 /// Each walk has its own few values, so that its calls often agree on them.
 ValuePool draw_pool(const Schema& schema, const app::RandomBelow& random) {
-  ValuePool pool{.keys = 2 + random(2)};
+  ValuePool pool{.keys = 2 + random(2), .compared = compared_in(schema, Compared::Named)};
+  if (const auto strings = compared_strings(schema); !strings.empty())
+    for (std::uint64_t left = random(4); left > 0; --left)
+      pool.compared.push_back({"", strings[random(strings.size())]});
   const auto groups = unusual_numbers(schema);
   const std::size_t wanted = random(5);  // The last of these stands for all.
   for (std::size_t i = 0; i < (wanted == 4 ? groups.size() : wanted); ++i)
@@ -46,8 +107,6 @@ ValuePool draw_pool(const Schema& schema, const app::RandomBelow& random) {
 /// Draws values that satisfy one JSON Schema, or parts of it.
 class ValueSampler {
  public:
-  using Json = nlohmann::json;
-
   ValueSampler(const std::string& schema, const ValuePool& pool, const app::RandomBelow& random)
       : root_(Json::parse(schema, nullptr, false)), pool_(pool), random_(random) {}
 
@@ -60,7 +119,18 @@ class ValueSampler {
   static constexpr std::uint64_t kItemsMax = 2;
 
   std::size_t below(std::uint64_t bound) { return bound > 1 ? random_(bound) : 0; }
-  std::string key() { return std::string(kWorkloadKeys.at(below(pool_.keys))); }
+  std::string key() { return pool_.key(below(pool_.keys), false, random_); }
+
+  /// Returns the distinct compared values for the current parameter that fit.
+  std::vector<Json> compared(const auto& fits) const {
+    std::vector<Json> found;
+    for (const Schema::Comparison& each : pool_.compared)
+      if (found.size() < kComparedPerParameterMax && (each.name.empty() || each.name == name_))
+        if (Json parsed = Json::parse(each.value, nullptr, false);
+            fits(parsed) && std::ranges::count(found, parsed) == 0)
+          found.push_back(std::move(parsed));
+    return found;
+  }
 
   static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
   /// Such a schema may stand for a type that contains itself, so the sampler avoids it.
@@ -89,8 +159,8 @@ class ValueSampler {
     return number(schema);
   }
 
-  /// Returns one of the pool's numbers, or of the first integers from 0 on, or of the nearest ones
-  /// that the bounds allow.
+  /// Returns one of the pool's numbers or compared values, or of the first integers from 0 on, or
+  /// of the nearest ones that the bounds allow.
   Json number(const Json& schema) {
     const double least = std::ceil(schema.value("minimum", -kDrawnNumberMax));
     const double most = std::floor(schema.value("maximum", kDrawnNumberMax));
@@ -103,7 +173,14 @@ class ValueSampler {
       }
     const double first = std::max(least, std::min(0.0, most - (kNumbers - 1)));
     const double count = std::clamp(most - first + 1, 1.0, double{kNumbers});
-    return static_cast<std::int64_t>(first + static_cast<double>(below(std::uint64_t(count))));
+    const std::vector<Json> more = compared([&](const Json& each) {
+      return (each.is_number_integer() ||
+              (each.is_number() && member(schema, "type") != "integer")) &&
+             each >= least && each <= most && (each < first || each >= first + count);
+    });
+    const std::size_t drawn = below(std::uint64_t(count) + more.size());
+    if (drawn < more.size()) return more[drawn];
+    return static_cast<std::int64_t>(first + static_cast<double>(drawn - more.size()));
   }
 
   Json string(const Json& schema) {
@@ -115,7 +192,17 @@ class ValueSampler {
     if (format == "date" || format == "date-time")
       return std::string(below(2) == 0 ? "2000-01-01" : "2050-01-01") +
              (format == "date" ? "" : "T00:00:00+00:00");
-    return key();
+    if (format == "email") return key() + "@example.com";
+    if (format == "uri") return "https://example.com/" + key();
+    const std::vector<Json> more = compared([](const Json& each) {
+      return each.is_string() && each != kWorkloadKeys[0] && each != kWorkloadKeys[1];
+    });
+    const std::size_t drawn = below(pool_.keys + more.size());
+    if (drawn >= pool_.keys) return more[drawn - pool_.keys];
+    std::string text = pool_.key(drawn, false, random_);
+    text.resize(std::max(text.size(), std::min(schema.value("minLength", 0UL), kKeyBytesMax)),
+                text.front());
+    return text;
   }
 
   Json array(const Json& schema, int depth) {
@@ -137,8 +224,10 @@ class ValueSampler {
     const Json required = member(schema, "required");
     for (const auto& [name, each] : properties.items())
       if (std::count(required.begin(), required.end(), name) > 0 ||
-          (depth < kDepthSmall && below(2) == 1))
+          (depth < kDepthSmall && below(2) == 1)) {
+        name_ = plain_name(name);
         members[name] = value(each, depth);
+      }
     const Json others = member(schema, "additionalProperties");
     if (is_any(others) || depth >= kDepthSmall) return members;
     const Json names = member(schema, "propertyNames");
@@ -152,6 +241,7 @@ class ValueSampler {
   const Json root_;
   const ValuePool& pool_;
   const app::RandomBelow& random_;
+  std::string name_;  // of the parameter or the field that is being drawn
 };
 
 using TypedMethod = std::pair<const Schema::Type*, const Schema::Method*>;
@@ -176,27 +266,42 @@ std::optional<Call> draw_call_from(const Schema& schema, const ValuePool& pool,
   const std::vector<TypedMethod> methods = methods_with(schema, Schema::Access::Public);
   if (methods.empty()) return std::nullopt;
   const TypedMethod& target = methods[random(methods.size())];
-  return call_of(target, kWorkloadKeys.at(random(pool.keys)), pool, random);
+  return call_of(target, pool.key(random(pool.keys), target.first->is_workflow, random), pool,
+                 random);
 }
 
-app::TerminalWorkload workload_from(const std::shared_ptr<Application>& application, ValuePool pool,
-                                    const app::RandomBelow& random) {
-  return {[application, pool = std::move(pool), random]() -> std::optional<std::string> {
-    const auto call = draw_call_from(application->schema(), pool, random);
-    return call ? std::optional(text_of(*call)) : std::nullopt;
-  }};
+double largest_magnitude(const Json& value, const std::vector<Schema::Comparison>& ignored) {
+  if (!value.is_structured()) return value.is_number() ? std::abs(value.get<double>()) : 0;
+  double largest = 0;
+  for (const auto& each : value.items())
+    if (std::ranges::none_of(ignored, [&](const Schema::Comparison& compared) {
+          return compared.name == plain_name(each.key()) && compared.value == each.value().dump();
+        }))
+      largest = std::max(largest, largest_magnitude(each.value(), ignored));
+  return largest;
 }
 
 }  // namespace
 
-std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random) {
-  return draw_call_from(schema, {}, random);
+std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random,
+                              Compared compared) {
+  return draw_call_from(schema, {.compared = compared_in(schema, compared)}, random);
+}
+
+std::optional<std::string> DefaultCalls::operator()() {
+  const std::uint64_t round = 1 + drawn++ / kCallsPerFreshKeys;
+  const auto call = draw_call_from(application->schema(),
+                                   {.compared = compared_in(application->schema(), Compared::All),
+                                    .fresh_suffix = round > 1 ? std::to_string(round) : "",
+                                    .renews_entities = renews_entities},
+                                   random);
+  return call ? std::optional(text_of(*call)) : std::nullopt;
 }
 
 app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
                                        const app::RandomBelow& random) {
   const ValuePool pool;
-  app::TerminalWorkload workload = workload_from(application, pool, random);
+  app::TerminalWorkload workload{DefaultCalls{application, random}};
   for (const TypedMethod& query : methods_with(application->schema(), Schema::Access::Query))
     for (std::size_t key = 0; key < pool.keys; ++key)
       workload.final_lines.push_back(text_of(call_of(query, kWorkloadKeys.at(key), pool, random)));
@@ -205,7 +310,10 @@ app::TerminalWorkload default_workload(const std::shared_ptr<Application>& appli
 
 app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
                                       const app::RandomBelow& random) {
-  return workload_from(application, draw_pool(application->schema(), random), random);
+  return {[application, pool = draw_pool(application->schema(), random), random] {
+    const auto call = draw_call_from(application->schema(), pool, random);
+    return call ? std::optional(text_of(*call)) : std::nullopt;
+  }};
 }
 
 std::string varied_values_text(const Schema& schema) {
@@ -214,8 +322,11 @@ std::string varied_values_text(const Schema& schema) {
     all.insert(group.begin(), group.end());
   std::vector<double> shown(all.begin(), all.end());
   shown.resize(std::min(shown.size(), kShownNumbersMax));
+  const std::size_t strings = compared_strings(schema).size();
   return fmt::format(
-      "the keys {}, and the numbers {}{}", fmt::join(kWorkloadKeys, ", "), fmt::join(shown, ", "),
+      "the keys {}, {}and the numbers {}{}", fmt::join(kWorkloadKeys, ", "),
+      strings > 0 ? base::counted(strings, "string") + " from the code, " : "",
+      fmt::join(shown, ", "),
       all.size() > shown.size() ? fmt::format(" and {} more", all.size() - shown.size()) : "");
 }
 
@@ -225,6 +336,14 @@ std::vector<Call> default_queries(const Schema& schema) {
     for (const std::string_view key : kWorkloadKeys)
       calls.push_back(call_of(query, key, {}, [](std::uint64_t) { return std::uint64_t{0}; }));
   return calls;
+}
+
+double largest_number_in(std::string_view request, const Schema& schema) {
+  const auto parsed = parse_call(request);
+  const auto* const call = std::get_if<Call>(&parsed);
+  return call ? largest_magnitude(Json::parse(call->arguments, nullptr, false),
+                                  compared_in(schema, Compared::Named))
+              : 0;
 }
 
 base::Finding refused_calls_warning() {

@@ -251,6 +251,18 @@ std::vector<double> described_constants(const nlohmann::json& hello) {
   return {constants.begin(), constants.end()};
 }
 
+std::vector<entities::Schema::Comparison> described_comparisons(const nlohmann::json& hello) {
+  constexpr std::size_t kDescribedComparisonsMax = 200;
+  std::vector<entities::Schema::Comparison> all;
+  for (const nlohmann::json& each : reply_field(hello, "comparisons"))
+    if (const nlohmann::json& value = reply_field(each, "value");
+        (value.is_number() || value.is_string()) && reply_field(each, "name").is_string() &&
+        all.size() < kDescribedComparisonsMax)
+      all.push_back(
+          {reply_text(each, "name"), value.dump(), reply_field(each, "assigned") == true});
+  return all;
+}
+
 }  // namespace
 
 entities::Schema schema_in(const nlohmann::json& hello) {
@@ -261,6 +273,8 @@ entities::Schema schema_in(const nlohmann::json& hello) {
     auto& type = schema.types.emplace_back(types.next<entities::Schema::Type>(each));
     type.description = reply_text(each, "description");
     type.is_workflow = reply_field(each, "workflow") == true;
+    if (const nlohmann::json& seconds = reply_field(each, "retention"); seconds.is_number())
+      type.retention = protocol_duration(seconds.get<double>());
     describe_methods(type, reply_field(each, "methods"));
   }
   if (schema.types.empty()) throw std::runtime_error("it has no entity types");
@@ -276,6 +290,8 @@ entities::Schema schema_in(const nlohmann::json& hello) {
     task.uses_fakes = !reply_field(each, "uses").is_null();
   }
   schema.constants = described_constants(hello);
+  schema.comparisons = described_comparisons(hello);
+  schema.resumes_attempts = reply_field(hello, "resumes_attempts") == true;
   schema.uses_utc = reply_field(hello, "uses_utc") == true;
   return schema;
 }
@@ -372,6 +388,8 @@ nlohmann::json attempt_request(const entities::TaskAttempt& attempt,
                                const entities::FakeStates& fakes, agent::StepTime time) {
   nlohmann::json request = task_request("attempt", attempt);
   request["fakes"] = fakes;
+  for (const entities::Resumption& each : attempt.resumptions)
+    request["resumptions"].push_back({{"calls", each.calls}, {"fakes", each.fakes}});
   request["now"] = protocol_seconds(time.elapsed);
   request["unix_time"] = protocol_seconds(time.unix_time);
   return request;
@@ -382,7 +400,8 @@ entities::AttemptRun attempt_run_in(const nlohmann::json& reply) try {
                            .mistake = reply_text(reply, "mistake")};
   for (const nlohmann::json& each : reply_field(reply, "calls")) {
     entities::OutsideCall call{reply_text(each, "fake"), reply_text(each, "request"),
-                               reply_text(each, "reply"), reply_json(each, "state", "")};
+                               reply_text(each, "reply"), reply_json(each, "state", ""),
+                               reply_field(each, "overlaps") == true};
     if (call.fake.empty() || call.state.empty())
       return {.mistake = "the worker's reply has a call without a fake or a state"};
     run.calls.push_back(std::move(call));

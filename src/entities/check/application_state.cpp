@@ -4,7 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include "cluster/layout/codec.hpp"
+#include "core/base/text_hash.hpp"
 #include "entities/call.hpp"
+#include "entities/workflow_record.hpp"
 #include "entities/workflow_text.hpp"
 
 namespace ovid::entities {
@@ -74,6 +77,8 @@ ApplicationState ApplicationState::sharing(std::vector<std::shared_ptr<const Ite
 }
 
 void ApplicationState::add(Item item) {
+  item.number = 0;
+  item.hash = 0;
   const auto at = std::upper_bound(
       items_.begin(), items_.end(), item,
       [](const Item& added, const auto& other) { return precedes(added, *other); });
@@ -95,6 +100,7 @@ void ApplicationState::mark(std::shared_ptr<const Item>& signal, bool lacks_room
   const auto marked = std::make_shared<Item>(*signal);
   marked->lacks_room = lacks_room;
   marked->number = 0;
+  marked->hash = 0;
   signal = marked;
 }
 
@@ -146,23 +152,52 @@ void ApplicationState::apply(const Observation& observation, std::uint32_t versi
       !(before && is_open_workflow(before->json)))
     runs.parent = named;
   add_effects(observation, runs, named);
-  if (outcome.keeps_state && (!before || before->runs == runs)) return;
-  if (outcome.keeps_state) {
-    Item kept = Item::of(event.entity, before->stored_state());
-    kept.runs = std::move(runs);
-    remove(*before);
-    return add(std::move(kept));
+  store(observation, std::move(runs), version);
+}
+
+void ApplicationState::store(const Observation& handled, Runs runs, std::uint32_t version) {
+  const EntityId& entity = handled.message.event.entity;
+  const Outcome& outcome = handled.outcome;
+  if (!outcome.keeps_state) {
+    for (auto& each : items_)
+      if (each->lacks_room && each->entity == entity) mark(each, false);
+    if (outcome.deletes) return remove_entity(entity);
   }
-  for (auto& each : items_)
-    if (each->lacks_room && each->entity == event.entity) mark(each, false);
-  if (outcome.deletes) return remove_entity(event.entity);
+  const Item* const before = state_of(entity);
+  if (outcome.keeps_state && !before) return;
   const StoredState old = before ? before->stored_state() : StoredState{};
-  StoredState after = state_after(old, outcome, version);
+  StoredState after = outcome.keeps_state ? old : state_after(old, outcome, version);
   if (before && old == after && before->runs == runs) return;
-  Item item = Item::of(event.entity, std::move(after));
+  Item item = Item::of(entity, std::move(after));
   item.runs = std::move(runs);
+  if (before) item.due = before->due;
+  for (const TimerChange& timer : outcome.timers)
+    if (timer.method == kForgetMethod && timer.delay && outcome.awaited)
+      item.due = handled.now.value_or(base::Duration()) + *timer.delay;
   if (before) remove(*before);
   add(std::move(item));
+}
+
+void ApplicationState::order_timers(const Observation& handled, std::optional<base::Duration> now) {
+  const Event& event = handled.message.event;
+  if (handled.outcome.end != Outcome::End::Returned ||
+      (event.cause != Event::Cause::Timer && handled.outcome.timers.empty()))
+    return;
+  Item item{.kind = Kind::Order, .entity = event.entity};
+  if (const Item* const before = find(Kind::Order, event.entity)) {
+    item.order = before->order;
+    remove(*before);
+  }
+  item.order.follow(event, handled.outcome, now);
+  if (!item.order.empty()) add(std::move(item));
+}
+
+void ApplicationState::forget(const EntityId& workflow) {
+  // The numbers of its runs stay, because a reply to the finished one may still be in flight.
+  Item emptied{.entity = workflow, .runs = state_of(workflow)->runs};
+  emptied.runs.restart();
+  remove(*state_of(workflow));
+  add(std::move(emptied));
 }
 
 void ApplicationState::apply(std::span<const OutsideCall> calls) {
@@ -231,9 +266,11 @@ void ApplicationState::remove_entity(const EntityId& entity) {
                          .json = task->json,
                          .count = task->count,
                          .ordinal = task->ordinal,
+                         .stretches = task->stretches,
                          .sequence = task->sequence});
   std::erase_if(items_, [&](const auto& each) {
-    return (each->kind == Kind::Entity || each->kind == Kind::Task || each->kind == Kind::Timer) &&
+    return (each->kind == Kind::Entity || each->kind == Kind::Task || each->kind == Kind::Timer ||
+            each->kind == Kind::Order) &&
            each->entity == entity;
   });
   for (Item& each : orphans) add(std::move(each));
@@ -245,16 +282,69 @@ ApplicationState::Items ApplicationState::items(Kind kind) const {
           std::ranges::upper_bound(items_, kind, {}, kind_of)};
 }
 
-const ApplicationState::Item* ApplicationState::state_of(const EntityId& entity) const {
-  const Items states = items(Kind::Entity);
+const ApplicationState::Item* ApplicationState::find(Kind kind, const EntityId& entity) const {
+  const Items all = items(kind);
   const auto found =
-      std::ranges::partition_point(states, [&](const auto& each) { return each->entity < entity; });
-  return found != states.end() && (*found)->entity == entity ? found->get() : nullptr;
+      std::ranges::partition_point(all, [&](const auto& each) { return each->entity < entity; });
+  return found != all.end() && (*found)->entity == entity ? found->get() : nullptr;
 }
 
-bool ApplicationState::is_stale(const Item& message) const {
-  const Item* const workflow = message.name == kReplyMethod ? state_of(message.entity) : nullptr;
-  return workflow != nullptr && workflow->runs.own != message.runs.own;
+const ApplicationState::Item* ApplicationState::state_of(const EntityId& entity) const {
+  return find(Kind::Entity, entity);
+}
+
+std::vector<const ApplicationState::Item*> ApplicationState::moves() const {
+  std::vector<const Item*> found;
+  for (auto at = items_.begin(); at != items_.end() && (*at)->kind < Kind::Counter;) {
+    const Item& item = **at++;
+    if (item.kind == Kind::Entity || item.kind == Kind::Fake || item.lacks_room) continue;
+    found.push_back(&item);
+    const auto is_behind = [&](const auto& each) { return share_queue(item, *each); };
+    if (at != items_.end() && is_behind(*at))
+      at = std::partition_point(at, items_.end(), is_behind);
+  }
+  return found;
+}
+
+bool ApplicationState::may_fire(const Item& timer) const {
+  const Item* const known = find(Kind::Order, timer.entity);
+  return !known || known->order.earlier_than(TimerOrder::id_of(timer.name, timer.json)).empty();
+}
+
+std::optional<Outcome> ApplicationState::outcome_without_handler(const Item& message,
+                                                                 const Schema& schema) const {
+  const Item* const state = state_of(message.entity);
+  if (message.name == kReplyMethod && state && state->runs.own != message.runs.own)
+    return Outcome{.keeps_state = true};
+  const auto waits = [&](const auto& each) {
+    return each->lacks_room && share_queue(*each, message);
+  };
+  if (std::ranges::any_of(items(Kind::Message), waits) && is_signal(schema, message.event()) &&
+      !OpenWait(state ? state->json : "").may_end_with(message.event()))
+    return full_queue_outcome(message.event(), schema);
+  return std::nullopt;
+}
+
+std::optional<base::Duration> ApplicationState::end_of_retention(const Event& event,
+                                                                 const Schema& schema) const {
+  const Schema::Type* const type = schema.stored_type(event.entity.type);
+  if (!type || !type->retention) return std::nullopt;
+  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  const Item* const state = state_of(event.entity);
+  return method && method->starts_workflow && state && OpenWait(state->json).has_ended()
+             ? std::optional(state->due)
+             : std::nullopt;
+}
+
+std::uint64_t ApplicationState::digest() const {
+  constexpr std::uint64_t kOddMultiplier = 0x9e3779b97f4a7c15;
+  std::uint64_t digest = 0;
+  for (const auto& each : items_) {
+    if (each->kind > Kind::Fake) break;
+    if (each->hash == 0) each->hash = base::text_hash(cluster::encode(*each));
+    digest = digest * kOddMultiplier + each->hash;
+  }
+  return digest;
 }
 
 FakeStates ApplicationState::fake_states() const {

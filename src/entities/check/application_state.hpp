@@ -13,6 +13,7 @@
 #include <tuple>
 #include <vector>
 
+#include "entities/check/timer_order.hpp"
 #include "entities/observation.hpp"
 
 namespace ovid::entities {
@@ -27,10 +28,11 @@ class ApplicationState {
     Task,
     Timer,
     Fake,  ///< the state of the fake of an outside service, whose name is the type of `entity`
-    // Only the explorer has the next two, and checks do not see them.
+    // Only the explorer has the next three, and checks do not see them.
     LateAttempt,  ///< a task that has ended or was cancelled, and of which an attempt may still
                   ///< come
     Counter,
+    Order,  ///< what is known of the order of an entity's timers
     Call,
   };
 
@@ -48,6 +50,16 @@ class ApplicationState {
     void count_reply(std::uint32_t run);
     static auto fields(auto& self) { return std::tie(self.own, self.parent, self.unanswered); }
     auto operator<=>(const Runs&) const = default;
+  };
+
+  /// A part of an attempt, after which the explorer has let other steps run.
+  struct Stretch {
+    FakeStates fakes{};        ///< when it began
+    std::uint32_t calls = 0;   ///< of the attempt, when it ended
+    std::uint64_t digest = 0;  ///< of the replies to those calls
+
+    static auto fields(auto& self) { return std::tie(self.fakes, self.calls, self.digest); }
+    auto operator<=>(const Stretch&) const = default;
   };
 
   /// All names are stored names.
@@ -71,13 +83,16 @@ class ApplicationState {
     std::uint32_t ordinal = 0;
     bool lacks_room = false;  ///< This signal waits for the next step of its workflow.
     Runs runs{};
+    std::vector<Stretch> stretches{};  ///< of a task's or a late attempt that has begun
+    TimerOrder order{};
 
     // The remaining members depend on the schedule, and are not compared.
     std::uint64_t sequence = 0;
-    base::Duration due{};  ///< of a timer
+    base::Duration due{};  ///< of a timer, or the end of a finished workflow's retention
     /// Handlers::number_of() and Handlers::name_of() keep their results here.
     mutable std::uint32_t number = 0;
     mutable std::string move_name{};
+    mutable std::uint64_t hash = 0;  ///< digest() keeps its result for the item here.
 
     static Item of(EntityId entity, StoredState state);
     /// Returns the event of a message or a timer.
@@ -86,7 +101,8 @@ class ApplicationState {
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
                       self.otherwise, self.reply, self.idempotency_key, self.version, self.revision,
-                      self.count, self.ordinal, self.lacks_room, self.runs);
+                      self.count, self.ordinal, self.lacks_room, self.runs, self.stretches,
+                      self.order);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
@@ -102,6 +118,10 @@ class ApplicationState {
   void apply(const Observation& observation, std::uint32_t version);
   /// Gives each fake the state that the last of these calls to it has left.
   void apply(std::span<const OutsideCall> calls);
+  /// Updates the order of the entity's timers, after apply(). See TimerOrder::follow().
+  void order_timers(const Observation& handled, std::optional<base::Duration> now);
+  /// Empties a finished workflow, just before apply() starts its key again.
+  void forget(const EntityId& workflow);
   void add(Item item);
   /// Lets one of the messages wait, in its place, until its receiver's state changes.
   void hold(const Item& signal);
@@ -114,18 +134,32 @@ class ApplicationState {
   Items items(Kind kind) const;
   /// Returns null if the entity has no state.
   const Item* state_of(const EntityId& entity) const;
-  /// Returns whether one of the messages is a reply for another run than the open one.
-  bool is_stale(const Item& message) const;
+  /// Returns the messages, tasks, timers and late attempts that can be next, in an order that equal
+  /// states share. It includes the timers for which may_fire() is false.
+  std::vector<const Item*> moves() const;
+  bool may_fire(const Item& timer) const;
+  /// Returns the outcome of one of the messages, if a host would not run its handler. That is so
+  /// for a reply to another run, and for a signal that must not pass a waiting one of its sender.
+  std::optional<Outcome> outcome_without_handler(const Item& message, const Schema& schema) const;
+  /// If the event would start a finished workflow whose class sets a retention, this returns when
+  /// that ends.
+  std::optional<base::Duration> end_of_retention(const Event& event, const Schema& schema) const;
+  std::size_t backlog() const { return items(Kind::Message).size() + items(Kind::Task).size(); }
+  /// Returns a hash of the entities, their pending work and the fakes, without any deadline.
+  std::uint64_t digest() const;
   FakeStates fake_states() const;
   /// Returns the most messages that one entity has in flight to another.
   std::uint32_t longest_queue() const;
 
  private:
+  const Item* find(Kind kind, const EntityId& entity) const;
   void remove_first(const auto& matches);
   void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);
   /// `named` is the run that the step's message is for.
   void add_effects(const Observation& handled, Runs& runs, std::uint32_t named);
+  /// Gives the entity its state after a handler that has returned.
+  void store(const Observation& handled, Runs runs, std::uint32_t version);
   static void mark(std::shared_ptr<const Item>& signal, bool lacks_room);
   void remove_entity(const EntityId& entity);
 

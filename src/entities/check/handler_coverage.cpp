@@ -1,5 +1,7 @@
 #include "entities/check/handler_coverage.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -36,12 +38,23 @@ bool is_private(const Schema::Method& method) {
 
 }  // namespace
 
-void HandlerCoverage::note(const Event& event, const Outcome& outcome) {
+void HandlerCoverage::note(const Schema& schema, const Event& event, const Outcome& outcome) {
   using End = Outcome::End;
   if (outcome.end == End::Invalid) return;
+  Ends& ends = handlers[event.entity.type + "." + event.method];
+  // A start succeeds even if the function then refuses, before its first await.
+  if (const auto* const method =
+          outcome.awaited == "" ? schema.stored_method(event.entity.type, event.method) : nullptr;
+      method && method->starts_workflow)
+    if (const std::string_view reason = workflow_refusal(outcome.state); !reason.empty())
+      return note_end(ends, false, std::string(reason));
   const bool is_refused =
       outcome.end == End::Refused || (outcome.keeps_state && !outcome.text.empty());
-  note_end(handlers[event.entity.type + "." + event.method], !is_refused, outcome.text);
+  note_end(ends, !is_refused, outcome.text);
+}
+
+void HandlerCoverage::note_rejection(const Event& invented, const std::string& reason) {
+  rejections.try_emplace(invented.entity.type + "." + invented.method, reason);
 }
 
 void HandlerCoverage::note(const std::string& task, const TaskResult& result) {
@@ -53,6 +66,8 @@ void HandlerCoverage::add(const HandlerCoverage& other) {
     note_end(handlers[name], ends.has_succeeded, ends.objection);
   for (const auto& [name, ends] : other.tasks)
     note_end(tasks[name], ends.has_succeeded, ends.objection);
+  rejections.insert(other.rejections.begin(), other.rejections.end());
+  awaits.insert(other.awaits.begin(), other.awaits.end());
 }
 
 std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
@@ -79,6 +94,37 @@ std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
         std::pair("never returned", failed)})
     if (!names.empty()) lines.push_back(fmt::format("{}: {}", heading, fmt::join(names, ", ")));
   return lines;
+}
+
+std::string HandlerCoverage::unreached_awaits(const Schema& schema) const {
+  std::vector<std::string> places;
+  std::ranges::copy_if(schema.awaits, std::back_inserter(places),
+                       [&](const std::string& each) { return !awaits.contains(each); });
+  return places.empty() ? ""
+                        : fmt::format("never reached: the await{} at {}",
+                                      places.size() > 1 ? "s" : "", fmt::join(places, ", "));
+}
+
+std::string HandlerCoverage::rejection_text(const Schema& schema) const {
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      if (const auto found = rejections.find(type.stored_name + "." + method.stored_name);
+          found != rejections.end() && method.access == Schema::Access::Public &&
+          !handlers.contains(found->first))
+        return fmt::format(
+            "{}.{} has rejected all arguments that Ovid has invented ({}); write a workload with "
+            "valid ones",
+            type.name, method.name, base::on_one_line(found->second));
+  return {};
+}
+
+bool HandlerCoverage::has_run_a_call(const Schema& schema) const {
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods)
+      if (method.access == Schema::Access::Public && !is_built_in(type, method) &&
+          handlers.contains(type.stored_name + "." + method.stored_name))
+        return true;
+  return false;
 }
 
 std::string unchecked_tasks_line(const Schema& schema) {

@@ -2,12 +2,15 @@
 
 // How the simulator and the explorer let a task give up, and what both report if nobody takes that.
 
+#include <cstdint>
 #include <string>
 
 #include "entities/application.hpp"
 
 namespace ovid::entities {
 
+/// In a search, and when an application settles, no attempt of a task has a higher number.
+inline constexpr std::uint32_t kAttemptsMax = 10;
 inline constexpr const char* kSimulatedTaskError = "a simulated fault";
 
 /// Returns the refusal of a task that has reached a limit, which it must have.

@@ -57,6 +57,31 @@ TEST(DefaultWorkload, DrawsSmallValuesThatFitTheirSchema) {
             (Texts{"{}", R"({"a":1})", R"({"b":1})", R"({"a":1,"b":1})"}));
 }
 
+TEST(DefaultWorkload, AComparedValueGoesToItsParameterOrElseToAll) {
+  Schema schema{
+      {{"T", "T", {{"m", "m", Schema::Access::Public, R"({"required": ["total_cents", "plan"],
+      "properties": {"total_cents": {"type": "integer"}, "plan": {"type": "string"}}})"}}}}};
+  schema.comparisons = {{"TotalCents", "501"},
+                        {"sum", "901"},
+                        {"plan", R"("pro")", true},
+                        {"status", R"("paid")", true},
+                        {"verdict", R"("yes")"}};
+  const auto drawn = [&](Compared compared) {
+    sim::SeededRandom random(1);
+    std::string calls;
+    for (int i = 0; i < 200; ++i)
+      calls += text_of(*draw_call(
+          schema, [&](auto bound) { return random.below(bound); }, compared));
+    Texts values;
+    for (const char* each : {"501", "901", "pro", "paid", "yes"})
+      if (calls.find(each) != std::string::npos) values.insert(each);
+    return values;
+  };
+  EXPECT_EQ(drawn(Compared::None), Texts());
+  EXPECT_EQ(drawn(Compared::Named), (Texts{"501", "pro"}));
+  EXPECT_EQ(drawn(Compared::All), (Texts{"501", "901", "pro", "yes"}));
+}
+
 TEST(EntityTrace, ShowsArgumentsAsAnInvocationWhateverTheirBytes) {
   EXPECT_EQ(invocation_text("f", "[]"), "f()");
   EXPECT_EQ(invocation_text("f", R"([ [1,2], "a\",:]" ])"), R"(f([1,2], "a\",:]"))");
