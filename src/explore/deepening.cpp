@@ -11,6 +11,9 @@ namespace {
 constexpr std::uint32_t kRaisedCallsMax = 10;
 constexpr std::uint32_t kRaisedTimersMax = 512;
 constexpr std::uint32_t kTimersPerCall = 4;
+/// A search with recurring timers may do this much work before the sweep, which gets the second.
+constexpr std::uint64_t kWorkBeforeSweep = 400'000;
+constexpr std::uint64_t kSweepWork = 2'000'000;
 
 class Deepener {
  public:
@@ -62,15 +65,52 @@ class Deepener {
   bool try_bounds(const Bounds& bounds) {
     options_.work_max = deepening_.work_max - spent_;
     SearchResult result = search_within(bounds);
-    if (result.is_at_limit && !result.counterexample) return false;
+    if (result.is_at_limit && !result.counterexample) {
+      best_.is_cut_short |= result.work <= options_.work_max;
+      return false;
+    }
     best_ = std::move(result);
     return true;
   }
 
   SearchResult search_within(const Bounds& bounds) {
     options_.bounds = bounds;
-    SearchResult result = search(model_, options_);
+    SearchOptions options = options_;
+    bool is_postponed = false;
+    if (deepening_.raises_calls && deepening_.raises_timers && !has_swept_)
+      options.poll = [&](const SearchResult& so_far, std::size_t growth_bytes) -> std::string {
+        is_postponed |= so_far.has_cut_timers && so_far.work > kWorkBeforeSweep;
+        return is_postponed    ? "postponed"
+               : options_.poll ? options_.poll(so_far, growth_bytes)
+                               : "";
+      };
+    SearchResult result = search_noting(options);
+    if (is_postponed && !result.counterexample) result = sweep(bounds);
+    if (is_postponed && !result.counterexample) result = search_noting(options_);
     spent_ += result.work;
+    return result;
+  }
+
+  /// Recurring timers can use up all time, although a bug needs only another call. So this tries
+  /// more calls without any timer or jump, and its result counts only if that is a counterexample.
+  SearchResult sweep(const Bounds& bounds) {
+    has_swept_ = true;
+    SearchOptions options = options_;
+    options.bounds = bounds;
+    options.bounds.timers = options.bounds.jumps = 0;
+    options.work_max = kSweepWork;
+    while (true) {
+      ++options.bounds.calls;
+      SearchResult result = search_noting(options);
+      if (result.counterexample || result.is_at_limit || result.work >= options.work_max ||
+          options.bounds.calls >= kRaisedCallsMax)
+        return result;
+      options.work_max -= result.work;
+    }
+  }
+
+  SearchResult search_noting(const SearchOptions& options) {
+    SearchResult result = search(model_, options);
     for (const auto& [name, held] : model_.coverage.sometimes) sometimes_[name] |= held;
     return result;
   }
@@ -80,6 +120,7 @@ class Deepener {
   const Deepening& deepening_;
   SearchResult best_;
   std::uint64_t spent_ = 0;
+  bool has_swept_ = false;
   std::map<std::string, bool> sometimes_;  // over all searches, since each begins without any
 };
 

@@ -17,6 +17,8 @@ namespace {
 using Event = observe::AgentEvent;
 
 constexpr std::size_t kDescribedBytesMax = 200;
+constexpr int kIdleCallsMax = 16;
+constexpr int kCallsAfterOtherStep = 2;
 
 /// Spells the name of an application's move as 0.5.0 did, whose schedules must still replay. Its
 /// Python escaped all that is not ASCII, and no library kept the zone in brackets after a time.
@@ -84,7 +86,11 @@ bool Execution::take(const Step& step) {
       step.action == Action::Call &&
       (step.id == 0 || model_.has_default_workload(step.subject, state_.is_old));
   if (!make(*move, &step.choices, step.id, is_literal ? &step.text : nullptr)) return false;
-  substitutions_ += substitutes || step.choices != choices_.options() ? 1 : 0;
+  // Release 0.6.0 never forgot a workflow, which is now the first option of a call that starts one.
+  const bool lacks_option = step.action == Action::Call && step.choices.empty() &&
+                            choices_.options() == Options{0} &&
+                            processes_[model_.callers[step.subject]].application() != nullptr;
+  substitutions_ += substitutes || (step.choices != choices_.options() && !lacks_option) ? 1 : 0;
   return true;
 }
 
@@ -235,8 +241,9 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
       (move.subject >= next_message() || channel_of(move.subject) == kNone))
     return false;  // a move of another execution
   if (is_message(move.action)) move.subject = oldest_copy(move.subject);
-  if (violation_ || !(request ? state_.started && !state_.has_crashed(model_.callers[move.subject])
-                              : allows(state_, move)))
+  if (violation_ || abandoned_ ||
+      !(request ? state_.started && !state_.has_crashed(model_.callers[move.subject])
+                : allows(state_, move)))
     return false;
   Step& step = schedule_.steps.emplace_back(request ? Step{move.action, move.subject, *request}
                                                     : described(move));
@@ -260,7 +267,7 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
                            : "the new code takes over"});
   choices_.begin(options ? std::span(*options) : std::span<const std::uint32_t>(),
                  options ? nullptr : &random_);
-  apply(state_, move, request);
+  apply_counting(move, request);
   step.choices = choices_.options();
   for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
     if (histories_[each].sent) in_flight.push_back(each);
@@ -280,7 +287,24 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
   return true;
 }
 
+void Execution::apply_counting(const Move& move, const std::string* request) {
+  if (is_pending(move.action) || move.action == Action::Upgrade)
+    idle_calls_ = std::min(idle_calls_, kIdleCallsMax - kCallsAfterOtherStep);
+  if (move.action != Action::Call || !model_.has_default_workload(move.subject, state_.is_old))
+    return apply(state_, move, request);
+  const entities::ApplicationState& application =
+      processes_[model_.callers[move.subject]].application()->state();
+  const std::uint64_t before = application.digest();
+  apply(state_, move, request);
+  idle_calls_ = application.digest() == before ? idle_calls_ + 1 : 0;
+}
+
+bool Execution::are_calls_idle() const {
+  return idle_calls_ >= kIdleCallsMax && model_.callers.size() == 1;
+}
+
 void Execution::abandon(std::string why, std::size_t shown) {
+  violation_.reset();
   if (!why.empty()) events_.resize(std::min(shown, events_.size()));
   abandoned_ = std::move(why);
 }
@@ -432,11 +456,10 @@ void Execution::trace_effects(const Performed& performed, const Input& input,
                    {Event::Kind::Input, name, {}, describe(performed.agent, input)});
 }
 
-std::optional<Move> Execution::next_timer(Index only) const {
+std::optional<Move> Execution::next_timer() const {
   std::optional<Move> next;
   base::Duration due = base::Duration::max();
   for (Index agent = 0; agent < processes_.size(); ++agent) {
-    if (only != kNone && agent != only) continue;
     const std::vector<Timer>& timers = processes_[agent].timers();
     for (std::uint32_t i = 0; i < timers.size(); ++i)
       if (timers[i].action == Action::Timer && timers[i].may_fire && timers[i].due < due)
@@ -447,10 +470,17 @@ std::optional<Move> Execution::next_timer(Index only) const {
 
 void Execution::trace_timer(const Move& move) {
   const Timer& fired = processes_[move.subject].timers()[move.timer];
+  // A slow process lets an equal timer pass its own, and so may the shards of two entities.
+  const auto is_shorter = [&](const Timer& other) {
+    return processes_[move.subject].application()
+               ? !fired.may_fire
+               : other.latest - other.set_at < fired.earliest - fired.set_at;
+  };
   for (Index agent = 0; agent < processes_.size(); ++agent)
     for (const Timer& other : processes_[agent].timers())
       if (early_timer_.empty() && other.action == Action::Timer &&
-          !(model_.orders_timers && agent == move.subject) && other.latest < fired.earliest)
+          !(model_.orders_timers && agent == move.subject) && other.latest < fired.earliest &&
+          is_shorter(other))
         early_timer_ =
             fmt::format("timer {} of {} fires early: timer {} of {} is due before it", fired.name,
                         model_.agents[move.subject].name, other.name, model_.agents[agent].name);

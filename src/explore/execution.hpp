@@ -39,10 +39,16 @@ class Execution final : public Rules {
   /// Returns the deliveries that an unreliable network may duplicate now.
   std::vector<Step> repeatable();
   void lift_bounds() { state_.left = {}; }
-  /// Gives up settling, because the work of an application does not end. The final checks then do
-  /// not run, and finish() fails with `why` unless that is empty. A trace keeps `shown` events.
+  /// Gives up settling, because the work of an application does not end, or has failed very late.
+  /// The final checks then do not run, and finish() fails with `why` unless that is empty. A trace
+  /// keeps `shown` events.
   void abandon(std::string why, std::size_t shown);
   bool is_abandoned() const { return abandoned_.has_value(); }
+  std::optional<std::string> failing_final_check(Index agent, FinalChecks which) {
+    return invariants_.failing_final_check(agent, which);
+  }
+  /// Unless it is empty, a final check has kept failing while timers recurred, and this says so.
+  std::string recurrence;
   /// Runs the final checks. No step may follow.
   void finish(FinalChecks which);
   /// Evaluates all checks for display. No step may follow.
@@ -55,6 +61,9 @@ class Execution final : public Rules {
     return make(move, options, 0, nullptr);
   }
   void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }
+  /// Returns whether many invented calls in a row have changed nothing, as when each workflow has
+  /// been started. A few further ones are worth trying after each other step.
+  bool are_calls_idle() const;
   /// Returns whether the message's sender has restarted or crashed since it sent the message.
   bool is_orphan(MessageId id) const;
   /// Called after each step; may be empty.
@@ -68,15 +77,15 @@ class Execution final : public Rules {
   /// The state lists only the messages that have been neither delivered nor lost.
   const State& state() const { return state_; }
   const Process& process(Index agent) const { return processes_[agent]; }
-  /// Returns the move of the timer that is due first, among those of all agents or of only one.
-  std::optional<Move> next_timer(Index only = kNone) const;
+  /// Returns the move of the timer that is due first.
+  std::optional<Move> next_timer() const;
   /// Returns a hash of all steps and their effects, which is equal for equal schedules.
   std::uint64_t digest() const { return digest_; }
 
   // Only a traced execution provides the following three.
   /// The first event of each step has the step's number in the schedule.
   const std::vector<observe::AgentEvent>& events() const { return events_; }
-  /// Describes the first timer that fired ahead of one that was certainly due earlier, if any.
+  /// Describes the first timer that fired ahead of a shorter one that was certainly due earlier.
   const std::string& early_timer() const { return early_timer_; }
   /// Returns how often take() has used another message or choice than the step names.
   std::size_t substitutions() const { return substitutions_; }
@@ -100,6 +109,8 @@ class Execution final : public Rules {
   std::string describe(Index agent, const Input& input) const;
   Step described(const Move& move);
 
+  /// Applies an allowed move, and counts the calls that change nothing.
+  void apply_counting(const Move& move, const std::string* request);
   void show_agents();
   const Output* run(State& state, Index agent, const Input& input) override;
   const Timer* timer(const State& state, Index agent, std::uint32_t position) const override;
@@ -123,6 +134,7 @@ class Execution final : public Rules {
   Output output_;
   sim::SeededRandom random_;
   std::uint32_t last_id_ = 0;
+  int idle_calls_ = 0;
   std::uint64_t digest_ = 0;
   std::optional<std::string> violation_;
   std::optional<std::string> abandoned_;

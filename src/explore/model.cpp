@@ -1,6 +1,7 @@
 #include "explore/model.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -89,6 +90,9 @@ void Model::add_application(Index agent, const Releases& previous, std::vector<d
     if (!has_workload) made->use_default_workload();
     constants.insert(constants.end(), made->schema().constants.begin(),
                      made->schema().constants.end());
+    for (const entities::Schema::Type& type : made->schema().types)
+      if (type.retention)
+        constants.push_back(std::chrono::duration<double>(*type.retention).count());
     return made;
   };
   actor.handlers = make(actor.kind->application, actor.kind->version,
@@ -115,6 +119,13 @@ Index Model::channel_between(Index from, Index to) const {
 
 bool Model::has_only_applications() const {
   return std::ranges::all_of(agents, [](const Actor& each) { return each.handlers != nullptr; });
+}
+
+bool Model::uses_fakes() const {
+  return std::ranges::any_of(agents, [](const Actor& each) {
+    return each.handlers &&
+           std::ranges::any_of(each.handlers->schema().tasks, &entities::Schema::Task::uses_fakes);
+  });
 }
 
 bool Model::has_default_workload(Index caller, bool is_old) const {

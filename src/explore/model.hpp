@@ -18,6 +18,8 @@
 #include "core/base/finding.hpp"
 #include "entities/check/application_state.hpp"
 #include "entities/check/handler_coverage.hpp"
+#include "entities/check/settle.hpp"
+#include "entities/check/task_ends.hpp"
 #include "explore/language.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "sim/campaign.hpp"
@@ -31,8 +33,9 @@ using Index = std::uint32_t;
 inline constexpr Index kNone = ~Index{0};
 
 inline constexpr std::uint32_t kDefaultAttempts = 2;
-/// No attempt of a task has a higher number.
-inline constexpr std::uint32_t kAttemptsMax = 10;
+using entities::kAttemptsMax;
+inline constexpr std::uint32_t kDefaultPreemptions = 1;
+inline constexpr std::uint32_t kPreemptionsMax = 10;
 
 /// A one-way connection between two agents. A route in either direction creates both channels.
 struct Channel {
@@ -113,6 +116,8 @@ class Model {
   Index channel_between(Index from, Index to) const;
   bool has_applications() const { return !walked_jumps.empty(); }
   bool has_only_applications() const;
+  /// Returns whether a task of an application uses fakes of outside services.
+  bool uses_fakes() const;
   /// Returns whether the caller calls an application that has no workload of its own.
   bool has_default_workload(Index caller, bool is_old = false) const;
   /// Forgets which `sometimes` checks have held, but not their examples.
@@ -135,6 +140,11 @@ class Model {
   bool orders_timers = false;
   /// This limits the attempts that a task makes against fakes, unless each of them must fail.
   std::uint32_t attempts = kDefaultAttempts;
+  /// This limits how often other steps run between two calls that one attempt makes to fakes.
+  std::uint32_t preemptions = kDefaultPreemptions;
+  std::uint64_t fuel = entities::kDefaultFuel;
+  /// A saved schedule may fire an entity's timers out of order, because release 0.6.0 did.
+  bool is_replay = false;
   /// If false, a search of applications uses none of its reductions. They change no verdict.
   bool reduces = true;
   bool upgrades = false;  ///< Each schedule begins with the previous code of the applications.
@@ -144,6 +154,8 @@ class Model {
 
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
+  /// The final checks of a walk are running, and a time limit must not drop their verdict.
+  mutable bool is_concluding = false;
   mutable Coverage coverage;
   /// The calls that an application has had multiply its states, so a search tells states apart
   /// only by those that a check has read.

@@ -142,7 +142,7 @@ void Process::load(entities::ApplicationState state, bool is_old, bool lists_tim
 
 void Process::list_moves() {
   using Kind = entities::ApplicationState::Kind;
-  const auto moves = application_->moves();
+  const auto moves = application_->state().moves();
   timers_.clear();
   timers_.reserve(moves.size());
   std::map<std::string_view, std::size_t> namesakes;
@@ -154,7 +154,8 @@ void Process::list_moves() {
     const std::string& name = model_.agents[index_].handlers->name_of(*item);
     const agent::TimerId id{static_cast<std::uint32_t>(item->sequence)};
     timers_.push_back({name + std::string(namesakes[name]++, '\''), id, item->due, item->due,
-                       item->due, true, action});
+                       item->due, action != Action::Timer || application_->state().may_fire(*item),
+                       action});
   }
 }
 
@@ -194,6 +195,7 @@ void Process::perform(const cluster::Step& step, base::Duration now) {
     if (deadlines_)
       deadlines_->set(id, added + base::Duration(each.min), added + base::Duration(each.max));
     timers_.push_back({{}, id, now + base::Duration(each.min), now + base::Duration(each.max)});
+    timers_.back().set_at = now;
   }
   if (step.end != cluster::Step::End::Normal) timers_.clear();
   if (!timers_.empty() && timers_.back().name.empty()) name_timers(now);
@@ -325,6 +327,12 @@ std::optional<std::string> Invariants::finish(FinalChecks which) {
     if (promises->violation()) return promises->violation();
   }
   return std::nullopt;
+}
+
+std::optional<std::string> Invariants::failing_final_check(Index agent, FinalChecks which) {
+  auto* const observer = dynamic_cast<entities::Observer*>(by_agent_[agent]);
+  return observer && select_checks(*by_agent_[agent], which) ? observer->failing_final_check()
+                                                             : std::nullopt;
 }
 
 bool Invariants::in_bounds() const {

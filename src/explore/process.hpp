@@ -26,8 +26,9 @@ struct Timer {
   base::Duration earliest{};
   base::Duration latest{};
   base::Duration due{};  ///< a random time from `earliest` to `latest`
-  bool may_fire = true;  ///< see Model::orders_timers
+  bool may_fire = true;  ///< see Model::orders_timers and entities::TimerOrder
   Action action = Action::Timer;
+  base::Duration set_at{};  ///< unless the agent is an application
 };
 
 /// The record of one step of an agent: its event and its effects.
@@ -112,6 +113,9 @@ class Invariants {
   /// observe() and finish() return the first violation, if any.
   std::optional<std::string> observe(const Performed& performed);
   std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
+
+  /// Returns the name of one of the selected final checks of an application that would fail now.
+  std::optional<std::string> failing_final_check(Index agent, FinalChecks which);
 
   bool in_bounds() const;
   Properties leads_to() const;

@@ -4,7 +4,7 @@
 #include <array>
 #include <vector>
 
-#include "explore/application/endless_work.hpp"
+#include "explore/application/settling.hpp"
 #include "explore/random.hpp"
 
 namespace ovid::explore {
@@ -58,7 +58,7 @@ class Rounds : Random {
     const std::size_t timers = execution_.process(actor_).timers().size();
     const std::vector<Index>& channels = model_.agents[actor_].channels;
     const std::size_t kind = weighted(std::array{
-        timers > 0 ? 1.0 : 0, model_.callers.empty() ? 0 : call_,
+        timers > 0 ? 1.0 : 0, model_.callers.empty() || execution_.are_calls_idle() ? 0 : call_,
         state_.messages.empty() ? 0 : release_, channels.empty() ? 0 : disconnect_, restart_});
     if (kind == 4) return restart(actor_);
     const bool has_acted = (kind == 0 && take_pending(below(timers))) || (kind == 1 && call()) ||

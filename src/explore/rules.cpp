@@ -81,7 +81,8 @@ bool Rules::allows(const State& state, const Move& move) {
     case Action::LateAttempt: {
       const Timer* const pending = timer(state, move.subject, move.timer);
       return (state.left.timers > 0 || move.action != Action::Timer) && pending != nullptr &&
-             pending->action == move.action && pending->may_fire;
+             pending->action == move.action &&
+             (pending->may_fire || (model_.is_replay && !model_.orders_timers));
     }
     case Action::Wait:
       return may_wait(state, std::chrono::seconds(move.timer));

@@ -25,6 +25,7 @@ constexpr std::array<std::string_view, 15> kVerbs{"start",   "start-disconnected
                                                   "upgrade"};
 constexpr std::string_view kOrderedTimers = "ordered-timers";
 constexpr std::string_view kAttempts = "attempts";
+constexpr std::string_view kPreemptions = "preemptions";
 
 constexpr std::size_t kReadingsMax = 16;
 constexpr std::string_view kBlanks = " \t\r";
@@ -222,6 +223,8 @@ std::string text_of(const Model& model, const Schedule& schedule) {
   std::string file = fmt::format("network {}\nseed {}\n", text_of(model.network), schedule.seed);
   if (model.orders_timers) file += fmt::format("{}\n", kOrderedTimers);
   if (model.attempts != kDefaultAttempts) file += fmt::format("{} {}\n", kAttempts, model.attempts);
+  if (model.preemptions > 0 && model.uses_fakes())
+    file += fmt::format("{} {}\n", kPreemptions, model.preemptions);
   for (std::size_t i = 0; i < schedule.steps.size(); ++i)
     file += text_of(model, schedule.steps[i]) + (schedule.cycle == i + 1 ? "\ncycle\n" : "\n");
   return schedule.settles ? file + "settle\n" : file;
@@ -248,6 +251,13 @@ std::optional<std::uint32_t> attempts_in(std::string_view file) {
   return std::nullopt;
 }
 
+std::uint32_t preemptions_in(std::string_view file) {
+  while (!file.empty())
+    if (std::string_view line = take(file, "\n"); take(line) == kPreemptions)
+      return base::read_integer<std::uint32_t>(value_of(line), 0, kPreemptionsMax).value_or(0);
+  return 0;
+}
+
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file) {
   Schedule schedule;
   for (int number = 1; !file.empty(); ++number) {
@@ -266,7 +276,10 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
         return "the schedule needs --ordered-timers";
       if (verb == kAttempts && parse_number(value_of(line), 1, kAttemptsMax) != model.attempts)
         return fmt::format("the schedule needs --attempts {}", value_of(line));
-      if (verb == kOrderedTimers || verb == kAttempts) continue;
+      if (verb == kPreemptions &&
+          parse_number(value_of(line), 0, kPreemptionsMax) != model.preemptions)
+        return fmt::format("the schedule needs --preemptions {}", value_of(line));
+      if (verb == kOrderedTimers || verb == kAttempts || verb == kPreemptions) continue;
       if (verb == "seed" || verb == "network") line = value_of(line);
       if (verb == "seed")
         schedule.seed = parse_number(line, 0, std::numeric_limits<std::uint64_t>::max());

@@ -94,6 +94,8 @@ sim::Delivery network_of(std::string_view file);
 bool orders_timers(std::string_view file);
 /// Returns the Model::attempts that a file needs, if it names a valid number.
 std::optional<std::uint32_t> attempts_in(std::string_view file);
+/// Returns the Model::preemptions that a file needs. Those of release 0.6.0 name none, and need 0.
+std::uint32_t preemptions_in(std::string_view file);
 /// The schedule, or an error that names the line.
 std::variant<Schedule, std::string> parse_schedule(const Model& model, std::string_view file);
 

@@ -15,6 +15,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/text_hash.hpp"
 #include "explore/application/clock_jumps.hpp"
 #include "explore/state_set.hpp"
 #include "explore/transitions.hpp"
@@ -29,13 +30,9 @@ constexpr std::uint64_t kStatesAtFirstCycleCheck = 4096;
 constexpr std::uint64_t kCycleCheckFactor = 4;
 /// A channel with fewer messages does not count as growing.
 constexpr std::uint32_t kGrowingChannelMin = 4;
-/// A trial of settling takes at most the first number of steps. It gets the second if it waits for
-/// the final checks, or once the work of a failed trial has ended on live agents.
-constexpr int kShortTrialSteps = 256;
-constexpr int kLongTrialSteps = 4096;
-constexpr std::uint32_t kTrialQueueMax = 256;
-/// While work remains, a trial fires a timer, or else lets the clock jump, once in so many steps.
-constexpr int kTrialStepsPerTimer = 16;
+/// The search settles a state with its memoized steps first, and only then on live agents. That
+/// trial gets this much fuel, and twice as much whenever it has failed in vain.
+constexpr std::uint64_t kFirstTrialFuel = 1000;
 /// Endless work whose states never repeat makes a search ever deeper. So the first few states with
 /// work at each depth get a trial, and so does each that has doubled the longest queue.
 constexpr int kTrialsPerDepth = 4;
@@ -102,14 +99,27 @@ class Search final : Transitions, public StateSpace {
   void describe_workload(const Handlers& handlers) {
     if (handlers.has_sampled)
       result_.omissions["random choices were sampled"].insert(handlers.label);
+    if (handlers.has_sampled)
+      result_.remarks.try_emplace(
+          "to have all outcomes tried, draw among a few values: write random.choice([True, False]) "
+          "(Go: ovid.Pick) in place of a comparison with a random fraction");
+    for (const entities::Schema::Type& type : handlers.schema().types)
+      if (type.is_workflow && !type.retention)
+        result_.remarks["no key was started twice, because the class sets no `retention`"].insert(
+            type.name);
+    if (handlers.has_lost_attempt)
+      result_.remarks["some slow attempts were cut off, because a fake's reply depends on the time"]
+          .insert(handlers.label);
     if (!handlers.has_all_default_calls)
       result_.omissions["the default workload has too many calls, so they were sampled"].insert(
           handlers.label);
     if (handlers.has_default_workload)
       result_
           .remarks[fmt::format(
-              "default workload: {}, with the keys a and b, and the numbers 0 to 2",
-              base::counted(handlers.default_calls.size(), "distinct call"))]
+              "default workload: {}, with the keys a and b, and the numbers 0 to 2{}{}",
+              base::counted(handlers.default_calls.size(), "distinct call"),
+              handlers.compared_values.empty() ? "" : "; from the code, also ",
+              fmt::join(handlers.compared_values, ", "))]
           .insert(handlers.label);
   }
 
@@ -371,7 +381,8 @@ class Search final : Transitions, public StateSpace {
     if (holds_at_end(state) && !(language_ && language_->has_final_checks())) return;
     if (model_.has_only_applications()) {
       if (holds_at_end(state) &&
-          (language_holds_at_end(state) || (state.memory == 0 && settles_in_trial(state, true))))
+          (language_holds_at_end(state) ||
+           (state.memory == 0 && settles_in_trial(state, entities::Timers::UntilChecksPass))))
         return;
     } else {
       State rest = state;
@@ -396,57 +407,89 @@ class Search final : Transitions, public StateSpace {
   }
 
   void check_work_ends(const State& state) {
-    if (settles_in_trial(state, false)) return;
-    settle_live();
-    has_long_work_ = true;
+    if (!settles_in_trial(state, entities::Timers::Never)) settle_live();
   }
 
-  /// Takes memoized steps of the applications until no work is left, and if `needs_checks`, fires
-  /// timers until the final checks hold. That is far cheaper than settle_live(), and mostly spares
-  /// it.
-  bool settles_in_trial(State state, bool needs_checks) {
-    sim::SeededRandom random(seed_);
+  /// The applications in one state, whose steps are memoized and run no invariant.
+  class MemoizedApplications final : public entities::Settleable {
+   public:
+    MemoizedApplications(Search& search, State& state, bool knows_order)
+        : search_(search), state_(state), knows_order_(knows_order) {}
+
+    /// A state does not say which work is oldest, so that is drawn.
+    std::vector<Pending> pending() override {
+      std::vector<Pending> found;
+      moves_.clear();
+      for (const Index agent : search_.applications_)
+        for (std::uint32_t i = 0; const Timer* const each = search_.timer(state_, agent, i); ++i) {
+          if (each->action == Action::LateAttempt || !each->may_fire) continue;
+          found.push_back({each->action == Action::Timer, random.next(), each->due});
+          moves_.push_back({each->action, agent, i});
+        }
+      return found;
+    }
+    std::optional<Taken> take(std::size_t index) override {
+      ++search_.work_;
+      if ((!knows_order_ && moves_[index].action == Action::Timer &&
+           std::ranges::count(moves_, Action::Timer, &Move::action) > 1) ||
+          !search_.make_unchecked(state_, moves_[index], random))
+        return std::nullopt;
+      return Taken{.has_chosen = !search_.choices_.options().empty()};
+    }
+    std::optional<base::Duration> wait(std::chrono::seconds time) override {
+      return search_.keeps_time_ ? std::optional(state_.now += time) : std::nullopt;
+    }
+    /// The result is a lower bound, and its count of queues and tasks lags by one step.
+    std::size_t backlog() override {
+      return std::max<std::size_t>(
+          search_.longest_queue(state_),
+          static_cast<std::size_t>(std::ranges::count_if(moves_, is_work, &Move::action)));
+    }
+    std::uint64_t digest() override {
+      return base::text_hash(std::string_view(bytes_.data(), encode(state_, bytes_, 0)));
+    }
+    bool passes_final_checks() override { return search_.language_holds_at_end(state_); }
+
+   private:
+    Search& search_;
+    State& state_;
+    const bool knows_order_;
+    std::vector<Move> moves_;
+    std::string bytes_;
+
+   public:
+    sim::SeededRandom random{search_.seed_};
+  };
+
+  /// Returns whether the work ends, and if timers fire, whether the final checks then hold.
+  bool settles_in_trial(State state, entities::Timers timers) {
+    using End = entities::Settled::End;
+    const bool needs_checks = timers != entities::Timers::Never;
     // A state may lack the deadlines of its timers. The search itself tries the other orders,
     // unless its bound forbids that.
-    const bool may_guess_order = !needs_checks || keeps_time_ || state.left.timers > 0;
+    MemoizedApplications trial(*this, state, !needs_checks || keeps_time_ || state.left.timers > 0);
     state.left = {};
-    if (state.is_old && !make_unchecked(state, {Action::Upgrade}, random)) return false;
-    const int steps = needs_checks || has_long_work_ ? kLongTrialSteps : kShortTrialSteps;
-    for (int step = 1; step <= steps && longest_queue(state) <= kTrialQueueMax; ++step) {
-      add_work(1);
-      moves_.clear();
-      std::vector<Move> timers;
-      for (const Index agent : applications_)
-        for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
-          if (is_work(each->action) || (each->action == Action::Timer && each->may_fire))
-            (is_work(each->action) ? moves_ : timers).push_back({each->action, agent, i});
-      if (moves_.empty() && (!needs_checks || language_holds_at_end(state))) return true;
-      if (keeps_time_ && !needs_checks && timers.empty() && step <= kShortTrialSteps &&
-          step % kTrialStepsPerTimer == 0)
-        state.now += std::chrono::seconds(kLongJump);
-      const bool fires = moves_.empty() || (!timers.empty() && step % kTrialStepsPerTimer == 0);
-      if (fires && (timers.empty() || (timers.size() > 1 && !may_guess_order))) return false;
-      const auto due = [&](const Move& each) {
-        return timer(state, each.subject, each.timer)->due;
-      };
-      if (!make_unchecked(
-              state,
-              fires ? std::ranges::min(timers, {}, due) : moves_[random.below(moves_.size())],
-              random))
-        return false;
-    }
+    if (state.is_old && !make_unchecked(state, {Action::Upgrade}, trial.random)) return false;
+    const End end = entities::settle(trial, timers, trial_fuel_).end;
+    if ((end == End::Finished || end == End::Recurring) &&
+        (!needs_checks || language_holds_at_end(state)))
+      return true;
+    if (end == End::Endless || end == End::Recurring)
+      trial_fuel_ = std::min(2 * trial_fuel_, model_.fuel);
     return false;
   }
 
-  /// Settles the current state on live agents, and stops the search if that fails.
+  /// Settles the current state on live agents, and stops the search if that fails. No limit stops
+  /// the search before that verdict.
   void settle_live() {
-    add_work(4 * kPollWork);
+    work_ += 4 * kPollWork;
     const Schedule path = path_to(position_);
     if (model_.language) model_.language->set_searching(false);
     const Trial trial = run_schedule(model_, with_losses(path));
     if (model_.language) model_.language->set_searching(true);
     if (trial.is_endless && !trial.violation)
-      result_.omissions.try_emplace("some states had too much work for the final checks");
+      result_.omissions.try_emplace(
+          fmt::format("some states skipped the final checks, because {}", entities::kUnjudgedWork));
     if (!trial.violation) return;
     result_.counterexample = trial.schedule;
     throw Stop();
@@ -472,7 +515,7 @@ class Search final : Transitions, public StateSpace {
   std::uint32_t depth_of_longest_ = 0;
   std::uint32_t longest_tried_ = 0;  // the longest queue that has had a trial
   int trials_ = 0;                   // at the current depth
-  bool has_long_work_ = false;
+  std::uint64_t trial_fuel_ = std::min(kFirstTrialFuel, model_.fuel);
   bool ignores_limits_ = false;
   bool has_ended_ = false;  // some state has had the final checks
 

@@ -29,8 +29,10 @@ struct SearchResult {
   /// with the depth, and otherwise 0.
   std::uint32_t growing_channel = 0;
   Bounds bounds{};
-  std::uint64_t work = 0;       ///< in the unit of kPollWork, which does not depend on the machine
-  bool is_at_limit = false;     ///< A poll, the budget or the memory has stopped the search.
+  std::uint64_t work = 0;    ///< in the unit of kPollWork, which does not depend on the machine
+  bool is_at_limit = false;  ///< A poll, the budget or the memory has stopped the search.
+  /// A limit of time or memory, and not the budget, has stopped a search with higher bounds.
+  bool is_cut_short = false;
   bool has_cut_timers = false;  ///< The bound on timers has kept one from firing.
   bool has_jumps = false;       ///< An application reads the clock, so that has jumped.
 };

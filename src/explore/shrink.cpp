@@ -101,6 +101,8 @@ class Shrinker {
 Trial shrink(const Model& model, const Trial& failure, const std::function<bool()>& should_continue,
              std::size_t kept) {
   for (const int stages_max : {2, 4, 6, 7, kSettleStages}) {
+    // An application has no stages between the first and the last.
+    if (model.has_only_applications() && stages_max != 2 && stages_max != kSettleStages) continue;
     const auto test = [&](const Schedule& each) { return run_schedule(model, each, stages_max); };
     Trial trial =
         run_schedule(model, Shrinker(test, failure, should_continue, kept).run().schedule);

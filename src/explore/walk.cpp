@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "explore/application/endless_work.hpp"
+#include "explore/application/settling.hpp"
 #include "explore/random.hpp"
 #include "sim/shrinker.hpp"
 
@@ -28,14 +28,12 @@ constexpr std::array<Stage, kSettleStages> kStages{{{0, 0},
                                                     {4, 256},
                                                     {16, 256},
                                                     {0, 1792, std::chrono::seconds(30)}}};
-constexpr int kStagesBeforeCalls = 4;
-static_assert(kStages[kStagesBeforeCalls - 1].calls == 0 && kStages[kStagesBeforeCalls].calls > 0);
 /// Limits the deliveries between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
+constexpr std::uint64_t kShortFuelDivisor = 20;
 
-/// Repairs one link, or delivers the oldest message and all work of each application. Returns false
-/// if none of that is possible.
+/// Repairs one link, or delivers the oldest message. Returns false if neither is possible.
 bool make_progress(Execution& execution) {
   const State& state = execution.state();
   for (Index channel = 0; channel < state.links.size(); ++channel)
@@ -47,10 +45,7 @@ bool make_progress(Execution& execution) {
   for (const MessageId id : state.messages)  // A message for a crashed agent may never arrive.
     if (state.links[execution.model().channels[execution.channel_of(id)].reverse] == Link::Up)
       oldest = std::min(oldest, id);
-  bool has_moved = execution.make({Action::Deliver, oldest});
-  for (Index agent = 0; agent < state.agents.size(); ++agent)
-    if (execution.process(agent).application()) has_moved |= finish_work(execution, agent);
-  return has_moved;
+  return execution.make({Action::Deliver, oldest});
 }
 
 /// Swarm testing (A. Groce et al., ISSTA 2012): each walk has its own rates, and omits some faults.
@@ -70,6 +65,9 @@ class Walker : Random {
     for (; step_ < steps && !execution_.violation() && should_continue(); ++step_) {
       if (is_overloaded(execution_)) return;
       sort_moves();
+      if (execution_.are_calls_idle() && model_.has_only_applications() &&
+          moves_.size() == calls_.size())
+        return;
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
       else
@@ -152,12 +150,13 @@ class Walker : Random {
 
   void interrupt() {
     const bool has_channels = !model_.channels.empty();
+    const bool may_call = !model_.callers.empty() && !execution_.are_calls_idle();
     const std::array weights{timers_.empty() ? 0.0 : 1.0,
-                             calls_.empty() ? 0 : call_,
+                             calls_.empty() || !may_call ? 0 : call_,
                              has_channels ? isolation_ : 0,
                              restart_,
                              has_channels ? disconnect_ : 0,
-                             model_.callers.empty() ? 0 : timeout_,
+                             may_call ? timeout_ : 0,
                              crash_,
                              late_attempts_.empty() ? 0 : late_attempt_,
                              wait_,
@@ -232,37 +231,67 @@ class Walker : Random {
 };
 
 /// Settles, and runs the final checks.
-Trial conclude(Execution& execution, int stages, FinalChecks checks) {
+Trial conclude(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel) {
   const std::size_t steps = execution.schedule().steps.size();
-  if (stages > 0) settle(execution, stages, checks);
+  if (stages > 0) settle(execution, stages, checks, fuel);
   if (stages > 0) execution.finish(checks);
-  Trial trial{execution.schedule(), execution.violation(), execution.digest(), checks,
-              execution.is_abandoned()};
+  Trial trial{execution.schedule(),     execution.violation(), execution.digest(), checks,
+              execution.is_abandoned(), execution.recurrence};
   if (trial.schedule.settles) trial.schedule.steps.resize(steps);
   return trial;
 }
 
-/// Settles for more and more stages, until the checks hold. Also returns whether it made calls.
-std::pair<Trial, bool> run_stages(const Model& model, const Schedule& schedule, int stages_max,
-                                  FinalChecks checks) {
-  for (int stages = 1;; ++stages) {
+bool has_failing_check(Execution& execution, FinalChecks checks) {
+  for (Index agent = 0; agent < execution.model().agents.size(); ++agent)
+    if (execution.failing_final_check(agent, checks)) return true;
+  return false;
+}
+
+struct Stages {
+  Trial first;
+  Trial last;
+  bool has_called = false;
+};
+
+/// Settles for more and more stages, until the checks hold.
+Stages run_stages(const Model& model, const Schedule& schedule, int stages_max,
+                  FinalChecks checks) {
+  const std::uint64_t fuel = model.fuel / (stages_max < kSettleStages ? kShortFuelDivisor : 1);
+  Trial first;
+  for (int stages = 1;; stages = more_stages(model, stages)) {
     Execution execution(model, schedule.seed);
     for (const Step& step : schedule.steps) execution.take(step);
-    Trial trial = conclude(execution, schedule.settles ? stages : 0, checks);
-    if (trial.violation && trial.schedule.settles && !trial.is_endless && stages < stages_max)
+    Trial trial = conclude(execution, schedule.settles ? stages : 0, checks, fuel);
+    if (stages == 1) first = trial;
+    trial.recurrence = first.recurrence;
+    if (trial.violation && trial.schedule.settles && !trial.is_endless && stages < stages_max &&
+        more_stages(model, stages) <= stages_max)
       continue;
     const auto added = std::span(execution.schedule().steps).subspan(trial.schedule.steps.size());
-    return {std::move(trial), std::ranges::count(added, Action::Call, &Step::action) > 0};
+    return {std::move(first), std::move(trial),
+            std::ranges::count(added, Action::Call, &Step::action) > 0};
   }
 }
 
 }  // namespace
 
-void settle(Execution& execution, int stages, FinalChecks checks) {
+int more_stages(const Model& model, int stages) {
+  return stages > 0 && model.has_only_applications() ? kSettleStages : stages + 1;
+}
+
+void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel) {
+  const Model& model = execution.model();
+  const auto settle_applications = [&](entities::Timers timers) {
+    bool has_moved = false;
+    for (Index agent = 0; agent < model.agents.size(); ++agent)
+      if (model.agents[agent].handlers)
+        has_moved |= settle_application(execution, agent, timers, checks, fuel);
+    return has_moved;
+  };
   const auto drain = [&] {
     int count = 0;
     while (count < kDeliveriesMax && make_progress(execution)) ++count;
-    return count > 0;
+    return settle_applications(entities::Timers::Never) || count > 0;
   };
   execution.seed_choices(execution.schedule().seed);
   if (stages > 0) execution.make({Action::Upgrade});
@@ -277,6 +306,12 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
     for (int round = 0; round < stage.calls && !execution.is_abandoned(); ++round)
       for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
         if (calls_on(caller) && execution.make({Action::Call, caller})) drain();
+    // The first stage alone has shown that more timers do not help.
+    const bool is_repeated = model.has_only_applications() && stages > 1;
+    if (number == 0 || stage.calls > 0)
+      settle_applications(is_repeated ? entities::Timers::ForOneLap : entities::Timers::All);
+    if (is_repeated && stage.calls > 0 && !has_failing_check(execution, checks)) return;
+    if (model.has_only_applications()) continue;
     const base::Duration until = execution.state().now + stage.time;
     for (int i = 0; i < stage.timers || execution.state().now < until; ++i) {
       if (execution.schedule().steps.size() >= end || execution.is_abandoned()) break;
@@ -288,29 +323,26 @@ void settle(Execution& execution, int stages, FinalChecks checks) {
 }
 
 Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max) {
-  const auto [trial, has_called] = run_stages(model, schedule, stages_max, FinalChecks::All);
-  if (trial.violation && has_called && model.has_only_applications()) {
-    // A default workload never ends, so its further calls would bury the cause in the report.
-    Trial early = run_stages(model, schedule, kStagesBeforeCalls, FinalChecks::All).first;
-    if (early.violation && sim::is_same_check(*early.violation, *trial.violation)) return early;
-    // The language keeps the traceback of the latest run.
-    return run_stages(model, schedule, stages_max, FinalChecks::All).first;
-  }
+  const auto [first, trial, has_called] = run_stages(model, schedule, stages_max, FinalChecks::All);
+  // A default workload never ends, so its further calls would bury the cause in the report.
+  if (trial.violation && has_called && model.has_only_applications() && first.violation &&
+      sim::is_same_check(*first.violation, *trial.violation))
+    return first;
   if (trial.violation || !has_called) return trial;
   if (std::ranges::any_of(model.agents, [](const Actor& each) {
         return each.handlers && each.handlers->has_default_workload;
       })) {
     // Calls that nobody has asked for do not count as a repair, unless a check allows them.
     Trial uninvented =
-        run_stages(model, schedule, stages_max, FinalChecks::UndeclaredWithWorkloads).first;
+        run_stages(model, schedule, stages_max, FinalChecks::UndeclaredWithWorkloads).last;
     if (uninvented.violation) return uninvented;
   }
   if (model.coverage.needed_calls.empty() && stages_max == kSettleStages) {
-    Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).first;
+    Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).last;
     if (!undeclared.schedule.settles) return undeclared;  // an invariant has failed on the way
     model.coverage.needed_calls = undeclared.violation.value_or("");
   }
-  const Trial strict = run_stages(model, schedule, stages_max, FinalChecks::ForbiddingCalls).first;
+  const Trial strict = run_stages(model, schedule, stages_max, FinalChecks::ForbiddingCalls).last;
   return strict.violation ? strict : trial;
 }
 
@@ -322,9 +354,13 @@ void take_random_steps(Execution& execution, std::uint64_t seed,
 
 Trial run_final_checks(Execution& execution) {
   execution.lift_bounds();
-  const Trial trial = conclude(execution, 1, FinalChecks::All);
-  return trial.violation && trial.schedule.settles ? run_schedule(execution.model(), trial.schedule)
-                                                   : trial;
+  const Model& model = execution.model();
+  model.is_concluding = true;
+  Trial trial = conclude(execution, 1, FinalChecks::All, model.fuel);
+  if (trial.violation && trial.schedule.settles && !trial.is_endless)
+    trial = run_schedule(model, trial.schedule);
+  model.is_concluding = false;
+  return trial;
 }
 
 Trial walk(const Model& model, std::uint64_t seed, const Bounds& bounds, const Schedule& prefix) {

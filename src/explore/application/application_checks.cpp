@@ -118,10 +118,12 @@ class ApplicationChecker final : public agent::Promises,
   }
 
   bool wants_remaining_timers() const override { return true; }
-  bool passes_final_checks() override {
-    return !eventually() && std::ranges::all_of(checks_, [&](const AgentCheck& each) {
-      return each.kind != CheckKind::AtEnd || each.evaluate(states_[each.agent]).holds;
-    });
+  std::optional<std::string> failing_final_check() override {
+    for (const AgentCheck& each : checks_)
+      if (each.is_final() && !met_.contains(each.label) &&
+          !each.evaluate(states_[each.agent]).holds)
+        return each.label;
+    return std::nullopt;
   }
 
   void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {

@@ -1,6 +1,7 @@
 #include "explore/application/application_process.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -11,7 +12,6 @@
 #include "core/base/text_hash.hpp"
 #include "entities/check/task_ends.hpp"
 #include "entities/trace.hpp"
-#include "entities/workflow_record.hpp"
 #include "entities/workflow_text.hpp"
 #include "sim/network/seeded_random.hpp"
 
@@ -22,6 +22,12 @@ namespace {
 constexpr std::uint64_t kHandlerCombinationsMax = 64;
 /// Without this limit, an entity that runs one task again and again would have no last state.
 constexpr std::ptrdiff_t kEqualLateAttemptsMax = 2;
+constexpr const char* kPreemptionCounter = "preemptions";
+/// This counter is 1 once an application with workflows has read the clock.
+constexpr const char* kClockCounter = "clock";
+/// This counter has the seconds by which the application's clocks are ahead of the schedule's.
+constexpr const char* kSkippedCounter = "skipped";
+constexpr std::chrono::seconds kSkippedMax = std::chrono::hours(24 * 365 * 50);
 
 using ItemKind = entities::ApplicationState::Kind;
 
@@ -45,20 +51,26 @@ class ApplicationProcess::Turn final : public entities::Environment {
 
   base::Duration now() override {
     step.asked_time = true;
-    return time.elapsed;
+    return peek_time().elapsed;
   }
   base::Duration unix_time() override {
     step.asked_time = true;
-    return time.unix_time;
+    return peek_time().unix_time;
   }
-  agent::StepTime peek_time() override { return time; }
+  agent::StepTime peek_time() override {
+    const std::chrono::seconds skipped(process_.count({.name = kSkippedCounter}, 0));
+    agent::StepTime ahead = time;
+    ahead.elapsed += skipped;
+    ahead.unix_time += skipped;
+    return ahead;
+  }
   std::uint32_t choose(std::uint32_t count) override {
     if (count == 1) return 0;
     if (combinations_ * count <= kHandlerCombinationsMax) {
       combinations_ *= count;
       return chooser.choose(count);
     }
-    process_.code().has_sampled = true;
+    process_.code().has_sampled = process_.taken_.has_chosen = true;
     const std::uint64_t earlier_samples = process_.count({}, 1);
     sim::SeededRandom random(base::text_hash("sample", process_.seed_ + earlier_samples + 1));
     return static_cast<std::uint32_t>(random.below(count));
@@ -83,6 +95,7 @@ class ApplicationProcess::Turn final : public entities::Environment {
 cluster::Step ApplicationProcess::run(const agent::Event& event, agent::StepTime time,
                                       cluster::Chooser& chooser) {
   Turn turn(*this, time, chooser);
+  taken_ = {};
   const auto before = is_old_ ? std::optional(state_) : std::nullopt;
   if (const auto* request = std::get_if<agent::Delivery>(&event)) {
     call(turn, *request);
@@ -97,6 +110,9 @@ cluster::Step ApplicationProcess::run(const agent::Event& event, agent::StepTime
     run_queries(turn, nullptr);
   }
   model_.coverage.has_read_clock |= turn.step.asked_time;
+  if (turn.step.asked_time && count({.name = kClockCounter}, 0) == 0 &&
+      std::ranges::any_of(code().schema().types, &entities::Schema::Type::is_workflow))
+    count({.name = kClockCounter}, 1);
   if (before && turn.has_failed()) {
     if (!turn.is_querying) state_ = *before;  // A query fails after the handler has committed.
     turn.step.end = cluster::Step::End::Normal;
@@ -162,6 +178,10 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
       break;
     }
   }
+  if (event && event->cause != entities::Event::Cause::Query &&
+      fire_expired_timeout(turn, event->entity) && turn.has_failed())
+    return;
+  turn.is_querying = false;
   const entities::Reply reply =
       event ? handle(turn, {.message = {*event}, .idempotency_key = valid->idempotency_key})
             : std::get<entities::Reply>(resolved);
@@ -180,37 +200,49 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
         {cluster::Operation::Kind::Send, request.port.value, text_of(reply)});
 }
 
+bool ApplicationProcess::fire_expired_timeout(Turn& turn, const entities::EntityId& entity) {
+  // Until the code reads the clock, the event may just as well have come in time.
+  if (count({.name = kClockCounter}, 0) == 0) return false;
+  for (const auto& timer : state_.items(ItemKind::Timer)) {
+    if (timer->entity != entity || timer->name != entities::kTimeoutMethod) continue;
+    turn.step.asked_time = true;
+    if (timer->due >= turn.time.elapsed) return false;
+    take(turn, *std::shared_ptr<const Item>(timer));
+    return true;
+  }
+  return false;
+}
+
 void ApplicationProcess::take(Turn& turn, const Item& item) {
+  if ((item.kind == ItemKind::Message || item.kind == ItemKind::Task) &&
+      fire_expired_timeout(turn, item.entity))
+    return;
   if (item.kind == ItemKind::Task || item.kind == ItemKind::LateAttempt) return attempt(turn, item);
   const entities::Observation step{.message = {item.event(), item.sender, item.sequence}};
-  if (state_.is_stale(item)) return void(apply(turn, step, {.keeps_state = true}, &item));
-  if (!follows_waiting_signal(item)) return void(handle(turn, step, &item));
-  apply(turn, step, entities::full_queue_outcome(item.event(), code().schema()), &item);
+  if (auto outcome = state_.outcome_without_handler(item, code().schema()))
+    apply(turn, step, *std::move(outcome), &item);
+  else
+    handle(turn, step, &item);
 }
 
-bool ApplicationProcess::follows_waiting_signal(const Item& message) const {
-  return std::ranges::any_of(state_.items(ItemKind::Message), [&](const auto& each) {
-    if (!each->lacks_room || !share_queue(*each, message)) return false;
-    const Item* const state = state_.state_of(message.entity);
-    return entities::is_signal(code().schema(), message.event()) &&
-           !entities::OpenWait(state ? state->json : "").may_end_with(message.event());
-  });
-}
-
-void ApplicationProcess::attempt(Turn& turn, const Item& task) {
-  const std::string& name = names().name_of(task);
-  const entities::FakeStates fakes = state_.fake_states();
-  const std::uint32_t ordinal = task.ordinal != 0 ? task.ordinal : count(task, 0) + 1;
-  const auto [runs, depend_on_id] = code().runs_of(task, name, ordinal, fakes, turn);
+AttemptPosition ApplicationProcess::position_of(const Item& task) {
   const entities::Schema::Task* const declared = code().schema().stored_task(task.name);
+  return {.role = task.kind == ItemKind::LateAttempt                            ? AttemptRole::Late
+                  : code().uses_fakes(task) && task.count + 1 < model_.attempts ? AttemptRole::Spare
+                                                                                : AttemptRole::Last,
+          .calls_made = task.stretches.empty() ? 0 : task.stretches.back().calls,
+          .may_give_up = declared != nullptr && declared->may_give_up(),
+          .may_preempt = code().schema().resumes_attempts && !is_old_ &&
+                         count({.name = kPreemptionCounter}, 0) < model_.preemptions};
+}
+
+void ApplicationProcess::check_attempt(Turn& turn, const Item& task,
+                                       const std::vector<entities::AttemptRun>& runs,
+                                       bool has_ends) {
+  const std::string& name = names().name_of(task);
   const bool uses_fakes = code().uses_fakes(task);
-  const AttemptRole role = task.kind == ItemKind::LateAttempt               ? AttemptRole::Late
-                           : uses_fakes && task.count + 1 < model_.attempts ? AttemptRole::Spare
-                                                                            : AttemptRole::Last;
-  const std::vector<AttemptEnd> ends =
-      ends_of(runs, fakes, role, declared != nullptr && declared->may_give_up());
   std::string mistake = runs.empty() ? "" : runs.front().mistake;
-  if (ends.empty()) mistake = "it always asks for another attempt";
+  if (!has_ends) mistake = "it always asks for another attempt";
   if (!mistake.empty()) {
     trace_attempt(task, {AttemptEnd::Kind::Fails}, {entities::TaskResult::End::Failed, mistake});
     return turn.fail(fmt::format(
@@ -218,7 +250,8 @@ void ApplicationProcess::attempt(Turn& turn, const Item& task) {
         uses_fakes ? "cannot be tested" : "never ends, because its fake fails", mistake));
   }
   // Giving up would otherwise hide a mistake in the body.
-  if (uses_fakes && !is_old_ && role != AttemptRole::Late && declared->may_give_up() &&
+  if (uses_fakes && !is_old_ && task.kind == ItemKind::Task && task.stretches.empty() &&
+      code().schema().stored_task(task.name)->may_give_up() &&
       std::ranges::all_of(runs,
                           [](const entities::AttemptRun& each) {
                             return !each.result.is_final() && !each.result.retry_after;
@@ -227,35 +260,66 @@ void ApplicationProcess::attempt(Turn& turn, const Item& task) {
     model_.coverage.warnings.insert(base::warning(
         "failing-task", fmt::format("an attempt of {} failed whatever the fakes chose: {}", name,
                                     runs.front().result.text)));
+}
+
+void ApplicationProcess::attempt(Turn& turn, const Item& task) {
+  using Kind = AttemptEnd::Kind;
+  entities::FakeStates fakes = state_.fake_states();
+  const std::uint32_t ordinal = task.ordinal != 0 ? task.ordinal : count(task, 0) + 1;
+  const auto [runs, depend_on_id] =
+      code().runs_of(task, names().name_of(task), ordinal, fakes, turn);
+  const std::vector<AttemptEnd> ends = ends_of(runs, fakes, position_of(task));
+  check_attempt(turn, task, runs, !ends.empty());
+  if (turn.has_failed()) return;
   const AttemptEnd& end =
       ends[ends.size() > 1 ? turn.chooser.choose(static_cast<std::uint32_t>(ends.size())) : 0];
-  const bool gives_up = end.kind == AttemptEnd::Kind::GivesUp;
-  const entities::TaskResult result =
-      gives_up ? entities::simulated_giving_up(*declared) : end.run->result;
+  const bool gives_up = end.kind == Kind::GivesUp;
+  entities::TaskResult result = end.run ? end.run->result : entities::TaskResult();
+  if (gives_up) result = entities::simulated_giving_up(*code().schema().stored_task(task.name));
   trace_attempt(task, end, result);
   state_.apply(end.calls);
+  for (const entities::OutsideCall& call : end.calls) taken_.bytes += call.state.size();
   state_.remove(task);
   Item after = task;
-  after.number = 0;
-  // Counting every task would keep states apart that differ only in their history.
-  if (task.ordinal == 0 && depend_on_id && !gives_up) after.ordinal = count(task, 1) + 1;
-  if (uses_fakes && !gives_up) ++after.count;
-  const bool ends_task = gives_up || end.kind == AttemptEnd::Kind::Counts;
-  if (ends_task || role == AttemptRole::Late) {
+  // Counting every task would keep states apart that differ only in their history. Two attempts
+  // that overlap must agree on the id, even if neither has used it yet.
+  if (task.ordinal == 0 && (depend_on_id || end.kind == Kind::TimesOut) && !gives_up)
+    after.ordinal = count(task, 1) + 1;
+  if (end.goes_on()) return preempt(std::move(after), end, std::move(fakes));
+  if (!gives_up) after.stretches.clear();
+  if (code().uses_fakes(task) && !gives_up) ++after.count;
+  if (gives_up || end.kind == Kind::Counts) {
     allow_late_attempt(after);
-  } else {
+    end_task(turn, task, result, gives_up);
+  } else if (task.kind == ItemKind::Task) {
     after.count = std::min(after.count, kAttemptsMax - 1);
     after.sequence = next_sequence_++;  // Other work must get its turn when a run settles.
     state_.add(std::move(after));
+  } else if (task.stretches.empty()) {
+    allow_late_attempt(after);
   }
-  if (ends_task) end_task(turn, task, result, gives_up);
+}
+
+void ApplicationProcess::preempt(Item begun, const AttemptEnd& end, entities::FakeStates fakes) {
+  count({.name = kPreemptionCounter}, 1);
+  const std::span made(end.run->calls.data(), end.calls.data() + end.calls.size());
+  begun.stretches.push_back(
+      {std::move(fakes), static_cast<std::uint32_t>(made.size()), digest_of_replies(made)});
+  if (end.kind == AttemptEnd::Kind::TimesOut) {
+    allow_late_attempt(begun);
+    begun.stretches.clear();
+    ++begun.count;
+  }
+  begun.sequence = next_sequence_++;
+  state_.add(std::move(begun));
 }
 
 void ApplicationProcess::allow_late_attempt(const Item& task) {
-  if (!code().uses_fakes(task) || task.count >= model_.attempts) return;
+  if (!code().uses_fakes(task) || (task.count >= model_.attempts && task.stretches.empty())) return;
   const auto is_equal = [&](const auto& each) {
-    return std::tie(each->entity, each->name, each->json, each->count, each->ordinal) ==
-           std::tie(task.entity, task.name, task.json, task.count, task.ordinal);
+    return std::tie(each->entity, each->name, each->json, each->count, each->ordinal,
+                    each->stretches) ==
+           std::tie(task.entity, task.name, task.json, task.count, task.ordinal, task.stretches);
   };
   if (std::ranges::count_if(state_.items(ItemKind::LateAttempt), is_equal) >= kEqualLateAttemptsMax)
     return;
@@ -265,6 +329,7 @@ void ApplicationProcess::allow_late_attempt(const Item& task) {
               .json = task.json,
               .count = task.count,
               .ordinal = task.ordinal,
+              .stretches = task.stretches,
               .sequence = next_sequence_++});
 }
 
@@ -297,21 +362,52 @@ void ApplicationProcess::trace_attempt(const Item& task, const AttemptEnd& end,
         {Traced::Input, entity, {}, fmt::format("task {} {}", invocation, verdict)});
   if (end.kind == AttemptEnd::Kind::IsLost) verdict += ", but that is lost";
   if (end.kind == AttemptEnd::Kind::IsCutOff) verdict = "is cut off";
+  if (end.kind == AttemptEnd::Kind::IsPreempted) verdict = "is slow to make its next call";
+  if (end.kind == AttemptEnd::Kind::TimesOut) verdict = "times out, but keeps running";
   trace->push_back(
       {Traced::Input,
        entity,
        {},
-       fmt::format("{}attempt {} of task {}", task.kind == ItemKind::LateAttempt ? "late " : "",
-                   task.count + 1, invocation)});
+       fmt::format("{}attempt {} of task {}{}", task.kind == ItemKind::LateAttempt ? "late " : "",
+                   task.count + 1, invocation, task.stretches.empty() ? "" : " goes on")});
   std::ranges::move(entities::trace_outside_calls(entity, end.calls, state_.fake_states()),
                     std::back_inserter(*trace));
   trace->push_back({Traced::Note, entity, "the attempt", std::move(verdict)});
 }
 
+bool ApplicationProcess::forgets(Turn& turn, const entities::Event& event) {
+  const auto end = state_.end_of_retention(event, code().schema());
+  if (!end) return false;
+  if (!event.has_caller()) {
+    turn.step.asked_time = true;
+    return turn.time.elapsed >= *end;
+  }
+  // A client may come at any time, so a search need not keep the clock for it. The code must
+  // still see that the retention has passed.
+  if (turn.chooser.choose(2) == 0) return false;
+  const auto retention = std::chrono::ceil<std::chrono::seconds>(
+      code().schema().stored_type(event.entity.type)->retention.value());
+  const std::int64_t room = kSkippedMax.count() - count({.name = kSkippedCounter}, 0);
+  count({.name = kSkippedCounter},
+        static_cast<std::uint32_t>(std::min<std::int64_t>(retention.count(), room)));
+  return true;
+}
+
 entities::Reply ApplicationProcess::handle(Turn& turn, const entities::Observation& step,
                                            const Item* message) {
   const entities::Event& event = step.message.event;
-  return apply(turn, step, code().run(event, state_.state_of(event.entity), turn), message);
+  if (!forgets(turn, event))
+    return apply(turn, step, code().run(event, state_.state_of(event.entity), turn), message);
+  entities::Outcome outcome = code().run(event, nullptr, turn);
+  if (outcome.end == entities::Outcome::End::Returned && !outcome.keeps_state)
+    state_.forget(event.entity);
+  const auto cause = trace ? std::ssize(*trace) : 0;
+  entities::Reply reply = apply(turn, step, std::move(outcome), message);
+  if (trace)
+    trace->insert(trace->begin() + cause + 1,
+                  {observe::AgentEvent::Kind::Note, code().entity_text(event.entity),
+                   "starts anew,", "because the retention of its earlier run has passed"});
+  return reply;
 }
 
 entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step,
@@ -321,6 +417,12 @@ entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step
   const entities::Event& event = step.message.event;
   step.outcome = std::move(given);
   step.first_sequence = next_sequence_;
+  // The end of a retention would keep states apart, so it is noted only where it matters.
+  const auto* const type = code().schema().stored_type(event.entity.type);
+  if (type && !type->retention)
+    std::erase_if(step.outcome.timers, [](const entities::TimerChange& each) {
+      return each.method == entities::kForgetMethod;
+    });
   step.now = turn.time.elapsed;
   const entities::Outcome& outcome = step.outcome;
   const bool waits = message != nullptr && outcome.lacks_room();
@@ -330,12 +432,15 @@ entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step
   const bool is_silent = event.cause == Cause::Query && turn.is_querying && !fails;
   if (trace && !is_silent) trace_handler(step);
   if (fails)
-    turn.fail(fmt::format("{} {}: {}{}", step_text(code().schema(), event),
+    turn.fail(fmt::format("{} {}: {}", step_text(code().schema(), event),
                           event.has_caller() ? "fails" : "would be parked",
-                          outcome.end == End::Refused ? "refused: " : "", outcome.text));
+                          entities::failure_text(code().schema(), event, outcome)));
   next_sequence_ += outcome.sends.size() + outcome.tasks.size() + outcome.timers.size();
   const auto open = outcome.cancellations.empty() ? entities::ApplicationState() : state_;
   state_.apply(step, code().version);
+  state_.order_timers(step, turn.step.asked_time ? step.now : std::nullopt);
+  if (!turn.is_querying) taken_.bytes += event.arguments.size() + outcome.state.size();
+  taken_.is_of_workflow |= type != nullptr && type->is_workflow;
   for (const auto& task : open.items(ItemKind::Task))
     if (std::ranges::none_of(state_.items(ItemKind::Task),
                              [&](const auto& each) { return each->sequence == task->sequence; }))
@@ -360,23 +465,12 @@ void ApplicationProcess::trace_handler(const entities::Observation& step) const 
       std::back_inserter(*trace));
 }
 
-std::vector<const ApplicationProcess::Item*> ApplicationProcess::moves() const {
-  std::vector<const Item*> found;
-  for (const auto& each : state_.items()) {
-    if (each->kind >= ItemKind::Counter) break;
-    if (each->kind != ItemKind::Entity && each->kind != ItemKind::Fake && !each->lacks_room &&
-        (found.empty() || !share_queue(*found.back(), *each)))
-      found.push_back(each.get());
-  }
-  return found;
-}
-
 std::string ApplicationProcess::comparable_state(bool with_deadlines) const {
   std::string bytes = is_old_ ? "old" : "";
   for (const auto& each : state_.items()) {
     if (each->kind == ItemKind::Call && !model_.compares(*each)) continue;
     bytes += fmt::format(" {:x}", names().number_of(*each));
-    if (with_deadlines && each->kind == ItemKind::Timer)
+    if (with_deadlines && each->due != base::Duration())
       bytes += fmt::format("@{}", each->due.count());
   }
   return bytes;

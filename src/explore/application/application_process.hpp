@@ -5,6 +5,7 @@
 // cannot observe restarts or duplicates, so those are no steps. A failed attempt is one only if the
 // task uses fakes of outside services, which can observe it.
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 
 #include "cluster/machine/instance.hpp"
 #include "core/observe/agent_event.hpp"
+#include "entities/check/settle.hpp"
 #include "explore/application/attempt_ends.hpp"
 #include "explore/application/handlers.hpp"
 #include "explore/model.hpp"
@@ -30,8 +32,8 @@ class ApplicationProcess {
         is_old_(actor_.previous != nullptr) {}
 
   /// Takes a start, the delivery of a call, or a timer whose id is the sequence number of one of
-  /// moves(). The step fails if a handler throws, or if its event would be parked. Before the
-  /// upgrade it then only has no effect, because the new code may be the repair.
+  /// the state's moves. The step fails if a handler throws, or if its event would be parked. Before
+  /// the upgrade it then only has no effect, because the new code may be the repair.
   cluster::Step run(const agent::Event& event, agent::StepTime time, cluster::Chooser& chooser);
   /// Switches to the current code. The step fails if that cannot read the state of an entity.
   cluster::Step upgrade(agent::StepTime time, cluster::Chooser& chooser);
@@ -39,12 +41,9 @@ class ApplicationProcess {
   void load(entities::ApplicationState state, bool is_old);
   static constexpr std::uint64_t kFirstLoadedSequence = std::uint64_t{1} << 31;
 
-  /// Returns the sequence number that the next message, task or timer gets.
-  std::uint64_t next_sequence() const { return next_sequence_; }
   const entities::ApplicationState& state() const { return state_; }
-  /// Returns the messages, tasks, timers and late attempts that can be next, in an order that equal
-  /// states share.
-  std::vector<const Item*> moves() const;
+  /// Describes the last step. Its `has_chosen` leaves out what the step's chooser has decided.
+  const entities::Settleable::Taken& taken() const { return taken_; }
   /// The calls so far count only if checks read them, and deadlines only `with_deadlines`.
   std::string comparable_state(bool with_deadlines) const;
 
@@ -55,16 +54,24 @@ class ApplicationProcess {
   class Turn;
 
   void call(Turn& turn, const agent::Delivery& request);
+  /// Fires a workflow's timeout that is overdue, as a box does before any other event for it.
+  bool fire_expired_timeout(Turn& turn, const entities::EntityId& entity);
   void take(Turn& turn, const Item& item);
   /// `task` is an open task or a late attempt.
   void attempt(Turn& turn, const Item& task);
+  AttemptPosition position_of(const Item& task);
+  /// Fails the turn if the attempt cannot be tested, and warns if it can only fail.
+  void check_attempt(Turn& turn, const Item& task, const std::vector<entities::AttemptRun>& runs,
+                     bool has_ends);
+  /// Replaces the task by `begun`, whose attempt has made the calls of `end`.
+  void preempt(Item begun, const AttemptEnd& end, entities::FakeStates fakes);
   void end_task(Turn& turn, const Item& task, const entities::TaskResult& result, bool gives_up);
   /// Keeps a task that is no longer open as a late attempt, if it has an attempt left.
   void allow_late_attempt(const Item& task);
   /// Returns the value of a counter, and adds `increment` to it.
   std::uint32_t count(const Item& counted, std::uint32_t increment);
-  /// Returns whether this is a signal that must not pass a waiting one of its sender.
-  bool follows_waiting_signal(const Item& message) const;
+  /// Returns whether the event starts the key of a finished workflow again.
+  bool forgets(Turn& turn, const entities::Event& event);
   /// Runs a handler and applies its outcome, or fails the turn. `message` is the item of a send.
   entities::Reply handle(Turn& turn, const entities::Observation& step,
                          const Item* message = nullptr);
@@ -85,6 +92,7 @@ class ApplicationProcess {
   bool is_old_;
   entities::ApplicationState state_;
   std::uint64_t next_sequence_ = 1;
+  entities::Settleable::Taken taken_;
 };
 
 }  // namespace ovid::explore

@@ -13,17 +13,22 @@
 #include "entities/check/determinism.hpp"
 #include "entities/trace.hpp"
 #include "entities/workload.hpp"
+#include "explore/application/application_checks.hpp"
+#include "explore/application/attempt_ends.hpp"
 #include "explore/choices.hpp"
 
 namespace ovid::explore {
 namespace {
 
-constexpr std::size_t kKnownBytesMax = std::size_t{64} << 20;
+constexpr std::size_t kKnownBytesMax = std::size_t{128} << 20;
 constexpr std::size_t kKnownOverheadBytes = 512;
 /// An outcome is checked again whenever its uses have grown by this factor.
 constexpr std::uint64_t kRecheckFactor = 8;
+constexpr std::uint64_t kFirstCheckInWorker = 512;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr std::size_t kDefaultCallsMax = 1000;
+constexpr std::size_t kComparedCallsFactor = 4;
+constexpr std::size_t kComparedCallsMin = 100;
 constexpr std::size_t kFakeChoicesMax = 1000;
 /// Of a choice with more options, the fake of an outside service gets the first, middle and last.
 constexpr std::uint32_t kFakeOptionsMax = 16;
@@ -48,6 +53,43 @@ class FakeEnvironment final : public entities::Environment {
   Choices& choices_;
   bool* const has_sampled_;  // If it is null, all options are tried.
 };
+
+/// Returns every call of the default workload, or nullopt if there are more than `most`.
+std::optional<std::set<std::string>> all_calls(const entities::Schema& schema,
+                                               entities::Compared compared, std::size_t most) {
+  Choices choices;
+  const app::RandomBelow choose = [&](std::uint64_t bound) {
+    return choices.take(static_cast<std::uint32_t>(bound));
+  };
+  std::set<std::string> calls;
+  std::optional<Options> next{std::in_place};
+  for (std::size_t i = 0; next && i < most; ++i, next = choices.next()) {
+    choices.begin(*next);
+    if (const auto call = entities::draw_call(schema, choose, compared))
+      calls.insert(text_of(*call));
+  }
+  return next ? std::nullopt : std::optional(std::move(calls));
+}
+
+std::vector<std::string> compared_values_in(const entities::Schema& schema,
+                                            const std::vector<std::string>& calls) {
+  std::set<std::string> values;
+  for (const entities::Schema::Comparison& each : schema.comparisons)
+    for (const std::string& call : calls)
+      for (const char* const form : {":{},", ":{}}}", R"(:"{}")"})  // A decimal is in quotes.
+        if (call.find(fmt::format(fmt::runtime(form), each.value)) != std::string::npos)
+          values.insert(each.value);
+  for (const char* usual : {"0", "1", "2", R"("a")", R"("b")"}) values.erase(usual);
+  return {values.begin(), values.end()};
+}
+
+/// Returns whether a run from the top has done what the attempt has already done.
+bool repeats_stretches(const entities::AttemptRun& run, const Handlers::Item& task) {
+  return std::ranges::all_of(task.stretches, [&](const auto& each) {
+    return run.calls.size() > each.calls &&
+           digest_of_replies(std::span(run.calls).first(each.calls)) == each.digest;
+  });
+}
 
 bool have_same_effect(const entities::AttemptRun& one, const entities::AttemptRun& other) {
   return difference_of(one, other).empty();
@@ -104,29 +146,30 @@ Handlers::Handlers(std::shared_ptr<entities::Application> application, std::uint
     : version(code_version),
       label(std::move(name)),
       application_(std::move(application)),
+      is_in_worker_(dynamic_cast<ApplicationChecks*>(application_.get()) != nullptr),
       nondeterminism_(coverage.nondeterminism),
       covered_(coverage.handlers[label]) {}
 
 void Handlers::use_default_workload() {
+  using entities::Compared;
   has_default_workload = true;
-  Choices choices;
-  const app::RandomBelow choose = [&](std::uint64_t bound) {
-    return choices.take(static_cast<std::uint32_t>(bound));
-  };
-  std::set<std::string> calls;
-  std::optional<Options> next{std::in_place};
-  for (std::size_t i = 0; next && i < kDefaultCallsMax; ++i, next = choices.next()) {
-    choices.begin(*next);
-    if (const auto call = entities::draw_call(schema(), choose)) calls.insert(text_of(*call));
-  }
-  has_all_default_calls = !next;
+  auto calls = all_calls(schema(), Compared::None, kDefaultCallsMax);
+  has_all_default_calls = calls.has_value();
+  // Each value multiplies the states, so those from the code may add only so many calls.
+  const std::size_t most = std::clamp(calls ? kComparedCallsFactor * calls->size() : 0,
+                                      kComparedCallsMin, kDefaultCallsMax);
+  for (const Compared compared : {Compared::Named, Compared::All})
+    if (auto more = calls ? all_calls(schema(), compared, most) : std::nullopt)
+      calls = std::move(more);
   sim::SeededRandom random(1);
-  if (next) calls.clear();  // The first combinations all belong to the first methods.
-  for (std::size_t i = 0; next && i < kDefaultCallsMax; ++i) {
-    choices.begin({}, &random);
-    calls.insert(text_of(entities::draw_call(schema(), choose).value()));
-  }
-  default_calls.assign(calls.begin(), calls.end());
+  if (!calls) calls.emplace();
+  for (std::size_t i = 0; !has_all_default_calls && i < kDefaultCallsMax; ++i)
+    calls->insert(text_of(
+        entities::draw_call(
+            schema(), [&](std::uint64_t bound) { return random.below(bound); }, Compared::Named)
+            .value()));
+  default_calls.assign(calls->begin(), calls->end());
+  compared_values = compared_values_in(schema(), default_calls);
   for (const entities::Call& query : entities::default_queries(schema()))
     default_queries.push_back(std::get<entities::Event>(entities::event_of(query, schema())));
 }
@@ -134,8 +177,14 @@ void Handlers::use_default_workload() {
 entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
                                 entities::Environment& environment) {
   entities::Outcome outcome = outcome_of(event, state, environment);
-  covered_.note(event, outcome);
+  covered_.note(schema(), event, outcome);
+  if (has_default_workload && outcome.end == entities::Outcome::End::Invalid && event.has_caller())
+    covered_.note_rejection(event, outcome.text);
   return outcome;
+}
+
+void Handlers::note_awaits() {
+  for (std::string& each : application_->reached_awaits()) covered_.awaits.insert(std::move(each));
 }
 
 entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item* state,
@@ -154,16 +203,20 @@ entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item*
   const auto [at, is_new] = known_.try_emplace(cluster::encode(event) + cluster::encode(stored));
   if (is_new) known_bytes_ += 2 * at->first.size() + kKnownOverheadBytes;
   Known& known = at->second;
-  const bool is_due = ++known.uses >= known.next_check;
+  if (is_new && is_in_worker_) known.next_check = kFirstCheckInWorker;
+  const bool is_due = runs_twice && ++known.uses >= known.next_check;
   if (known.outcome && !is_due) return *known.outcome;
   entities::Outcome outcome = known.outcome ? *known.outcome : run_once();
-  if (!is_due || outcome.end == entities::Outcome::End::Failed) return outcome;
+  if (outcome.end == entities::Outcome::End::Failed) return outcome;
+  if (!known.outcome && !recorded.was_asked()) known.outcome = outcome;
+  if (!is_due) return outcome;
   recorded.rewind();
-  if (const entities::Outcome again = run_once(); !difference_of(outcome, again).empty())
+  if (const entities::Outcome again = run_once(); !difference_of(outcome, again).empty()) {
+    known.outcome.reset();
     return {entities::Outcome::End::Failed,
             note_difference(nondeterminism_text(schema(), event, outcome, again))};
+  }
   known.next_check = known.uses * kRecheckFactor;
-  if (!recorded.was_asked()) known.outcome = outcome;
   return outcome;
 }
 
@@ -176,7 +229,7 @@ Handlers::Runs Handlers::runs_of(const Item& task, const std::string& name, std:
                                  const entities::FakeStates& fakes,
                                  entities::Environment& environment) {
   std::string key = fmt::format("{} {} {}", ordinal, task.count, name);
-  if (uses_fakes(task)) key += cluster::encode(fakes);
+  if (uses_fakes(task)) key += cluster::encode(fakes) + cluster::encode(task.stretches);
   if (const auto known = runs_.find(key); known != runs_.end()) return known->second;
   entities::RecordingEnvironment recorded(environment);
   const auto run_as = [&](std::uint32_t number) {
@@ -191,6 +244,7 @@ Handlers::Runs Handlers::runs_of(const Item& task, const std::string& name, std:
     return {{{.mistake = note_difference(
                   difference_text((uses_fakes(task) ? "the task " : "the fake of ") + name,
                                   runs_text(found.runs), runs_text(again)))}}};
+  has_lost_attempt |= found.runs.empty() && !task.stretches.empty();
   for (const entities::AttemptRun& each : found.runs) covered_.note(task.name, each.result);
   known_bytes_ += (found.runs.size() + 1) * (key.size() + kKnownOverheadBytes);
   if (is_cached && !recorded.was_asked()) runs_[std::move(key)] = found;
@@ -204,15 +258,20 @@ std::vector<entities::AttemptRun> Handlers::enumerate_runs(const Item& task, std
   const entities::Schema::Task* const declared = schema().stored_task(task.name);
   if (declared) attempt.timeout = declared->timeout;
   const std::uint32_t limit = declared ? declared->attempts.value_or(kAttemptsMax) : kAttemptsMax;
+  for (std::size_t next = 1; next <= task.stretches.size(); ++next)
+    attempt.resumptions.push_back({task.stretches[next - 1].calls, next < task.stretches.size()
+                                                                       ? task.stretches[next].fakes
+                                                                       : fakes});
+  const entities::FakeStates& first = task.stretches.empty() ? fakes : task.stretches.front().fakes;
   std::vector<entities::AttemptRun> runs;
-  while (add_runs(attempt, uses_fakes(task) ? &fakes : nullptr, environment, runs) &&
+  while (add_runs(task, attempt, uses_fakes(task) ? &first : nullptr, environment, runs) &&
          attempt.number < std::min(limit, kAttemptsMax))
     ++attempt.number;
   return runs;
 }
 
-bool Handlers::add_runs(const entities::TaskAttempt& attempt, const entities::FakeStates* fakes,
-                        entities::Environment& environment,
+bool Handlers::add_runs(const Item& task, const entities::TaskAttempt& attempt,
+                        const entities::FakeStates* fakes, entities::Environment& environment,
                         std::vector<entities::AttemptRun>& runs) {
   bool is_repeated = false;
   Choices choices;
@@ -234,7 +293,8 @@ bool Handlers::add_runs(const entities::TaskAttempt& attempt, const entities::Fa
       runs = {std::move(run)};
       return false;
     }
-    if (std::ranges::none_of(runs, [&](const auto& each) { return have_same_effect(each, run); }))
+    if (repeats_stretches(run, task) &&
+        std::ranges::none_of(runs, [&](const auto& each) { return have_same_effect(each, run); }))
       runs.push_back(std::move(run));
   }
   has_sampled |= next.has_value();

@@ -40,8 +40,11 @@ class Handlers {
   const entities::Schema& schema() const { return application_->schema(); }
   const std::shared_ptr<entities::Application>& application() const { return application_; }
 
-  /// Runs a handler, or recalls its outcome. The first use of an outcome, and ever fewer later
-  /// ones, run the handler again; if the two differ, it fails.
+  /// Adds the awaits that this process has reached to the coverage.
+  void note_awaits();
+
+  /// Runs a handler, or recalls its outcome. Ever fewer uses of an outcome run the handler again;
+  /// if the two differ, it fails.
   entities::Outcome run(const entities::Event& event, const Item* state,
                         entities::Environment& environment);
   /// Runs the next attempt of a task against `fakes`, with all their choices. A mistake is the only
@@ -49,6 +52,9 @@ class Handlers {
   ///
   /// If the task has only a fake of its own, this returns its distinct ends, or else one failure.
   /// Such a fake has no end if it always asks for another attempt.
+  ///
+  /// An attempt that has begun runs again from its top. Only those runs count that repeat its
+  /// stretches, and `fakes` applies after them.
   Runs runs_of(const Item& task, const std::string& name, std::uint32_t ordinal,
                const entities::FakeStates& fakes, entities::Environment& environment);
   bool uses_fakes(const Item& task) const;
@@ -66,20 +72,23 @@ class Handlers {
   const std::string label;  ///< for summaries
   /// If false, each step runs its handler exactly once, as a debugger needs it.
   bool is_cached = true;
+  bool runs_twice = true;  ///< Some steps run again, which shows whether they are deterministic.
   bool has_default_workload = false;
   /// A search tries each of these requests, instead of one sequence of them.
   std::vector<std::string> default_calls;
-  bool has_all_default_calls = true;  ///< Otherwise they are a sample.
+  std::vector<std::string> compared_values;  ///< those that these requests have from the code
+  bool has_all_default_calls = true;         ///< Otherwise they are a sample.
   /// Each of these runs whenever its entity has taken a step, and does not count as a call.
   std::vector<entities::Event> default_queries;
   /// A handler or a fake has had a choice with too many options to try them all.
   bool has_sampled = false;
+  bool has_lost_attempt = false;  ///< A preempted attempt could not go on.
 
  private:
   struct Known {
     std::optional<entities::Outcome> outcome{};  // unless it depends on the time or on choices
     std::uint64_t uses = 0;
-    std::uint64_t next_check = 1;
+    std::uint64_t next_check = 0;
   };
 
   entities::Outcome outcome_of(const entities::Event& event, const Item* state,
@@ -88,12 +97,14 @@ class Handlers {
                                                    const entities::FakeStates& fakes,
                                                    entities::Environment& environment);
   /// Adds the new runs of one attempt. Returns whether the task's own fake asks for another.
-  bool add_runs(const entities::TaskAttempt& attempt, const entities::FakeStates* fakes,
-                entities::Environment& environment, std::vector<entities::AttemptRun>& runs);
+  bool add_runs(const Item& task, const entities::TaskAttempt& attempt,
+                const entities::FakeStates* fakes, entities::Environment& environment,
+                std::vector<entities::AttemptRun>& runs);
   /// Keeps the first report, and returns the error of the step.
   std::string note_difference(std::string report);
 
   const std::shared_ptr<entities::Application> application_;
+  const bool is_in_worker_;  // RepeatedSteps then repeats its steps, and each one is costly.
   std::string& nondeterminism_;
   entities::HandlerCoverage& covered_;
   std::unordered_map<std::string, Known> known_;            // by event and state

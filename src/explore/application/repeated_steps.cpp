@@ -8,17 +8,18 @@
 #include <fmt/ranges.h>
 
 #include "cluster/layout/codec.hpp"
+#include "entities/workflow_text.hpp"
 #include "explore/application/handlers.hpp"
 
 namespace ovid::explore {
 namespace {
 
 /// Go iterates over a map of two keys in the other order only one time in eight, so a step needs
-/// many repetitions. The nth step of a shape gets an nth of these.
-constexpr std::uint64_t kRepetitionsMax = 48;
+/// many repetitions. Each further step of a shape gets a quarter as many, but at least one.
+constexpr std::uint64_t kGoRepetitionsMax = 48;
 constexpr std::uint64_t kRepeatedStepsOfShape = 8;
 /// Of the later steps of a shape, one in so many is repeated once.
-constexpr std::uint64_t kLateRepetitionOdds = 4;
+constexpr std::uint64_t kLateRepetitionOdds = 16;
 constexpr std::uint64_t kSampledStepsOfShape = 2;
 constexpr std::size_t kShapeSizes = 8;
 constexpr std::size_t kHashedEntriesMax = 256;
@@ -33,11 +34,15 @@ std::size_t commas_in(std::string_view json) {
 /// Steps of one shape are likely to take the same branches, and to have maps of the same sizes.
 std::string step_shape(const entities::Event& event, std::string_view state,
                        const entities::Outcome& outcome) {
-  const std::size_t input = commas_in(event.arguments) + commas_in(state);
-  const std::size_t output = commas_in(outcome.state) + commas_in(outcome.text) +
-                             outcome.sends.size() + outcome.timers.size() + outcome.tasks.size() +
+  const std::size_t input = commas_in(event.arguments) + commas_in(entities::without_record(state));
+  const std::size_t output = commas_in(entities::without_record(outcome.state)) +
+                             commas_in(outcome.text) + outcome.sends.size() +
+                             outcome.timers.size() + outcome.tasks.size() +
                              outcome.cancellations.size() + outcome.table_changes.size();
-  return fmt::format("{} {} {} {} {}", event.entity.type, event.method,
+  // A workflow's branch shows in the place of its next await.
+  const std::string awaited = outcome.awaited.value_or("");
+  const std::string place = awaited.substr(std::min(awaited.rfind('('), awaited.size()));
+  return fmt::format("{} {} {} {} {} {}", event.entity.type, event.method, place,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }
 
@@ -115,7 +120,10 @@ entities::AttemptRun RepeatedSteps::run_with_fakes(const entities::TaskAttempt& 
 void RepeatedSteps::examine_new(const std::string& shape, Repetition repeat) {
   const std::uint64_t number = ++steps_by_shape_[shape];
   std::uint64_t repetitions = number % kLateRepetitionOdds == 0 ? 1 : 0;
-  if (number <= kRepeatedStepsOfShape) repetitions = kRepetitionsMax / number;
+  if (number <= kRepeatedStepsOfShape)
+    repetitions = workers::is_node_script(code_.name())
+                      ? 1
+                      : std::max<std::uint64_t>(kGoRepetitionsMax >> 2 * (number - 1), 1);
   for (; repetitions > 0; --repetitions) repeat();
   if (number > kSampledStepsOfShape) return;
   sample_.push_back(std::move(repeat));
@@ -149,8 +157,9 @@ void RepeatedSteps::report(const std::string& difference) const {
       (workers::is_node_script(code_.name())
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."
-           : "\n  In Go, avoid time.Now and math/rand, and sort the keys of a map before you "
-             "range over it."));
+           : "\n  In Go, avoid time.Now, math/rand and variables of a package, and sort the keys "
+             "of "
+             "a map before you range over it."));
 }
 
 }  // namespace ovid::explore

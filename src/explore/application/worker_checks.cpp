@@ -25,6 +25,7 @@
 #include "entities/json_parts.hpp"
 #include "entities/signature.hpp"
 #include "entities/table_messages.hpp"
+#include "entities/workflow_text.hpp"
 #include "explore/application/application_checks.hpp"
 #include "explore/application/repeated_steps.hpp"
 #include "workers/worker_application.hpp"
@@ -98,6 +99,22 @@ std::string loosely_bound(const entities::Schema& schema, const entities::Event&
     values.push_back(given == "null" ? member(each.value, "default") : given);
   }
   return fmt::format("[{}]", fmt::join(values, ","));
+}
+
+/// No check can read a journal, and without it many states of a workflow are equal.
+std::string without_journal(const std::string& state) {
+  const std::string_view record =
+      entities::json_member(entities::json_parts(state), entities::kWorkflowField);
+  if (record.empty()) return state;
+  std::string members;
+  for (const auto& [name, value] : entities::json_parts(record))
+    if (name != "gather")
+      members += fmt::format(R"({}"{}":{})", members.empty() ? "" : ",", name,
+                             name == "journal"  ? "[]"
+                             : name == "awaits" ? "0"
+                                                : value);
+  return std::string(state).replace(static_cast<std::size_t>(record.data() - state.data()),
+                                    record.size(), "{" + members + "}");
 }
 
 /// Answers a check's reads of the tables of any entity. It borrows the state.
@@ -223,7 +240,11 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   std::string key_of(std::size_t check, const entities::ApplicationState& state) const {
     std::string key = fmt::format("{} {} ", check, read_[check].size());
     for (const auto& item : state.items())
-      if (is_shown(check, *item)) key += cluster::encode(*item);
+      if (is_shown(check, *item))
+        key += item->kind == List::Entity
+                   ? fmt::format("{}\n{} {} {}\n", text_of(item->entity), item->version,
+                                 item->revision, without_journal(item->json))
+                   : cluster::encode(*item);
     return key;
   }
 
@@ -257,7 +278,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   nlohmann::json json_of(const Item& item) const {
     nlohmann::json shown{{"entity_type", item.entity.type}, {"entity_key", item.entity.key}};
     if (item.kind == List::Entity || item.kind == List::Fake) {
-      shown["state"] = item.json;
+      shown["state"] = item.kind == List::Entity ? without_journal(item.json) : item.json;
       shown["state_version"] = item.version;
       return shown;
     }

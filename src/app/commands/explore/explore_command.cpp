@@ -42,6 +42,7 @@ constexpr double kShortSearchSecondsMax = 3;
 /// The search of an application has few faults to try, and so is more likely to finish.
 constexpr double kApplicationSearchShare = 0.5;
 constexpr double kShrinkSecondsMax = 60;
+constexpr double kBusyShare = 0.3;
 constexpr int kInterruptedStatus = 130;
 
 std::vector<std::string> texts_of(const explore::Reasons& reasons) {
@@ -60,11 +61,14 @@ std::string search_progress(const WorkerCounters& counters) {
                                       : states;
 }
 
-bool uses_fakes(const explore::Model& model) {
-  return std::ranges::any_of(model.agents, [](const explore::Actor& each) {
-    return each.handlers &&
-           std::ranges::any_of(each.handlers->schema().tasks, &entities::Schema::Task::uses_fakes);
-  });
+/// Returns a line for the summary, if other programs have taken much of this time.
+std::string busy_machine_line(std::uint64_t delayed_ms, double seconds) {
+  const double share = static_cast<double>(delayed_ms) / 1000 / seconds;
+  if (share < kBusyShare) return {};
+  return fmt::format(
+      "  the machine was busy: {:.0f} % of the time went to waiting for a processor, so this has "
+      "covered less than usual\n",
+      100 * std::min(share, 1.0));
 }
 
 class Exploration {
@@ -87,6 +91,19 @@ class Exploration {
       print_result(summary_ + "interrupted; no invariant has failed so far\n");
       return kInterruptedStatus;
     }
+    // With --depth 1 the search makes no call, and a few walks may draw only invalid ones.
+    if (const std::string rejected = rejected_workload(model_, coverage_);
+        !rejected.empty() && options_.depth != 1) {
+      report_.add({"not-covered", base::Finding::Severity::Error, rejected});
+      print_result(base::printable_lines(rejected + "\n" + summary_));
+      return 1;
+    }
+    return report_pass(checks);
+  }
+
+ private:
+  /// No check has failed in any schedule. Returns the exit status.
+  int report_pass(const std::string& checks) {
     std::vector<std::string> reached;
     std::vector<std::string> unreached;
     for (const auto& [name, held] : coverage_.sometimes)
@@ -132,7 +149,6 @@ class Exploration {
     return fails ? 1 : 0;
   }
 
- private:
   /// Returns a line for a `sometimes` check that never held, if every schedule had few calls.
   std::string advice_on_calls() const {
     if (model_.callers.empty() ||
@@ -151,7 +167,9 @@ class Exploration {
     if (has_workload) parts.push_back(fmt::format("--callers {}", options_.callers));
     if (search.timers) parts.push_back(fmt::format("--timers {}", *search.timers));
     if (search.has_jumps) parts.push_back(fmt::format("--jumps {}", bounds.jumps));
-    if (uses_fakes(model_)) parts.push_back(fmt::format("--attempts {}", model_.attempts));
+    if (model_.uses_fakes())
+      parts.push_back(
+          fmt::format("--attempts {} --preemptions {}", model_.attempts, model_.preemptions));
     if (!model_.has_only_applications())
       parts.push_back(
           fmt::format("--restarts {} --disconnects {}", bounds.restarts, bounds.disconnects));
@@ -173,6 +191,7 @@ class Exploration {
     const auto task = [&](std::uint64_t /*number*/, WorkerCounters& counters) {
       return tasks_.search(seed_, seconds, counters);
     };
+    const Stopwatch searching;
     Workers worker({"search", 0, 1, task, interpreter_of(options_.kinds), true});
     const std::atomic<std::uint64_t>& states = worker.first_counters().states;
     const auto result = worker.next([&] {
@@ -198,13 +217,17 @@ class Exploration {
             ? "complete within " + bounds_text(findings)
             : fmt::format("not exhaustive: {}", fmt::join(texts_of(findings.omissions), "; ")));
     for (const std::string& remark : texts_of(findings.remarks)) summary_ += "  " + remark + "\n";
+    if (findings.is_cut_short && findings.omissions.empty())
+      summary_ += "  a deeper search was cut short by the limit of time or memory\n";
+    if (findings.is_cut_short)
+      summary_ += busy_machine_line(findings.delayed_ms, searching.seconds());
     for (const auto& [name, line] : findings.leads_to) summary_ += line + "\n";
     return true;
   }
 
   bool run_walks() {
     const Stopwatch walking;
-    std::uint64_t walks = 0, steps = 0, rollouts = 0;
+    std::uint64_t walks = 0, steps = 0, rollouts = 0, delayed_ms = 0;
     const auto figures = [&] {
       return fmt::format("{}, {}", base::counted(walks, "walk"), base::counted(steps, "step"));
     };
@@ -226,6 +249,7 @@ class Exploration {
         ++walks;
         steps += findings.steps;
         rollouts += findings.rollouts;
+        delayed_ms += findings.delayed_ms;
       }
     }
     progress_.reset();
@@ -233,6 +257,8 @@ class Exploration {
     summary_ += fmt::format("random walks: {} in {:.2f} s, with {}\n", figures(), walking.seconds(),
                             base::counted(rollouts, "guided rollout"));
     if (walks > 0) summary_ += describe_walked_values(model_);
+    if (clock_.seconds() >= seconds_)
+      summary_ += busy_machine_line(delayed_ms, walking.seconds() * options_.jobs);
     if (!result) return true;
     // A rollout depends on all earlier ones of its worker.
     const bool is_walk = result->problem.empty() && findings.rollouts == 0;
@@ -331,6 +357,20 @@ explore::Releases prepare_upgrade(config::Configuration& service, const ExploreO
   return load_previous_release(service, options.kinds, options.upgrade_from);
 }
 
+/// `saved` is the schedule to replay, if there is one.
+void configure(explore::Model& model, const ExploreOptions& options, const std::string& saved) {
+  model.is_replay = !options.replay.empty();
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers) each.handlers->is_cached = !model.is_replay;
+  model.reduces = !options.unreduced;
+  model.attempts = options.attempts > 0 ? static_cast<std::uint32_t>(options.attempts)
+                                        : explore::attempts_in(saved).value_or(model.attempts);
+  if (model.is_replay) model.preemptions = explore::preemptions_in(saved);
+  if (options.preemptions >= 0) model.preemptions = static_cast<std::uint32_t>(options.preemptions);
+  if (options.fuel > 0) model.fuel = static_cast<std::uint64_t>(options.fuel);
+  model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
+}
+
 /// Turns --seeds into --seed and --walks. Returns the usage error, if any.
 std::optional<std::string> choose_walks(ExploreOptions& options) {
   if (options.seed.find("..") != std::string::npos) options.seeds = options.seed;
@@ -351,11 +391,17 @@ void declare_for_applications(CLI::App& explore, ExploreOptions& options) {
   add_integer(explore, "--attempts", options.attempts, 1, explore::kAttemptsMax,
               "most attempts of a task that uses fakes of outside services")
       .shown_default(std::to_string(explore::kDefaultAttempts));
+  add_integer(explore, "--preemptions", options.preemptions, 0, explore::kPreemptionsMax,
+              "most times in a schedule that other steps run between two calls of one attempt")
+      .shown_default(std::to_string(explore::kDefaultPreemptions));
+  add_integer(explore, "--fuel", options.fuel, 1, std::numeric_limits<int>::max(),
+              "about how many steps an application may take to finish its pending work")
+      .shown_default(std::to_string(entities::kDefaultFuel));
   add_text(
       explore, "--upgrade-from", "DIRECTORY", options.upgrade_from,
       "begin with the applications' previous code from this directory, and switch at any step");
   add_flag(explore, "--strict", options.strict,
-           "fail if a handler or task of an application never ran, or never succeeded");
+           "fail if a handler, task or await of an application never ran, or never succeeded");
   add_flag(explore, "--unreduced", options.unreduced,
            "search an application without reductions, and without raising the bounds");
 }
@@ -470,12 +516,7 @@ int run_explore(ExploreOptions options) {
     return refuse_exploration(
         "--network unreliable, --restarts, --disconnects and --crashes do not apply to an "
         "application, because its entities cannot observe those faults; ovid sim injects them");
-  for (const explore::Actor& each : model.agents)
-    if (each.handlers) each.handlers->is_cached = options.replay.empty();
-  model.reduces = !options.unreduced;
-  model.attempts = options.attempts > 0 ? static_cast<std::uint32_t>(options.attempts)
-                                        : explore::attempts_in(saved).value_or(model.attempts);
-  model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
+  configure(model, options, saved);
   std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};
   if (!options.replay.empty()) parsed = explore::parse_schedule(model, saved);
   if (const auto* error = std::get_if<std::string>(&parsed))

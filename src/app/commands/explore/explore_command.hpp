@@ -25,6 +25,8 @@ struct ExploreOptions {
   int crashes = 0;
   int jumps = -1;
   int attempts = -1;
+  int preemptions = -1;
+  int fuel = -1;
   bool ordered_timers = false;
   bool strict = false;
   bool unreduced = false;

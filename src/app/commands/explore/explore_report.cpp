@@ -21,6 +21,7 @@
 #include "core/record/agent_events.hpp"
 #include "drivers/disk/recordings.hpp"
 #include "entities/workload.hpp"
+#include "explore/application/settling.hpp"
 #include "explore/search.hpp"
 #include "explore/shrink.hpp"
 #include "os/files.hpp"
@@ -43,7 +44,7 @@ struct Traced {
 
 /// Settles only as long as it takes to fail in the same way, because the rest shows nothing new.
 Traced trace_failure(const explore::Model& model, const explore::Trial& failure) {
-  for (int stages = 0;; ++stages) {
+  for (int stages = 0;; stages = explore::more_stages(model, stages)) {
     auto execution = std::make_unique<explore::Execution>(model, failure.schedule.seed, true);
     const bool is_stuck = failure.schedule.cycle == failure.schedule.steps.size();
     execution->take_all(is_stuck ? explore::Schedule{.steps = failure.schedule.steps}
@@ -57,7 +58,7 @@ Traced trace_failure(const explore::Model& model, const explore::Trial& failure)
     Traced traced{nullptr, execution->schedule(), execution->early_timer()};
     traced.schedule.settles = failure.schedule.settles;
     if (failure.schedule.settles) {
-      explore::settle(*execution, stages, failure.checks);
+      explore::settle(*execution, stages, failure.checks, model.fuel);
       execution->finish(failure.checks);
     }
     if (failure.schedule.settles && execution->violation() != failure.violation &&
@@ -81,11 +82,11 @@ std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::Age
 
 std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
   return fmt::format(
-      "{} explore {}{}{} --replay {}", options.program, shell_word(options.file),
+      "{} explore {}{}{}{} --replay {}", options.program, shell_word(options.file),
       options.upgrade_from.empty() ? "" : " --upgrade-from " + shell_word(options.upgrade_from),
       options.callers == ExploreOptions().callers ? ""
                                                   : fmt::format(" --callers {}", options.callers),
-      shell_word(schedule));
+      options.fuel < 0 ? "" : fmt::format(" --fuel {}", options.fuel), shell_word(schedule));
 }
 
 /// Returns lines that say where the files are. A failure does not hide the violation.
@@ -164,7 +165,9 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
     text += fmt::format("    {}\n", base::truncated(lines[i], kReportedLineBytesMax));
   if (lines.size() > kReportedLinesMax)
     text += fmt::format("    ... and {} more lines\n", lines.size() - kReportedLinesMax);
-  if (failure.schedule.settles && !failure.is_endless)
+  if (failure.schedule.settles && !failure.is_endless && !failure.recurrence.empty())
+    text += fmt::format("  The check still failed {}.\n", failure.recurrence);
+  else if (failure.schedule.settles && !failure.is_endless)
     text += fmt::format("  The check still failed after a long run without faults{}.\n",
                         failure.checks == explore::FinalChecks::All ? "" : " or calls");
   if (failure.checks == explore::FinalChecks::UndeclaredWithWorkloads && !failure.is_endless)
@@ -301,9 +304,11 @@ std::string describe_checks(const explore::Model& model) {
     if (each.previous &&
         std::ranges::any_of(each.previous->schema().tasks, &entities::Schema::Task::uses_fakes))
       lines += "not checked: attempts of the previous code that reach a fake after the upgrade\n";
-    if (each.handlers &&
+    if (each.handlers && !each.handlers->schema().resumes_attempts &&
         std::ranges::any_of(each.handlers->schema().tasks, &entities::Schema::Task::uses_fakes))
-      lines += "not checked: races between the calls of two attempts that run at the same time\n";
+      lines +=
+          "not checked: races between the calls of two attempts, because the project's copy of the "
+          "library is too old; `ovid new --update` renews it\n";
     if (each.handlers) lines += entities::unchecked_tasks_line(each.handlers->schema());
   }
   return model.language ? lines + model.language->skipped_checks() : lines;
@@ -318,6 +323,16 @@ std::string describe_walked_values(const explore::Model& model) {
   return lines;
 }
 
+std::string rejected_workload(const explore::Model& model, const explore::Coverage& coverage) {
+  for (const explore::Actor& each : model.agents)
+    if (const auto found = coverage.handlers.find(each.name);
+        each.handlers && found != coverage.handlers.end())
+      if (const std::string text = found->second.rejection_text(each.handlers->schema());
+          !text.empty())
+        return fmt::format("{}: {}", each.name, text);
+  return {};
+}
+
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage) {
   std::vector<std::string> lines;
@@ -329,7 +344,11 @@ std::vector<std::string> coverage_gaps(const explore::Model& model,
           found == coverage.handlers.end() ? entities::HandlerCoverage() : found->second;
       for (const std::string& gap : covered.gaps(code->schema()))
         lines.push_back(fmt::format("{} ({})", gap, code->label));
+      if (const std::string gap = covered.unreached_awaits(code->schema()); !gap.empty())
+        lines.push_back(fmt::format("{} ({})", gap, code->label));
     }
+  if (std::ranges::count(coverage.warnings, explore::kUnjudgedWarning, &base::Finding::kind) > 0)
+    lines.push_back(fmt::format("never settled: in some runs, {}", entities::kUnjudgedWork));
   return lines;
 }
 

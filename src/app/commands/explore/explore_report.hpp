@@ -37,6 +37,8 @@ std::string save_examples(const ExploreOptions& options, const explore::Model& m
 std::string describe_checks(const explore::Model& model);
 /// Returns lines for the summary that say what the walks of each default workload have drawn.
 std::string describe_walked_values(const explore::Model& model);
+/// Returns why the invented calls cannot test an application; empty if they can.
+std::string rejected_workload(const explore::Model& model, const explore::Coverage& coverage);
 /// Returns the lines, without their ends, that name what the applications have not run.
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage);

@@ -172,7 +172,8 @@ class ServedModel final : public stepper::Model {
     }
     const std::vector<explore::Timer>& all = process.timers();
     const auto position = std::ranges::find(all, step.text, &explore::Timer::name) - all.begin();
-    const auto& item = *process.application()->moves().at(static_cast<std::size_t>(position));
+    const auto& item =
+        *process.application()->state().moves().at(static_cast<std::size_t>(position));
     choice.agent = handlers.entity_text(item.entity);
     choice.text = handlers.invocation_text(item);
     if (step.action == explore::Action::Receive)

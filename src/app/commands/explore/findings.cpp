@@ -27,6 +27,13 @@ std::uint64_t resident_bytes() {
   return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
+/// Returns for how long this thread has been ready to run without a processor.
+std::uint64_t delayed_ms() {
+  std::uint64_t nanoseconds = 0;
+  std::ifstream("/proc/thread-self/schedstat") >> nanoseconds >> nanoseconds;
+  return nanoseconds / 1'000'000;
+}
+
 /// Half of the machine's memory, or of the container's.
 std::uint64_t default_memory_mib() {
   auto bytes = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
@@ -99,14 +106,18 @@ explore::Bounds walk_bounds(const ExploreOptions& options) {
 }
 
 void ExploreTasks::count_steps(WorkerCounters& counters, bool may_stop) {
-  model_.on_step = [&counters, may_stop] {
+  model_.on_step = [this, &counters, may_stop] {
     counters.beats.fetch_add(1, std::memory_order_relaxed);
-    if (may_stop && counters.stop) throw explore::Stop();
+    if (may_stop && counters.stop && !model_.is_concluding) throw explore::Stop();
   };
 }
 
 std::string ExploreTasks::encoded(ExploreFindings findings) {
   model_.on_step = nullptr;
+  for (const explore::Actor& each : model_.agents)
+    if (each.handlers) each.handlers->note_awaits();
+  const std::uint64_t delayed_before = std::exchange(delayed_ms_, delayed_ms());
+  findings.delayed_ms = delayed_ms_ - delayed_before;
   findings.coverage = model_.coverage;
   model_.coverage.examples.clear();
   return cluster::encode(findings);
@@ -140,13 +151,19 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
         fmt::format("channels keep growing, up to {} messages; bound them with --in-flight 2 "
                     "(Python: in_flight=2) or more",
                     result.growing_channel));
-  return encoded({result.counterexample ? text_of(model_, *result.counterexample) : "",
-                  result.depth, result.constrained, result.bounds.calls,
-                  options_.timers >= 0 || result.has_cut_timers
-                      ? std::optional(result.bounds.timers)
-                      : std::nullopt,
-                  result.has_jumps, std::move(result.omissions), std::move(result.remarks),
-                  std::move(result.leads_to)});
+  ExploreFindings findings{result.counterexample ? text_of(model_, *result.counterexample) : "",
+                           result.depth,
+                           result.constrained,
+                           result.bounds.calls,
+                           options_.timers >= 0 || result.has_cut_timers
+                               ? std::optional(result.bounds.timers)
+                               : std::nullopt,
+                           result.has_jumps,
+                           std::move(result.omissions),
+                           std::move(result.remarks),
+                           std::move(result.leads_to)};
+  findings.is_cut_short = result.is_cut_short || result.is_at_limit;
+  return encoded(std::move(findings));
 }
 
 std::string ExploreTasks::walk(std::uint64_t seed, WorkerCounters& counters) {

@@ -29,11 +29,14 @@ struct ExploreFindings {
   std::uint64_t rollouts = 0;
   bool is_nondeterministic = false;
   explore::Coverage coverage{};
+  bool is_cut_short = false;     ///< A limit of time or memory has stopped a search.
+  std::uint64_t delayed_ms = 0;  ///< The worker has waited so long for a processor.
 
   static auto fields(auto& self) {
     return std::tie(self.schedule, self.depth, self.constrained, self.calls, self.timers,
                     self.has_jumps, self.omissions, self.remarks, self.leads_to, self.steps,
-                    self.rollouts, self.is_nondeterministic, self.coverage);
+                    self.rollouts, self.is_nondeterministic, self.coverage, self.is_cut_short,
+                    self.delayed_ms);
   }
   bool failed() const {
     return !schedule.empty() || is_nondeterministic || !coverage.nondeterminism.empty();
@@ -54,7 +57,8 @@ class ExploreTasks {
   std::string walk(std::uint64_t seed, WorkerCounters& counters);
 
  private:
-  /// With `may_stop`, a step throws explore::Stop once the parent has asked the worker to stop.
+  /// With `may_stop`, a step throws explore::Stop once the parent has asked the worker to stop,
+  /// except during the final checks.
   void count_steps(WorkerCounters& counters, bool may_stop);
   void walk_and_roll_out(std::uint64_t seed, WorkerCounters& counters, ExploreFindings& findings);
   std::string encoded(ExploreFindings findings);
@@ -63,6 +67,7 @@ class ExploreTasks {
   explore::Model& model_;
   std::optional<explore::Guide> guide_;
   std::uint64_t walks_ = 0;
+  std::uint64_t delayed_ms_ = 0;  // as of the latest result
   std::int64_t guided_steps_due_ = 0;
 };
 
