@@ -12,6 +12,7 @@
 #include "core/agent/caveats.hpp"
 #include "core/agent/forwarding.hpp"
 #include "core/base/shown.hpp"
+#include "entities/check/settle.hpp"
 #include "harness/judged.hpp"
 #include "ovid/agent/explore.hpp"
 #include "ovid/agent/liveness.hpp"
@@ -165,7 +166,9 @@ std::optional<std::string> Run::finish() {
     if (deferred_.contains(type) && live_.insert(type).second) {
       const auto unmet = dynamic_cast<agent::Liveness&>(*invariants).eventually();
       if (unmet && defers_liveness(type)) return *unmet + ", long after the faults had stopped";
-      if (unmet) coverage.skipped[kStarvedTimer + liveness_names(*invariants)] = 1;
+      if (unmet)
+        coverage.skipped[fmt::format("where {}: {}", entities::kUnjudgedWork,
+                                     liveness_names(*invariants))] = 1;
     }
     if (const std::string names = liveness_names(*invariants);
         !names.empty() && !live_.contains(type))

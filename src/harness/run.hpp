@@ -20,9 +20,8 @@ namespace ovid::harness {
 
 inline constexpr base::Duration kThinkTimeMax = std::chrono::milliseconds(300);
 
-/// These precede the names of skipped checks in sim::Coverage::skipped.
+/// This precedes the names of skipped checks in sim::Coverage::skipped.
 inline constexpr const char* kUnhealedFault = "where a fault never healed: ";
-inline constexpr const char* kStarvedTimer = "where recurring work kept a timer from firing: ";
 
 app::RandomBelow generator_of(std::uint64_t seed);
 

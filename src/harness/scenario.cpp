@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "entities/check/settle.hpp"
 #include "kinds/service_spec.hpp"
 
 namespace ovid::harness {
@@ -30,6 +31,7 @@ Scenario::Scenario(std::vector<config::Configuration> all_files, const app::Agen
       length(campaign.length),
       is_unreliable(service.delivery == sim::Delivery::Unreliable),
       requires_replies(service.requires_replies),
+      fuel(service.fuel > 0 ? service.fuel : entities::kDefaultFuel),
       mix(service.mix),
       restarts_agents(std::ranges::count(faults, sim::Verb::Crash) > 0 &&
                       campaign.fault_count == 0 && files.size() == 1) {

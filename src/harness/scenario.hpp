@@ -3,6 +3,7 @@
 // The files of a service's campaign, and the options that concern its harness.
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -38,6 +39,7 @@ struct Scenario {
   sim::Reduction reduction{};
   bool is_unreliable;     ///< `--network unreliable`
   bool requires_replies;  ///< `--require-replies`
+  std::uint64_t fuel;     ///< `--fuel`
   sim::Mix mix;
   bool has_message_faults = false;  ///< there are routes, and faults for them
   bool restarts_agents;

@@ -204,7 +204,7 @@ std::optional<std::string> ServiceRun::finish() {
   if (groups.violation()) return groups.violation();
   find<EntityChecker>()->prepare_final_checks();
   if (groups.violation()) return groups.violation();
-  if (auto what = Run::finish()) return what;
+  if (auto what = Run::finish()) return *what + find<EntityChecker>()->recurrence();
   for (const auto& plugin : plugins_) plugin->finish();
   return groups.violation();
 }

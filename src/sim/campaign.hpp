@@ -85,6 +85,7 @@ struct ServiceMode {
   bool progress = false;          ///< also check that no minority stalls the service
   bool requires_replies = false;  ///< a call that goes unanswered without any fault is a failure
   bool traces_links = false;      ///< trace the events of boxes, besides those of agents
+  std::uint64_t fuel = 0;         ///< with which applications settle; 0 stands for the default
   bool delays = false;            ///< the fault `delay`, which the cast injects
   // Set together with the cast:
   observe::Names names{};       ///< of the boxes

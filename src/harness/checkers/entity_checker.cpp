@@ -18,7 +18,6 @@
 #include "entities/trace.hpp"
 #include "entities/workflow_text.hpp"
 #include "entities/workload.hpp"
-#include "harness/checkers/message_loops.hpp"
 #include "harness/faults/fake_tasks.hpp"
 #include "harness/faults/wrong_clocks.hpp"
 #include "kinds/service_spec.hpp"
@@ -27,7 +26,7 @@
 namespace ovid::harness {
 namespace {
 
-/// The first forecast comes after so many steps, which then fill the last events of a report.
+/// The first lookahead comes after so many steps, which then fill the last events of a report.
 constexpr std::uint64_t kForwardedUnchecked = 32;
 
 class RunTwice final : public entities::Decorator {
@@ -121,12 +120,6 @@ void count_table_states(ServiceRun& run, const EntityModel& model, const EntityM
         seen.outcome.state == partition->second.states.at(entity).json)
       ++run.coverage.states["table changed without the plain state"];
   }
-}
-
-/// Firing the timers that outlast a run would change the verdicts of programs without workflows.
-bool fires_remaining_timers(const entities::Observer* observer, const entities::Schema& schema) {
-  return observer && observer->wants_remaining_timers() &&
-         std::ranges::any_of(schema.types, &entities::Schema::Type::is_workflow);
 }
 
 /// Warns of each method with a timer that outlasts the run, because no call or fault races with it.
@@ -248,14 +241,18 @@ void EntityChecker::show_step(Checked& application, const std::string& agent,
   const entities::Event& event = seen.message.event;
   if (seen.outcome.end != entities::Outcome::End::Returned && !event.has_caller()) {
     if (!seen.outcome.text.ends_with(kExpectedException))
-      throw EntityModel::Violation(fmt::format(
-          "{} would be parked: {}", step_text(application.schema, event),
-          seen.outcome.end == entities::Outcome::End::Refused ? "refused: " + seen.outcome.text
-                                                              : seen.outcome.text));
+      throw EntityModel::Violation(
+          fmt::format("{} would be parked: {}", step_text(application.schema, event),
+                      entities::failure_text(application.schema, event, seen.outcome)));
     ++run_.coverage.states["event parked"];
   }
   if (seen.kind == entities::Observation::Kind::Handled)
-    application.coverage.note(event, seen.outcome);
+    application.coverage.note(application.schema, event, seen.outcome);
+  if (const auto* const sender = application.schema.stored_type(event.entity.type);
+      sender && !sender->is_workflow)
+    for (const entities::Send& send : seen.outcome.sends)
+      if (const auto* const method = application.schema.stored_method(send.to.type, send.method))
+        application.starts_workflows |= method->starts_workflow;
   auto* const observer = dynamic_cast<entities::Observer*>(application.invariants.get());
   if (!observer || application.invariants->violation()) return;
   application.invariants->turn_of(run_.id_of(agent).value);
@@ -263,17 +260,43 @@ void EntityChecker::show_step(Checked& application, const std::string& agent,
 }
 
 void EntityChecker::check_loops(Checked& application, const std::string& agent) {
-  for (const auto& [origin, event] : application.model.forwarded()) {
+  using End = entities::Settled::End;
+  for (const std::uint64_t origin : application.model.forwarded()) {
     Forwarding& forwarding = application.forwarding[origin];
-    if (++forwarding.count < std::max(forwarding.forecast_at, kForwardedUnchecked)) continue;
-    const MessageForecast forecast =
-        forecast_messages(*run_.kind_of(run_.id_of(agent)).application, application.model, origin,
-                          tasks_.fakes_of(agent), run_.world().now());
-    run_.coverage.usage.steps += forecast.messages + 4 * forecast.handler_runs;
-    if (forecast.is_endless)
-      throw EntityModel::Violation(endless_messages_text(application.schema, event));
-    forwarding.forecast_at = 2 * (forwarding.count + forecast.messages);
+    if (++forwarding.count < std::max(forwarding.looks_ahead_at, kForwardedUnchecked)) continue;
+    const auto look = [&](std::uint64_t factor) {
+      return settle(application, agent, entities::Timers::Never, {}, factor * run_.scenario.fuel);
+    };
+    // The run could not simulate more work than this, so it needs a verdict.
+    LookaheadResult ahead = look(1);
+    if (ahead.settled.end == End::Unjudged) ahead = look(entities::kDemandFactorMax);
+    if (ahead.settled.end == End::Unjudged)
+      throw EntityModel::Violation(ahead.settled.endless_text(ahead.last_work));
+    // That has covered the messages of all origins.
+    for (auto& [other, each] : application.forwarding)
+      each.looks_ahead_at = 2 * (each.count + ahead.settled.steps);
   }
+}
+
+LookaheadResult EntityChecker::settle(Checked& application, const std::string& agent,
+                                      entities::Timers timers, const LookaheadWatcher& watcher,
+                                      std::uint64_t fuel) {
+  constexpr std::uint64_t kCostOfStep = 4;
+  LookaheadResult ahead =
+      look_ahead({*run_.kind_of(run_.id_of(agent)).application, application.model,
+                  application.explorer.state(), tasks_.fakes_of(agent), run_.world().now(),
+                  run_.seed, application.largest_invented.value_or(0), fuel},
+                 timers, watcher);
+  run_.coverage.usage.steps += kCostOfStep * ahead.settled.steps;
+  if (ahead.settled.end == entities::Settled::End::Endless)
+    throw EntityModel::Violation(ahead.settled.endless_text(ahead.last_work));
+  return ahead;
+}
+
+void EntityChecker::note_invented(const std::string& agent, std::string_view request) {
+  std::optional<double>& largest = applications_.at(agent).largest_invented;
+  largest = std::max(largest.value_or(0),
+                     entities::largest_number_in(request, applications_.at(agent).schema));
 }
 
 void EntityChecker::show_calls(const std::string& agent,
@@ -302,18 +325,22 @@ void EntityChecker::check_call(Checked& application, const cluster::Wiring& wiri
       !reply->text.ends_with(kExpectedException))
     throw EntityModel::Violation(
         fmt::format("the call {} failed: {}", base::shown(request), reply->text));
-  if (reply->status == Status::Invalid || reply->status == Status::NotFound) {
+  const bool is_rejected = reply->status == Status::Invalid || reply->status == Status::NotFound;
+  if (is_rejected) {
     run_.coverage.warnings[rejected_call_warning(wiring.plan.agent, reply->text)] = 1;
-    return;
+    if (!application.largest_invented) return;
   }
   const auto call = std::get<entities::Call>(entities::parse_call(request));
   const auto resolved = event_of(call, application.schema);
   const auto* const event = std::get_if<entities::Event>(&resolved);
+  if (is_rejected && event) application.coverage.note_rejection(*event, reply->text);
+  if (is_rejected) return;
   if (event && event->cause == entities::Event::Cause::Query &&
       reply->status != Status::Unavailable) {
     using End = entities::Outcome::End;
     application.coverage.note(
-        *event, {reply->status == Status::Refused ? End::Refused : End::Returned, reply->text});
+        application.schema, *event,
+        {reply->status == Status::Refused ? End::Refused : End::Returned, reply->text});
   }
   if (!logged) return;
   has_refused_ |= reply->status == Status::Refused;
@@ -393,7 +420,7 @@ std::optional<std::string> EntityChecker::pending() const {
 bool EntityChecker::has_remaining_timers(const std::string& type) const {
   for (const auto& [agent, application] : applications_) {
     const auto* observer = dynamic_cast<const entities::Observer*>(application.invariants.get());
-    if (!fires_remaining_timers(observer, application.schema) || application.is_cut_short ||
+    if (!observer || !observer->wants_remaining_timers() || application.is_unjudged ||
         run_.grid.agents.at(run_.id_of(agent)).type != type)
       continue;
     for (const auto& [number, partition] : application.model.partitions())
@@ -411,39 +438,41 @@ void EntityChecker::prepare_final_checks() {
     if (pending_in(agent)) {
       if (const auto names = observer->drop_final_checks(); !names.empty())
         run_.coverage.skipped[fmt::format("{}{}", kUnhealedFault, fmt::join(names, ", "))] = 1;
-    } else if (fires_remaining_timers(observer, each.second.schema) &&
+    } else if (observer->wants_remaining_timers() &&
                run_.groups.layout().spec.agents.contains(agent)) {
       guard(agent, [&](Checked& application) { run_aftermath(application, agent); });
     }
   }
 }
 
-void EntityChecker::run_aftermath(Checked& application, const std::string& agent) {
+LookaheadWatcher EntityChecker::watcher_of(Checked& application, const std::string& agent) {
   using Traced = observe::AgentEvent::Kind;
   const entities::Schema& schema = application.schema;
   agent::Promises& invariants = *application.invariants;
   auto& observer = dynamic_cast<entities::Observer&>(invariants);
-  const auto trace = [&](std::vector<observe::AgentEvent> events) {
+  const auto trace = [this](std::vector<observe::AgentEvent> events) {
     if (run_.world().traces_agents()) run_.world().trace_agents(events);
   };
-  const auto stop_if_violated = [&] {
+  const auto stop_if_violated = [&invariants] {
     if (invariants.violation()) throw EntityModel::Violation(*invariants.violation());
   };
-  AftermathWatcher watcher;
-  watcher.on_timer = [&](base::Duration passed) {
+  LookaheadWatcher watcher;
+  watcher.on_timer = [&invariants, trace](base::Duration passed) {
     // A liveness check counts as met if it holds at any time.
     if (auto* liveness = dynamic_cast<agent::Liveness*>(&invariants)) liveness->eventually();
     trace({{Traced::Fault, "", "after the run",
             fmt::format("{:.3f} s have passed", std::chrono::duration<double>(passed).count())}});
   };
-  watcher.on_step = [&](const entities::Observation& seen, std::string_view before) {
+  watcher.on_step = [&, trace, stop_if_violated](const entities::Observation& seen,
+                                                 std::string_view before) {
     if (seen.kind == entities::Observation::Kind::Handled && run_.world().traces_agents())
       trace(trace_handler(schema, seen, before, {}));
     show_step(application, agent, seen, application.model.version());
     stop_if_violated();
   };
-  watcher.on_attempt = [&](const entities::TaskAttempt& attempt, const entities::AttemptRun& done,
-                           const entities::FakeStates& before) {
+  watcher.on_attempt = [&, trace, stop_if_violated](const entities::TaskAttempt& attempt,
+                                                    const entities::AttemptRun& done,
+                                                    const entities::FakeStates& before) {
     if (done.mistake.empty()) application.coverage.note(attempt.name, done.result);
     if (done.calls.empty()) return;
     trace(trace_attempt(schema, attempt, done.calls, before));
@@ -451,18 +480,26 @@ void EntityChecker::run_aftermath(Checked& application, const std::string& agent
     observer.called_fakes(done.calls);
     stop_if_violated();
   };
-  watcher.is_content = [&] { return observer.passes_final_checks(); };
-  const Aftermath aftermath =
-      fire_remaining_timers(*run_.kind_of(run_.id_of(agent)).application, application.model,
-                            tasks_.fakes_of(agent), run_.world().now(), run_.seed, watcher);
-  run_.coverage.usage.steps += 4 * aftermath.handler_runs;
-  if (aftermath.recurring)
-    run_.coverage.skipped[fmt::format("where work kept recurring: the later states of {}",
-                                      schema.shown(*aftermath.recurring).type)] = 1;
-  if (!aftermath.is_cut_short) return;
-  application.is_cut_short = true;
-  if (const auto names = observer.drop_final_checks(); !names.empty())
-    run_.coverage.skipped[fmt::format("{}{}", kStarvedTimer, fmt::join(names, ", "))] = 1;
+  watcher.passes_final_checks = [&observer] { return !observer.failing_final_check(); };
+  return watcher;
+}
+
+void EntityChecker::run_aftermath(Checked& application, const std::string& agent) {
+  using End = entities::Settled::End;
+  auto& observer = dynamic_cast<entities::Observer&>(*application.invariants);
+  const LookaheadResult ahead = settle(application, agent, entities::Timers::All,
+                                       watcher_of(application, agent), run_.scenario.fuel);
+  if (ahead.settled.end == End::Recurring) {
+    run_.coverage.skipped[fmt::format("where timers kept recurring: the later states of {}",
+                                      application.schema.shown(ahead.last_timer.value()).type)] = 1;
+    if (observer.failing_final_check()) recurrence_ = ", " + ahead.settled.recurring_text();
+  }
+  if (ahead.settled.end != End::Unjudged) return;
+  application.is_unjudged = true;
+  std::vector<std::string> names = observer.drop_final_checks();
+  names.emplace_back("that the work ends");
+  run_.coverage
+      .skipped[fmt::format("where {}: {}", entities::kUnjudgedWork, fmt::join(names, ", "))] = 1;
 }
 
 std::string EntityChecker::describe() const {

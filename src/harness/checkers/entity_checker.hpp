@@ -3,7 +3,7 @@
 // Checks the guarantees of every application against a model (entity_model.hpp), compares the
 // explorer's model with the host (explorer_model.hpp), and shows the committed handlers to the
 // application's own invariants. A handler that fails ends the run, unless its error ends with
-// kExpectedException. So do messages that never end (message_loops.hpp).
+// kExpectedException. So does work that never ends (lookahead.hpp).
 
 #include <cstdint>
 #include <map>
@@ -11,11 +11,13 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "entities/check/handler_coverage.hpp"
 #include "harness/checkers/entity_model.hpp"
 #include "harness/checkers/explorer_model.hpp"
+#include "harness/checkers/lookahead.hpp"
 #include "harness/service_run.hpp"
 
 namespace ovid::harness {
@@ -45,12 +47,20 @@ class EntityChecker final : public Plugin {
   void note_input(const entities::Event& event, const entities::StoredState* state);
   /// From now on, the application may run again after its restore.
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
+  /// The default workload is about to make this call.
+  void note_invented(const std::string& agent, std::string_view request);
+  /// Returns whether a plain entity has started a workflow.
+  bool starts_workflows(const std::string& agent) const {
+    return applications_.at(agent).starts_workflows;
+  }
   /// Returns whether prepare_final_checks() would fire a timer of an application of this type.
-  /// After that call, it returns false if recurring work has kept a timer from firing.
+  /// After that call, it returns false if the final checks cannot judge the application.
   bool has_remaining_timers(const std::string& type) const;
   /// Drops the final checks of each application that still has work which the run should wait for.
   /// The remaining timers of the others fire in a model.
   void prepare_final_checks();
+  /// After that call, this has the words that follow the failure of a final check, if any.
+  const std::string& recurrence() const { return recurrence_; }
 
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
@@ -66,7 +76,7 @@ class EntityChecker final : public Plugin {
   /// Counts the handlers of sends that have sent more.
   struct Forwarding {
     std::uint64_t count = 0;
-    std::uint64_t forecast_at = 0;
+    std::uint64_t looks_ahead_at = 0;
   };
   struct Checked {
     EntityModel model;
@@ -74,7 +84,9 @@ class EntityChecker final : public Plugin {
     std::shared_ptr<agent::Promises> invariants;
     ExplorerModel explorer{};
     bool is_paused = false;
-    bool is_cut_short = false;  // see Aftermath
+    bool is_unjudged = false;
+    bool starts_workflows = false;
+    std::optional<double> largest_invented{};  // unless its workload is the user's
     entities::HandlerCoverage coverage{};
     /// These are by Work::origin.
     std::map<std::uint64_t, Forwarding> forwarding{};
@@ -93,6 +105,10 @@ class EntityChecker final : public Plugin {
   /// Checks a step, and shows it to the application's invariants.
   void show_step(Checked& application, const std::string& agent, const entities::Observation& seen,
                  std::uint32_t version);
+  /// Throws a violation if the work never ends.
+  LookaheadResult settle(Checked& application, const std::string& agent, entities::Timers timers,
+                         const LookaheadWatcher& watcher, std::uint64_t fuel);
+  LookaheadWatcher watcher_of(Checked& application, const std::string& agent);
   void run_aftermath(Checked& application, const std::string& agent);
   void check_loops(Checked& application, const std::string& agent);
   void show_calls(const std::string& agent, std::span<const entities::OutsideCall> calls);
@@ -107,6 +123,7 @@ class EntityChecker final : public Plugin {
   /// This has the moment of each restore that must count the whole age of its images, by token.
   std::map<std::uint64_t, base::Time> exact_restores_;
   std::set<std::uint64_t> inputs_;  // see EntityModel::Step
+  std::string recurrence_;
   bool has_refused_ = false;
   bool has_returned_ = false;
 };

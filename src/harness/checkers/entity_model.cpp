@@ -151,7 +151,7 @@ void EntityModel::follow(const Step& step) {
     if (event.cause != Cause::Send)
       cause.origin = ++last_origin_;
     else if (!seen.outcome.sends.empty())
-      forwarded_.emplace_back(cause.origin, event);
+      forwarded_.push_back(cause.origin);
     cause.is_awaited |= step.now < end_;
     cancel_tasks(seen, step);
     add_outgoing(seen, step, cause);
@@ -434,14 +434,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     return;
   }
   entities::StoredState& state = partition.states[entity];
-  const bool was_open = state.wait.has_value();
   state = state_after(std::move(state), seen.outcome, step.version);
-  // A forecast needs the names of the runs, which only the host knows.
-  if (was_open || seen.outcome.awaited)
-    state.wait = entities::read_record<entities::StoredState>(
-                     step.table, entities::prefix_of(Space::Entity, entity))
-                     .value_or(entities::StoredState{})
-                     .wait;
   for (const entities::TableChange& change : seen.outcome.table_changes)
     partition.entries.apply(entity, change, step.version);
   for (const entities::TimerChange& timer : seen.outcome.timers) {

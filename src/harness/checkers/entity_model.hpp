@@ -85,10 +85,8 @@ class EntityModel {
   base::Time progressed() const { return progressed_; }
   /// Returns the version of the code that has made the latest step.
   std::uint32_t version() const { return version_; }
-  /// Returns each send whose handler has sent more in the latest step, after its Work::origin.
-  const std::vector<std::pair<std::uint64_t, entities::Event>>& forwarded() const {
-    return forwarded_;
-  }
+  /// Returns the Work::origin of each send whose handler has sent more in the latest step.
+  const std::vector<std::uint64_t>& forwarded() const { return forwarded_; }
   /// Describes some work that the run waits for.
   std::optional<std::string> pending() const;
 
@@ -135,7 +133,7 @@ class EntityModel {
   Queues dropped_;  // They may have been in flight, and so may still take effect, in their turn.
   std::map<std::string, Started> started_;  // by id, also before restores
   std::uint64_t last_origin_ = 0;
-  std::vector<std::pair<std::uint64_t, entities::Event>> forwarded_;
+  std::vector<std::uint64_t> forwarded_;
   base::Time progressed_{};
   std::uint32_t version_ = 0;
   /// The digests that each partition has had, and since when.

@@ -49,8 +49,8 @@ struct EntityPartition {
   /// Returns one sentence for each state, timer, task and result.
   std::set<std::string> facts() const;
 
-  /// In the model, these have the revisions and the tables of entities::state_after(), for the
-  /// handlers of forecasts. The host's entries are compared only with `entries`.
+  /// In the model, these have the revisions and the tables of entities::state_after(). The host's
+  /// entries are compared only with `entries`.
   std::map<entities::EntityId, entities::StoredState> states{};
   TableModel entries{};
   std::map<entities::Event, Timer> timers{};

@@ -97,20 +97,72 @@ void require_equal(const StateItem* explored, const StateItem* hosted) {
                   item_text(explored), item_text(hosted)));
 }
 
+[[noreturn]] void report_overtaking(const std::string& later, const entities::Event& earlier) {
+  throw EntityModel::Violation(fmt::format(
+      "the timer {} has fired before {}, which was due earlier", later, event_text(earlier)));
+}
+
 }  // namespace
+
+void ExplorerModel::follow_timers(const entities::Observation& seen, Overtaken& overtaken) {
+  using entities::TimerOrder;
+  const entities::Event& event = seen.message.event;
+  const bool is_timer = event.cause == entities::Event::Cause::Timer;
+  if (!is_timer && seen.outcome.timers.empty() && !seen.outcome.deletes) return;
+  TimerOrder& order = orders_[event.entity];
+  const TimerOrder::Id id = TimerOrder::id_of(event.method, event.arguments);
+  if (seen.kind != entities::Observation::Kind::Handled ||
+      seen.outcome.end != entities::Outcome::End::Returned) {
+    if (is_timer) order.remove(id);
+    return;
+  }
+  if (const StateItem* const workflow = state_.state_of(event.entity);
+      event.method == entities::kForgetMethod && workflow && seen.now < workflow->due)
+    throw EntityModel::Violation(text_of(event.entity) + " is forgotten before its retention ends");
+  if (const auto later = overtaken.find({event.entity, id}); is_timer && later != overtaken.end())
+    report_overtaking(later->second, event);
+  for (const TimerOrder::Id earlier :
+       is_timer ? order.earlier_than(id) : std::vector<TimerOrder::Id>())
+    overtaken.try_emplace({event.entity, earlier}, event_text(event));
+  for (const entities::TimerChange& each : seen.outcome.timers)
+    overtaken.erase({event.entity, TimerOrder::id_of(each.method, each.arguments)});
+  order.follow(event, seen.outcome, seen.now);
+}
+
+void ExplorerModel::check_timers(const EntityPartition& hosted, const Overtaken& overtaken) {
+  for (const auto& [event, timer] : hosted.timers) {
+    const auto order = orders_.find(event.entity);
+    if (order == orders_.end()) continue;
+    const auto id = entities::TimerOrder::id_of(event.method, event.arguments);
+    if (timer.is_parked || order->second.deadline_of(id) != timer.deadline)
+      order->second.remove(id);
+    else if (const auto later = overtaken.find({event.entity, id}); later != overtaken.end())
+      report_overtaking(later->second, event);
+  }
+}
 
 void ExplorerModel::follow(const EntityModel::Step& step, const EntityModel& model) {
   PartitionSet touched;
   std::vector<StateItem> items;
+  Overtaken overtaken;
+  std::vector<EntityPartition> partitions;
   for (const entities::Observation& seen : step.observations) {
+    follow_timers(seen, overtaken);
     state_.apply(seen, step.version);
     // A task ends, and a send is dropped, in the partition that has started it.
     const bool has_run = seen.kind == entities::Observation::Kind::Handled;
     const entities::Partition partition =
         entities::partition_of(has_run ? seen.message.event.entity.key : seen.message.from.key);
-    if (!touched[partition]) add_items(read_partition(step.table, partition), items);
+    if (!touched[partition])
+      add_items(partitions.emplace_back(read_partition(step.table, partition)), items);
     touched.set(partition);
   }
+  // A timer that has to wait for capacity gets a new deadline in a step without an observation.
+  for (const std::string_view key : step.written)
+    if (static_cast<entities::Space>(table::space_of(key)) == entities::Space::Timer &&
+        !touched[entities::partition_in(key)])
+      partitions.push_back(read_partition(step.table, entities::partition_in(key)));
+  for (const EntityPartition& each : partitions) check_timers(each, overtaken);
   if (touched.none()) return;
   add_sends(model, touched, items);
   const entities::ApplicationState host(std::move(items));
@@ -130,6 +182,7 @@ void ExplorerModel::restore(const EntityModel& model) {
   for (const auto& [number, partition] : model.partitions()) add_items(partition, items);
   add_sends(model, PartitionSet().set(), items);
   state_ = entities::ApplicationState(std::move(items));
+  orders_.clear();
 }
 
 }  // namespace ovid::harness

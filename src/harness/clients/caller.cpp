@@ -16,6 +16,7 @@
 #include "entities/observation.hpp"
 #include "entities/workload.hpp"
 #include "gateways/protocol/zmq_sessions.hpp"
+#include "harness/checkers/entity_checker.hpp"
 #include "harness/clients/checked_calls.hpp"
 #include "harness/clients/http_client.hpp"
 #include "harness/faults/late_handlers.hpp"
@@ -155,10 +156,13 @@ class Callers::Caller final : public Client {
       if (found == kept->end() || found->slot != slot) return;
       id = *found;
     }
+    auto* const invented = workload_->next.target<entities::DefaultCalls>();
+    if (invented) invented->renews_entities = run_.find<EntityChecker>()->starts_workflows(agent_);
     std::optional<std::string> request;
     for (; planned_->requests <= id.request; ++planned_->requests)
       if (!(request = workload_->next())) return;
     if (!request) return;
+    if (invented) run_.find<EntityChecker>()->note_invented(agent_, *request);
     ++all_.calls_made_[agent_];
     const bool has_key = add_idempotency_key(*request, slot);
     run_.coverage.usage.calls.push_back(

@@ -94,9 +94,11 @@ class CountersChecker final : public agent::Promises, public entities::Observer 
     return {"at_end"};
   }
   bool wants_remaining_timers() const override { return true; }
-  bool passes_final_checks() override { return !at_end_ || at_end_(view()); }
+  std::optional<std::string> failing_final_check() override {
+    return !at_end_ || at_end_(view()) ? std::nullopt : std::optional("at_end");
+  }
   void finish() override {
-    if (!passes_final_checks()) broken("the final check fails");
+    if (failing_final_check()) broken("the final check fails");
   }
 
   CountersView view() const {
@@ -129,8 +131,6 @@ class ApplicationRunTest : public testing::Test {
         outcome.tasks = {{"work", "[]", entities::Continuation{"next", "[]"}}};
     };
   }
-
-  void add_workflow() { code_->described.types.push_back({"Flow", "Flow", {}, "", true}); }
 
   void call_once() {
     kind_.calls = [](const WorkloadContext&) {
@@ -237,7 +237,6 @@ TEST_F(ApplicationRunTest, FinalChecksWaitForAChainOfTimersButNotForARecurringOn
 }
 
 TEST_F(ApplicationRunTest, TimersThatOutlastTheRunFireBeforeTheFinalChecks) {
-  add_workflow();
   call_once();
   int last = 3;
   code_->body = [](const Attempt&, const std::string& bank) { return calling(bank, "$"); };
@@ -259,34 +258,27 @@ TEST_F(ApplicationRunTest, TimersThatOutlastTheRunFireBeforeTheFinalChecks) {
     EXPECT_TRUE(verdict.coverage.skipped.empty());
   }
   last = 0;
-  EXPECT_EQ(violation(1), "the final check fails");
+  EXPECT_TRUE(violation(1).starts_with("the final check fails, after 1")) << violation(1);
   at_end_ = nullptr;
   EXPECT_TRUE(
-      run(1).coverage.skipped.contains("where work kept recurring: the later states of Counter"));
+      run(1).coverage.skipped.contains("where timers kept recurring: the later states of Counter"));
   after_fakes_ = [](const CountersView& seen) { return seen.bank.size() < 5; };
   EXPECT_EQ(violation(1), "app: the invariant fails");
 }
 
-TEST_F(ApplicationRunTest, ALongTimerFiresOnlyBesideAWorkflowAndUnlessItJustDeletes) {
+TEST_F(ApplicationRunTest, ALongTimerFiresWhateverClassesTheApplicationHas) {
   call_once();
-  bool deletes = false;
   code_->handler = [&](const Event& event, int& count, Outcome& outcome) {
     ++count;
-    if (event.cause == Event::Cause::Call)
-      outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
-    else
-      outcome.deletes = deletes;
+    if (event.cause == Event::Cause::Call) outcome.timers = {{"next", "[]", std::chrono::hours(1)}};
   };
-  at_end_ = [](const CountersView& seen) { return seen.sum == 1; };
+  at_end_ = [](const CountersView& seen) { return seen.sum == 2; };
   EXPECT_EQ(violation(1), "");
-  add_workflow();
-  EXPECT_EQ(violation(1), "the final check fails");
-  deletes = true;
+  code_->described.types.push_back({"Flow", "Flow", {}, "", true});
   EXPECT_EQ(violation(1), "");
 }
 
 TEST_F(ApplicationRunTest, ATimeoutDoesNotOvertakeALongChainOfTimers) {
-  add_workflow();
   call_once();
   int last = 100;
   code_->handler = [&](const Event& event, int& count, Outcome& outcome) {
@@ -299,17 +291,15 @@ TEST_F(ApplicationRunTest, ATimeoutDoesNotOvertakeALongChainOfTimers) {
       outcome.timers.push_back({"next", "[]", std::chrono::seconds(30)});
   };
   at_end_ = [&](const CountersView& seen) { return seen.sum == last; };
-  const std::string skip = "where recurring work kept a timer from firing: at_end";
   for (const int length : {100, 2000}) {
     last = length;
     const sim::Verdict verdict = run(1);
     EXPECT_EQ(verdict.violation, std::nullopt);
-    EXPECT_EQ(verdict.coverage.skipped.contains(skip), length == 2000);
+    EXPECT_TRUE(verdict.coverage.skipped.empty());
   }
 }
 
 TEST_F(ApplicationRunTest, AttemptsAfterTheRunBackOff) {
-  add_workflow();
   call_once();
   code_->handler = [](const Event& event, int& count, Outcome& outcome) {
     if (event.cause == Event::Cause::Call)
@@ -330,7 +320,6 @@ TEST_F(ApplicationRunTest, AttemptsAfterTheRunBackOff) {
 }
 
 TEST_F(ApplicationRunTest, WhatFollowsALongTimerMayFailOrNeverEnd) {
-  add_workflow();
   call_once();
   Outcome later;
   code_->body = [](const Attempt&, const std::string&) {
@@ -346,10 +335,12 @@ TEST_F(ApplicationRunTest, WhatFollowsALongTimerMayFailOrNeverEnd) {
   EXPECT_EQ(violation(1), "app: Counter/a next() would be parked: boom");
   later = {.text = "null", .sends = {{{"Counter", "a"}, "next", "[]"}}};
   EXPECT_EQ(violation(1),
-            "app: the messages never end: the send Counter/a next() keeps causing further ones");
+            "app: messages or tasks never end: Counter/a -> Counter/a next() comes again in the "
+            "same state");
   later = {.text = "null", .tasks = {{"work", "[]"}}};
   EXPECT_EQ(violation(1),
-            "app: a task never ends: work() of Counter/a has failed 100 times in a row: down");
+            "app: messages or tasks never end: Counter/a work(), which fails with down, comes "
+            "again in the same state");
 }
 
 TEST_F(ApplicationRunTest, EndlessMessagesAreAViolationAndALongChainIsNot) {
@@ -363,9 +354,8 @@ TEST_F(ApplicationRunTest, EndlessMessagesAreAViolationAndALongChainIsNot) {
   EXPECT_EQ(violation(1), "");
   last = 0;
   for (copies = 1; copies <= 2; ++copies)
-    EXPECT_EQ(
-        violation(1),
-        "box a: app: the messages never end: the send Counter/a next() keeps causing further ones");
+    EXPECT_TRUE(violation(1).starts_with(
+        "box a: app: messages or tasks never end: Counter/a -> Counter/a next() is still pending"));
 }
 
 TEST_F(ApplicationRunTest, ALoopThatATimerEndsIsNoViolation) {

@@ -150,6 +150,21 @@ std::vector<std::string> print_gaps(const SimOptions& options, const SeedRuns& r
   return gaps;
 }
 
+/// The seeds draw few calls, so this fails only if an application has rejected them all.
+bool reports_rejected_workload(const SimOptions& options, const SeedRuns& runs, RunReport& report) {
+  for (const auto& [type, application] : options.applications) {
+    const auto covered = runs.handlers.find(type);
+    if (covered == runs.handlers.end() || covered->second.has_run_a_call(application->schema()))
+      continue;
+    const std::string text = covered->second.rejection_text(application->schema());
+    if (text.empty()) continue;
+    report.add({"not-covered", base::Finding::Severity::Error, text});
+    print_result(base::printable_lines(text + "\n"));
+    return true;
+  }
+  return false;
+}
+
 int run_range(const SimOptions& options, RunReport& report) {
   keep_freed_memory();
   const SeedRuns runs = run_with_progress(options);
@@ -171,6 +186,7 @@ int run_range(const SimOptions& options, RunReport& report) {
                         {"delivered", runs.delivered},
                         {"trace_hash", fmt::format("{:016x}", runs.hash)}});
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
+  if (reports_rejected_workload(options, runs, report)) return 1;
   print_result(fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered\n",
                            base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
                            std::chrono::duration<double>(options.campaign.length).count(),

@@ -1,6 +1,8 @@
 #include "app/commands/sim/sim_options.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -13,6 +15,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
+#include "entities/check/settle.hpp"
 #include "explore/application/application_checks.hpp"
 #include "harness/campaign.hpp"
 #include "kinds/agents/echo.hpp"
@@ -138,6 +141,7 @@ std::string_view service_option_in(const RawSim& raw) {
   if (raw.mix != sim::Mix::None) return "--mix";
   if (raw.require_replies) return "--require-replies";
   if (raw.strict) return "--strict";
+  if (raw.fuel > 0) return "--fuel";
   return raw.reduction.empty() ? "" : "--case";
 }
 
@@ -168,7 +172,8 @@ sim::Mode mode_of(const RawSim& raw, const std::vector<config::Configuration>& f
                           .mix = raw.mix,
                           .progress = raw.progress,
                           .requires_replies = raw.require_replies,
-                          .traces_links = raw.links || !raw.script.empty()};  // it names boxes
+                          .traces_links = raw.links || !raw.script.empty(),  // it names boxes
+                          .fuel = static_cast<std::uint64_t>(raw.fuel)};
 }
 
 /// Makes the campaign run the files.
@@ -233,6 +238,7 @@ std::string command_of(const RawSim& raw) {
   append("--network", &RawSim::delivery, word_of(kNetworks, raw.delivery));
   append("--mix", &RawSim::mix, word_of(kMixes, raw.mix));
   append("--fault-count", &RawSim::fault_count, raw.fault_count);
+  append("--fuel", &RawSim::fuel, raw.fuel);
   append("--draw", &RawSim::draw, word_of(kDraw, raw.draw));
   append("--agents", &RawSim::agents, word_of(kAgents, raw.agents));
   append("--silence-ms-max", &RawSim::silence_ms_max, raw.silence_ms_max);
@@ -267,6 +273,9 @@ void declare_service_options(CLI::App& sim, RawSim& raw) {
   add_flag(sim, "--strict", raw.strict,
            "fail if, in all seeds, a handler or task of an application never ran or never "
            "succeeded");
+  add_integer(sim, "--fuel", raw.fuel, 1, std::numeric_limits<int>::max(),
+              "about how many steps an application may take to finish its pending work")
+      .shown_default(std::to_string(entities::kDefaultFuel));
   add_text(sim, "--case", "CASE", raw.reduction,
            "run only the calls, message faults and time that a failure's report has kept");
   add_flag(sim, "--links", raw.links,

@@ -39,6 +39,7 @@ struct RawSim {
   sim::Mix mix = sim::Mix::None;
   bool require_replies = false;
   bool strict = false;
+  int fuel = 0;  // 0: the default
   int fault_count = 0;
   SimAgents agents = SimAgents::Both;
   Lab lab = Lab::None;  // whose agents run instead
