@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -66,6 +67,8 @@ entities::Schema schema_from(const py::object& application) {
   entities::Schema schema;
   for (const auto& [type, stored_type, methods, type_description, is_workflow] : types) {
     schema.types.push_back({type, stored_type, {}, type_description, is_workflow});
+    schema.types.back().retention = duration_from(
+        application.attr("retention_ns")(stored_type).cast<std::optional<std::int64_t>>());
     for (const auto& [name, stored_name, access, parameters, result, description, starts] : methods)
       schema.types.back().methods.push_back({name, stored_name,
                                              static_cast<entities::Schema::Access>(access),
@@ -75,8 +78,16 @@ entities::Schema schema_from(const py::object& application) {
     schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
                             duration_from(give_up_after),
                             !application.attr("task")(stored_name).attr("uses").is_none()});
-  if (application.attr("is_tested").cast<bool>())
-    schema.constants = application.attr("constants")().cast<std::vector<double>>();
+  schema.resumes_attempts = true;
+  if (!application.attr("is_tested").cast<bool>()) return schema;
+  using Comparison = std::tuple<std::string, std::string, bool>;
+  std::vector<Comparison> comparisons;
+  std::tie(schema.constants, comparisons) =
+      application.attr("constants")()
+          .cast<std::pair<std::vector<double>, std::vector<Comparison>>>();
+  for (const auto& [name, value, is_assigned] : comparisons)
+    schema.comparisons.push_back({name, value, is_assigned});
+  schema.awaits = application.attr("awaits")().cast<std::vector<std::string>>();
   return schema;
 }
 
@@ -163,7 +174,8 @@ class PythonApplication final : public entities::Application {
  public:
   PythonApplication(const py::object& application, Watchdog& watchdog)
       : application_(hold(application)),
-        handle_(hold(application.attr("handle"))),
+        handle_(hold(application.attr(application.attr("is_tested").cast<bool>() ? "handle_watched"
+                                                                                 : "handle"))),
         ask_(hold(py::cpp_function(ask_environment))),
         schema_(schema_from(application)),
         worker_(worker_from(application)),
@@ -223,15 +235,25 @@ class PythonApplication final : public entities::Application {
     const Gil gil;
     const Watchdog::Watch watch(watchdog_, label_, name.c_str());
     const LentEnvironment lent(environment);
-    const py::object given =
-        application_->attr("run_with_fakes")(attempt.name, attempt.arguments, attempt.id,
-                                             attempt.entity.key, attempt.number, fakes, *ask_);
+    std::map<std::uint32_t, entities::FakeStates> resumptions;
+    for (const entities::Resumption& each : attempt.resumptions)
+      resumptions[each.calls] = each.fakes;
+    const py::object given = application_->attr("run_with_fakes")(
+        attempt.name, attempt.arguments, attempt.id, attempt.entity.key, attempt.number, fakes,
+        *ask_, resumptions);
     entities::AttemptRun run{.result = task_result_from(given.attr("result")),
                              .mistake = given.attr("mistake").cast<std::string>()};
-    for (auto& [service, request, reply, state] :
-         given.attr("calls").cast<std::vector<std::array<std::string, 4>>>())
-      run.calls.push_back({service, std::move(request), std::move(reply), std::move(state)});
+    using Call = std::tuple<std::string, std::string, std::string, std::string, bool>;
+    for (auto& [service, request, reply, state, overlaps] :
+         given.attr("calls").cast<std::vector<Call>>())
+      run.calls.push_back(
+          {service, std::move(request), std::move(reply), std::move(state), overlaps});
     return run;
+  }
+
+  std::vector<std::string> reached_awaits() override {
+    const Gil gil;
+    return application_->attr("reached_awaits")().cast<std::vector<std::string>>();
   }
 
   entities::WorkerProgram worker() const override { return worker_; }

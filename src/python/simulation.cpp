@@ -98,9 +98,9 @@ class PythonInvariants final : public agent::Promises,
   }
 
   bool wants_remaining_timers() const override { return true; }
-  bool passes_final_checks() override {
+  std::optional<std::string> failing_final_check() override {
     const Gil gil;
-    return run_->attr("passes_final_checks")().cast<bool>();
+    return run_->attr("failing_final_check")().cast<std::optional<std::string>>();
   }
 
   bool tolerates_restores() const override { return !has_checks_; }

@@ -7,7 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._attempt import Attempt, AttemptRun
+from ._await_places import awaits_of, reached_awaits
 from ._changes import Warn, log_once
+from ._comparisons import Comparison
 from ._constants import constants_of
 from ._entity import Addressed, NotYet
 from ._entity_step import Continuation, Environment, Step, storage_of
@@ -19,6 +21,8 @@ from ._hazards import isolated
 from ._import_record import ImportRecord
 from ._json_form import description_of, to_json
 from ._kind import Kind, LoadError, import_module, names_agent
+from ._module_variables import (Variable, changed_among, dependence_text, initial_values,
+                                repeating_choices, variables_of)
 from ._native import Access, End, Question
 from ._outcomes import QueueFull
 from ._refusal_classes import class_names
@@ -28,7 +32,7 @@ from ._step import severity_of
 from ._table import Read
 from ._task import Refused, Task, TaskFunction
 from ._task_result import TaskResult, raised, returned
-from ._workflow_type import entity_type, is_served
+from ._workflow_type import WorkflowType, entity_type, is_served
 
 _REASON_CHARACTERS_MAX = 16384  # The box shortens a reason further, and marks the cut.
 
@@ -127,8 +131,18 @@ class Application:
                             each.concurrency, each.attempts, each.give_up_after_ns)
                            for each in self.tasks.values()]
 
-    def constants(self) -> list[float]:
-        """Returns the numbers in the code, as for entities::Schema. It never raises."""
+    def retention_ns(self, type_name: str) -> int | None:
+        """Returns the retention of a workflow, if its class sets one."""
+        return getattr(self.types[type_name].cls, "_ovid_retention_ns", None)
+
+    def awaits(self) -> list[str]:
+        return awaits_of([(each.cls, each.start.function) for each in self.types.values()
+                          if isinstance(each, WorkflowType)], self.sources)
+
+    reached_awaits = staticmethod(reached_awaits)
+
+    def constants(self) -> tuple[list[float], list[Comparison]]:
+        """Returns the numbers and comparisons in the code, as for entities::Schema. It never raises."""
         bodies: list[object] = [each.function for each in self.tasks.values()
                                 if each.uses is not None]
         modules = [each for each in self.modules if issubclass(type(each), types.ModuleType)]
@@ -215,6 +229,27 @@ class Application:
             log=self._log_of(step), table_changes=changes, awaited=step.awaited,
             sends_before_restart=step.sends_before_restart)
 
+    @functools.cached_property
+    def _variables(self) -> list[Variable]:
+        return variables_of((each.cls for each in self.types.values()
+                             if isinstance(each, WorkflowType)), self.modules)
+
+    def handle_watched(self, type_name: str, key: str, method: str, arguments: bytes,
+                       state: str | None, version: int, environment: Environment, read: Read,
+                       reply_to: dict[str, str] | None = None) -> Outcome:
+        """Also fails a workflow's step that would differ with the initial values of variables."""
+        event = type_name, key, method, arguments, state, version
+        changed = self._variables and changed_among(self._variables)
+        if not changed or not isinstance(self.types.get(type_name), WorkflowType):
+            return self.handle(*event, environment, read, reply_to)
+        first, again = repeating_choices(environment)
+        outcome = self.handle(*event, first, read, reply_to)
+        with initial_values(changed):
+            other = self.handle(*event, again, read, reply_to)
+        if outcome.end == End.FAILED or outcome._replace(log=()) == other._replace(log=()):
+            return outcome
+        return Outcome(End.FAILED, _utf8(dependence_text(changed)))
+
     @staticmethod
     def _log_of(step: Step) -> list[tuple[int, bytes]]:
         return [(level, _utf8(text)) for level, text in step.log]
@@ -255,7 +290,8 @@ class Application:
             return returned(task, value)
 
     def run_with_fakes(self, name: str, arguments: str, task_id: str, key: str, attempt: int,
-                       fakes: Mapping[str, str], environment: Environment) -> AttemptRun:
+                       fakes: Mapping[str, str], environment: Environment,
+                       resumptions: Mapping[int, Mapping[str, str]] | None = None) -> AttemptRun:
         """Runs the body of a task that has `uses`, from these states of fakes. It never raises."""
         try:
             task = self.task(name)
@@ -264,7 +300,7 @@ class Application:
         if task.uses is None:
             mistake = f"task {task.name} has no `uses`, so its body cannot run in a test"
             return AttemptRun(raised(TypeError(mistake)), [], mistake)
-        running = Attempt(task, fakes, environment)
+        running = Attempt(task, fakes, environment, resumptions)
         running.run(Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout), arguments)
         with storage_of(environment, self.warn):
             return running.outcome()

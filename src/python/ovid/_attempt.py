@@ -36,6 +36,7 @@ class OutsideCall(NamedTuple):
     request: str
     reply: str
     state: str
+    overlaps: bool
 
 
 class AttemptRun(NamedTuple):
@@ -88,15 +89,20 @@ def _place_in(variables: dict[str, Any]) -> str:
 
 
 class Attempt:
-    """`run` sets `value` or `error`, as the body has ended, and `calls` and `mistake`."""
+    """`run` sets `value` or `error`, as the body has ended, and `calls` and `mistake`.
+
+    After as many calls as a key of `resumptions` says, the fakes have the states under that key.
+    """
 
     def __init__(self, task: TaskFunction[..., Any], states: Mapping[str, str],
-                 environment: Environment) -> None:
+                 environment: Environment,
+                 resumptions: Mapping[int, Mapping[str, str]] | None = None) -> None:
         self.value: Any = None
         self.error: BaseException | None = None
         self.calls: list[OutsideCall] = []
         self.mistake = ""
         self._task, self._states, self._environment = task, dict(states), environment
+        self._resumptions = resumptions or {}
         self._variables = getattr(inspect.unwrap(task.function), "__globals__", {})
         self._services = [each._ovid for each in task.uses or ()]
         self._thread = threading.current_thread()
@@ -264,7 +270,10 @@ class Attempt:
             self._states[kind.name] = state = kind.encode(fake)
         except Exception as error:
             self._fail_with(f"after {kind.name}.{request:.200}: {text_of(error)}")
-        self.calls.append(OutsideCall(kind.name, _printable(request), _printable(reply), state))
+        self.calls.append(OutsideCall(kind.name, _printable(request), _printable(reply), state,
+                                      any(self._active.values())))
+        if len(self.calls) in self._resumptions:
+            self._states = dict(self._resumptions[len(self.calls)])
 
     def _ask(self, question: Question, count: int) -> int:
         if threading.current_thread() is not self._thread:

@@ -16,6 +16,7 @@ _MARK = r"(?:invariant|at_end|eventually|sometimes|constraint|leads_to)"
 _DECLARED = re.compile(  # at the top level, as a decorator or in an assignment
     rf"^@(?:ovid\.)?{_MARK}\b.*(?:\s+@.*)*\s+def (\w+)|^(\w+) *(?::.*)?=.*\bovid\.{_MARK}\(",
     re.MULTILINE)
+_SERVED = re.compile(r"^class \w+\(.*\b(?:Agent|Entity|Workflow)\b", re.MULTILINE)
 
 
 def _classes(kind: Kind | Application) -> list[type]:
@@ -37,14 +38,22 @@ def _checks_of(kind: Kind | Application) -> Iterator[Invariant | Condition]:
             yield from (each for each in value if type(each) is Condition and each.leads_to)
 
 
-def _unimported(directory: str, known_files: set[str]) -> Iterator[str]:
-    """Names the checks in files that nothing has imported. Tests choose their own."""
+def _unimported(directory: str, known_files: set[str], modules: set[str]) -> Iterator[str]:
+    """Names the checks in files that nothing has imported. Tests choose their own.
+
+    A file with agents or entities of its own belongs to another service, unless it imports one of
+    the `modules` of this one.
+    """
     for file in sorted(Path(directory).glob("*.py")):
         if file.stem in sys.modules or re.search(r"^test_|_test$", file.stem):
             continue
         with contextlib.suppress(OSError):
             if file.is_file() and str(file.resolve()) not in known_files:
-                for function, variable in _DECLARED.findall(file.read_text(errors="replace")):
+                text = file.read_text(errors="replace")
+                imported = re.findall(r"(?m)^\s*(?:from|import) ([\w.]+)", text)
+                if _SERVED.search(text) and modules.isdisjoint(imported):
+                    continue
+                for function, variable in _DECLARED.findall(text):
                     yield f"{file.stem}.{function or variable}"
 
 
@@ -89,7 +98,7 @@ class Checks:
         return {
             "outside the agents' modules":
             [each.label for each in others.values() if each.is_variable]
-            + list(_unimported(directory, files)),
+            + list(_unimported(directory, files, {each.module.__name__ for each in self._by_kind})),
             "neither a variable of an agent's module nor passed in `invariants`":
             [each.label for each in others.values() if not each.is_variable],
             "only in `ovid explore`":

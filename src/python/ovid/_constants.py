@@ -1,4 +1,4 @@
-"""Finds the numbers in an application's own code, from which tests derive arguments and delays."""
+"""Finds the constants in an application's own code, from which tests derive arguments and delays."""
 import ast
 import contextlib
 import dataclasses
@@ -14,6 +14,7 @@ from datetime import timedelta
 from decimal import Decimal
 from typing import Any
 
+from ._comparisons import Comparison, comparisons_in
 from ._fake import Fake
 from ._outside import Outside
 from ._source import Source
@@ -56,6 +57,7 @@ class _Finder:
 
     def __init__(self, modules: list[types.ModuleType], sources: Mapping[str, Source]) -> None:
         self.found: dict[float, None] = {}
+        self.bodies: list[tuple[ast.AST, dict[str, Any]]] = []  # with their global variables
         self._modules = {each.__name__: _variables(each) for each in modules}
         self._sources = sources
         self._definitions: dict[str, dict[int, list[_Definition]]] = {}  # by module and line
@@ -129,6 +131,7 @@ class _Finder:
     def _parts_of_body(self, definition: _Definition, scope: dict[str, Any]) -> Iterator[object]:
         body = definition.body
         nodes: list[ast.AST] = [*body] if isinstance(body, list) else [body]
+        self.bodies += [(each, scope) for each in nodes]
         for node in nodes:
             if (number := _folded(node, scope)) is not None:
                 yield number
@@ -150,6 +153,14 @@ def _resolved(node: ast.AST, scope: dict[str, Any]) -> Any:
         has_variables = issubclass(type(owner), (type, types.ModuleType))
         return vars(owner).get(node.attr) if has_variables else None
     return scope.get(node.id) if isinstance(node, ast.Name) else None
+
+
+def _evaluated(node: ast.AST, scope: dict[str, Any]) -> Any:
+    """Returns the value of a literal, of a name or of a constant expression, or None."""
+    value = node.value if isinstance(node, ast.Constant) else _resolved(node, scope)
+    if value is not None and _number(value) is None:
+        return None if callable(value) else value
+    return _folded(node, scope)
 
 
 def _folded(node: ast.AST, scope: dict[str, Any]) -> float | None:
@@ -175,9 +186,17 @@ def _folded(node: ast.AST, scope: dict[str, Any]) -> float | None:
 
 
 def constants_of(classes: list[type], functions: list[object], modules: list[types.ModuleType],
-                 sources: Mapping[str, Source]) -> list[float]:
-    """Returns distinct numbers, sorted. If there are too many, it prefers those that code uses."""
+                 sources: Mapping[str, Source]) -> tuple[list[float], list[Comparison]]:
+    """Returns distinct numbers, sorted, and the comparisons.
+
+    If there are too many numbers, it prefers those that code uses.
+    """
     finder = _Finder([each for each in modules if not _TEST_MODULE.search(each.__name__)
                       or any(cls.__module__ == each.__name__ for cls in classes)], sources)
     finder.visit_all([*classes, *functions])
-    return sorted(itertools.islice(finder.found, _CONSTANTS_MAX))
+    members = [each for cls in classes for each in _variables(cls).items()]
+    own = {"self": type("Constants", (), {name: value for name, value in members if name.isupper()})}
+    bodies = [(body, functools.partial(_evaluated, scope=scope | own))
+              for body, scope in finder.bodies]
+    return (sorted(itertools.islice(finder.found, _CONSTANTS_MAX)),
+            comparisons_in(bodies, [value for name, value in members if not name.isupper()]))

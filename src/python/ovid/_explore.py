@@ -31,7 +31,7 @@ class Exploration:
     calls: int = 0
     """The search's bound on calls. Unless it was given, that is as high as the budget allowed."""
     not_covered: tuple[str, ...] = ()
-    """The lines that name the handlers and tasks that never ran, or never succeeded."""
+    """The lines that name the handlers, tasks and awaits that never ran, or never succeeded."""
 
     def __str__(self) -> str:
         return self.summary
@@ -46,6 +46,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             upgrade_from: str | os.PathLike[str] | None = None, strict: bool = False,
             invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
             replay: str | os.PathLike[str] | None = None,
+            preemptions: int | None = None, fuel: int | None = None,
             options: Iterable[str] = ()) -> Exploration:
     """Searches the schedules of a service's agents: breadth-first, and then by random walks.
 
@@ -59,9 +60,11 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             application, the search raises `calls` and `timers` until a fixed budget is spent.
         jumps: The most jumps of an application's clock in a schedule; 1 in the search by default.
         attempts: The most attempts of a task that uses fakes of outside services; 2 by default.
+        preemptions: How often other steps may run between two calls of an attempt; 1 by default.
+        fuel: About how many steps an application may take to finish its pending work.
         upgrade_from: The directory of the applications' previous code, with which each schedule
             then begins.
-        strict: Fails if a handler or a task of an application never ran, or never succeeded.
+        strict: Fails if a handler, a task or an await never ran, or never succeeded.
         depth: The most steps in a schedule of the search.
         in_flight: The most messages in one channel during the search.
         crashes: The most agents that crash and never restart; 0 by default.
@@ -81,6 +84,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     given = {"network": network, "seconds": seconds, "walks": walks, "calls": calls,
              "timers": timers, "restarts": restarts, "disconnects": disconnects, "depth": depth,
              "in-flight": in_flight, "crashes": crashes, "jumps": jumps, "attempts": attempts,
+             "preemptions": preemptions, "fuel": fuel,
              "upgrade-from": upgrade_from and os.path.abspath(upgrade_from),
              "replay": replay and os.path.abspath(replay)}
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]

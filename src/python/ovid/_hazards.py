@@ -207,10 +207,14 @@ def _report(frame: types.FrameType | None, deed: str, remedy: str,
     is_handlers = any(map(_is_authors, frames)) or frame and frame.f_code.co_name in _CALLERS
     if not frames or not is_handlers or spares_loggers and _serves_logger(frames):
         return
-    step = _running.get()[0]
     place = next(filter(_is_authors, frames), frames[-1])
-    text = (f"{frames[-1].f_code.co_qualname} has {deed} "
-            f"({os.path.basename(place.f_code.co_filename)}:{place.f_lineno}); {remedy}")
+    note_hazard(_running.get()[0],
+                f"{frames[-1].f_code.co_qualname} has {deed} "
+                f"({os.path.basename(place.f_code.co_filename)}:{place.f_lineno}); {remedy}")
+
+
+def note_hazard(step: Step, text: str) -> None:
+    """Raises in a test. Otherwise it warns, once in each process."""
     if step.is_tested:
         step.hazard = step.hazard or StepError(text)
         raise step.hazard

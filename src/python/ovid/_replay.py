@@ -10,6 +10,7 @@ from collections.abc import Callable, Coroutine, Generator, Mapping, MutableMapp
 from datetime import date, timedelta
 from typing import Any, Generic, NoReturn, TypeVar, cast
 
+from ._await_places import note_await
 from ._codec import DecodeError
 from ._entity import delay_ns
 from ._entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
@@ -482,6 +483,8 @@ class Replay(Reading):
         self._awaits += 1
         if self._awaits == self._logged_awaits:
             watch_calls()
+        elif self._awaits > self._logged_awaits and self._step.is_tested:
+            note_await()
         if self._awaits > _AWAITS_MAX:
             raise self.mistake(StepError(
                 f"{self.start.label} has awaited {_AWAITS_MAX} times in one step"))

@@ -100,12 +100,15 @@ class Run:
         dropped, self._at_end = self._at_end, []
         return [each.name for each in dropped]
 
-    def passes_final_checks(self) -> bool:
-        """Runs the final checks, and forgets their failure."""
-        earlier = self._failure, self.traceback
-        failure = self._check(self._at_end + self._unmet)
-        self._failure, self.traceback = earlier
-        return failure is None
+    def failing_final_check(self) -> str | None:
+        """Runs the final checks until one fails, and does not record that failure."""
+        for each in self._at_end + self._unmet:
+            try:
+                if (result := each.check(self._world)) is not None and not result:
+                    return each.name
+            except BaseException:
+                return each.name
+        return None
 
     def finish(self) -> str | None:
         remaining, self._at_end = self._at_end, []

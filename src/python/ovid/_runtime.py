@@ -52,6 +52,7 @@ class Runtime:
         # Before the user's modules import the functions that these replace.
         self._clocks = Clocks() if WORKER_VARIABLE in os.environ or self._exploring else None
         self._entropy = Entropy() if self._exploring else None
+        self._hidden: HiddenState | None = None
         if os.environ.get(WORKER_VARIABLE, "").startswith("walks"):
             remember_decoded()
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
@@ -175,8 +176,10 @@ class Runtime:
         assert self._clocks and self._entropy
         classes = [kind.cls for kind in self._kinds.values()]
         classes += [cls for each in self._applications.values() for cls in each.classes]
+        # A deeper search starts with the variables that the earlier ones have changed.
+        self._hidden = self._hidden or HiddenState(classes, self._clocks, self._entropy)
         return Search(agents, self._checks.invariants, self._checks.constraints, self._sometimes,
-                      self._checks.properties, HiddenState(classes, self._clocks, self._entropy))
+                      self._checks.properties, self._hidden)
 
     def skipped_checks(self) -> str:
         """Returns lines for the summary, unless all known checks run and cover all agents."""

@@ -28,14 +28,18 @@ def description_of(application: Application) -> dict[str, Any]:
                            for key, schema in json.loads(parameters)["properties"].items()]}
 
     types = [{"name": name, "stored_name": stored_name, "workflow": is_workflow,
-              "methods": list(itertools.starmap(method, methods))}
+              "methods": list(itertools.starmap(method, methods)),
+              "retention": (time := application.retention_ns(stored_name)) and time / 1e9}
              for name, stored_name, methods, _, is_workflow in application.schema()[0]]
     tasks = [{"name": each.name, "stored_name": each.stored_name, "timeout": each.timeout,
               "concurrency": each.concurrency, "attempts": each.attempts,
               "give_up_after": each.give_up_after_ns and each.give_up_after_ns / 1e9,
               "uses": each.uses and [service._ovid.fake.__name__ for service in each.uses]}
              for each in application.tasks.values()]
-    return {"types": types, "tasks": tasks, "constants": application.constants(),
+    constants, comparisons = application.constants()
+    return {"types": types, "tasks": tasks, "constants": constants,
+            "comparisons": [{"name": name, "value": json.loads(value), "assigned": is_assigned}
+                            for name, value, is_assigned in comparisons],
             "workload": application.workload is not None}
 
 

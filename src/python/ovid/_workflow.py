@@ -137,7 +137,7 @@ class Workflow(Addressed):
 
     __slots__ = ()
     _ovid: Reading
-    _ovid_retention_ns: ClassVar[int] = 86400 * 10**9
+    _ovid_retention_ns: ClassVar[int | None] = None
 
     def __init_subclass__(cls, retention: float | timedelta | None = None) -> None:
         super().__init_subclass__()

@@ -3,6 +3,7 @@
 `entity_type` and `is_served` are here too, because they know both entities and workflows.
 """
 import functools
+import os
 import sys
 from typing import Any
 
@@ -11,7 +12,7 @@ from ._entity import Addressed, Entity, NotYet
 from ._entity_step import Handler, Step
 from ._entity_type import EntityType, freeze
 from ._features import STOPPING_LEVEL
-from ._hazards import isolated
+from ._hazards import isolated, note_hazard
 from ._journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from ._json_form import from_json, to_json
 from ._native import JSON_BYTES_MAX, Access, Question
@@ -25,6 +26,7 @@ from ._workflow import StableMethod, Workflow, start_of, starts_in
 
 _RESTARTS_MAX = 100  # in a row, within one step and without taking a signal
 _SIGNAL_LIFETIME_NS = 3600 * 10**9  # before the start
+_DEFAULT_RETENTION_NS = 86400 * 10**9
 _MANY_ENTRIES, _MANY_BYTES = 800, JSON_BYTES_MAX // 2
 _DRY_UNIX_TIME_NS = 1_800_000_000 * 10**9
 
@@ -271,11 +273,29 @@ class _WorkflowStep:
         references = sys.getrefcount(workflow)
         if not start.signature.are_plain(values := journal.arguments):
             values = start.signature.decode(to_json(values))
+            if not journal.entries:
+                self._check_transforms(values)
         self.fields, end = replay.execute(start.signature.apply(start.function, workflow, values),
                                           functools.partial(kind.encode, workflow))
         if sys.getrefcount(workflow) > references:  # A thread or a callback may still have it.
             freeze(workflow, "code that outlives its step", "use a task or a signal")
         return end
+
+    def _check_transforms(self, values: list[Any]) -> None:
+        """A validator that changes an argument each time would do so again at each restart."""
+        start = self._kind.start
+        try:
+            once = start.signature.encode(values, {})
+            transforms = from_json(once) != self.journal.arguments and (
+                start.signature.encode(start.signature.decode(once), {}) != once)
+        except Exception:  # These extra runs of the validator must not fail the step.
+            return
+        if transforms:
+            code = start.function.__code__
+            note_hazard(self._step, (
+                f"{start.label} gets an argument that its type transforms again whenever it is "
+                f"stored, as by a restart ({os.path.basename(code.co_filename)}:"
+                f"{code.co_firstlineno}); convert it in the function instead"))
 
     def _finish(self, end: Outcome) -> None:
         if parent := self.journal.parent:
@@ -284,7 +304,9 @@ class _WorkflowStep:
                                      parent["entity_type"]))
         self._drop_signals("has ended")
         self.journal.finish(end)
-        self._step.timers.append((FORGET, "[]", self._kind.cls._ovid_retention_ns))
+        retention = self._kind.cls._ovid_retention_ns
+        self._step.timers.append(
+            (FORGET, "[]", _DEFAULT_RETENTION_NS if retention is None else retention))
         self._step.awaited = ""
 
 
