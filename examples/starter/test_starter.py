@@ -18,5 +18,9 @@ def test_every_order_of_events() -> None:
     assert found.complete, str(found)
 
 
+def test_random_orders_of_many_events() -> None:
+    ovid.explore(SERVICE, walks=20)
+
+
 def test_crashes_and_partitions() -> None:
     ovid.simulate(SERVICE, seeds=5, seconds=10)

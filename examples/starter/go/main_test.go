@@ -32,6 +32,10 @@ func TestEveryOrderOfEvents(t *testing.T) {
 	}
 }
 
+func TestRandomOrdersOfManyEvents(t *testing.T) {
+	runOvid(t, "explore", "starter.toml", "--seeds", "1..20")
+}
+
 func TestCrashesAndPartitions(t *testing.T) {
 	runOvid(t, "sim", "starter.toml", "--seeds", "1..5", "--seconds", "10")
 }

@@ -28,6 +28,10 @@ test("every order of events", () => {
   assert.ok(JSON.parse(output).search.complete, output);
 });
 
+test("random orders of many events", () => {
+  ovid("explore", service, "--seeds", "1..20");
+});
+
 test("crashes and partitions", () => {
   ovid("sim", service, "--seeds", "1..5", "--seconds", "10");
 });

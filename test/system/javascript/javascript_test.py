@@ -71,7 +71,7 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
     (project / "node_modules").mkdir()
     (project / "node_modules/@types").symlink_to(types)
-    assert "pass 3" in run(project, "npm", "--no-update-notifier", "test")
+    assert "pass 4" in run(project, "npm", "--no-update-notifier", "test")
     run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
     shutil.rmtree(project)
     assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js 18 needs its "type".

@@ -93,7 +93,7 @@ def test_a_new_project_passes_its_tests(project):
     library = ROOT / "src/go/ovid"
     assert {each.name: each.read_text() for each in (project / "ovid").iterdir()} == {
         each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
-    assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 3
+    assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 4
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
