@@ -35,6 +35,7 @@ ENTITY = {"entity_type": "Subject", "entity_key": "k"}
 SHELF = {"entity_type": "Shelf", "entity_key": "k"}
 FLOW = {"entity_type": "Flow", "entity_key": "k"}
 PARENT = {"entity_type": "Flow", "entity_key": "p", "context": '[3,"x"]'}
+PLAN = {"price": 9, "left": 1}
 MARKERS = dict.fromkeys(("words", "numbers", "pairs"), "<table>")
 ENDS = ("result", "refusal", "not_yet", "invalid", "error", "unstorable", "postponed")
 TEXT_CHARACTERS_MAX = 2**20
@@ -152,6 +153,10 @@ class Sandbox(contextlib.ExitStack):
     def workflow(self) -> Fields:
         """As a case's first command, makes the entity a `Flow`."""
         return self._ask("new", notes=[], words={}, workflow=True)
+
+    def trap(self, name: str) -> Fields:
+        """Starts one of the workflows in python/traps.py, apart from the case's entity."""
+        return self._ask("trap", text=name, plan=PLAN)
 
     def tell(self, text: str) -> Fields:
         return self._ask("tell", text=text)
@@ -389,6 +394,14 @@ class Worker(contextlib.ExitStack):
             type="handle", cause="send", entity_type="Desk", entity_key="k", method=method,
             arguments=arguments, state=None, state_version=0, choices=[], now=0, unix_time=0,
             level=LEVEL, reply_to=PARENT)))
+
+    def trap(self, name: str) -> Fields:
+        reply = self._checked(self._process("handlers").ask(
+            type="handle", cause="send", entity_type=name, entity_key="k", method="act",
+            arguments=json.dumps([PLAN]), state=None, state_version=0, choices=[], now=0,
+            unix_time=0, level=LEVEL, in_test=self._in_test))
+        return reply | {"warnings": [each["text"] for each in reply.get("log", ())
+                                     if each["severity"] == "warning"]}
 
     def decode(self) -> Fields:
         return self._viewed(self._process("handlers").ask(

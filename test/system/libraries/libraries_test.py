@@ -24,8 +24,9 @@ def libraries(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Li
     if shutil.which("node"):
         found["js"] = Library(["node", HERE / "js/subject.mjs"], ["node", HERE / "js/sandbox.mjs"])
     if shutil.which("go"):
+        # Without -trimpath, the program knows where its source is, in which it looks for hazards.
         program = tmp_path_factory.mktemp("go") / "subject"
-        subprocess.run(["go", "build", "-trimpath", "-buildvcs=false", "-o", program],
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", program],
                        cwd=HERE / "go", check=True)
         found["go"] = Library([program], [program, "sandbox"])
     yield found

@@ -149,7 +149,7 @@ func (r *flowRun) perform(action []string) (err error) {
 		_ = r.perform(words)
 	case "cancel":
 		r.selected(words)[0].Cancel(ctx)
-	case "hazard": // The others are found in the source, which the library's own tests cover.
+	case "hazard": // The others are found in the source, and so are in traps.go.
 		if reply, err := http.DefaultClient.Head("http://127.0.0.1:1"); err == nil {
 			return reply.Body.Close()
 		}

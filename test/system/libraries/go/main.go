@@ -378,6 +378,7 @@ var app = &ovid.App{
 }
 
 func main() {
+	app.Entities = append(app.Entities, traps...)
 	switch os.Getenv("VARIANT") {
 	case "unlimited":
 		app.Entities = app.Entities[:1]

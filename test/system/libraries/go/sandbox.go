@@ -64,6 +64,9 @@ func obey(s *sandbox, req request) (result any, err error) {
 			err = fmt.Errorf("panic: %v", value)
 		}
 	}()
+	if req.Type == "trap" {
+		return nil, springTrap(req.Text)
+	}
 	if flow != nil {
 		return obeyFlow(flow, req)
 	}

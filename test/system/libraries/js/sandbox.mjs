@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
 import { Flow } from "./flow.mjs";
+import { traps } from "./traps.mjs";
 import { FakeLedger, Shelf, Subject, tasks } from "./subject.mjs";
 
 let sandbox, shelf;
@@ -26,6 +27,7 @@ const commands = {
   call: ({ script }) => sandbox.call.act(script),
   query: ({ script }) => sandbox.call.peek(script),
   tell: ({ text }) => sandbox.call.tell(text),
+  trap: ({ text, plan }) => new ovid.Sandbox(traps[text], "k").call.act(plan),
   cancel: () => sandbox.call.cancel(),
   result: () => sandbox.call.result(),
   answer: ({ key, text }) => answer(key, text),

@@ -5,6 +5,7 @@ import { setTimeout } from "node:timers/promises";
 
 import * as ovid from "../../../../src/js/ovid.mjs";
 import { Desk, Flow, flowTasks } from "./flow.mjs";
+import { traps } from "./traps.mjs";
 
 const limits = (given) => (process.env.VARIANT === "unlimited" ? {} : given);
 const number = (word) => (word === "inf" ? Infinity : Number(word));
@@ -279,7 +280,7 @@ export class Subject extends ovid.Entity {
 }
 
 ovid.serve(import.meta.url, {
-  entities: { Subject, ...limits({ Shelf, Desk, Flow }) },
+  entities: { Subject, ...limits({ Shelf, Desk, Flow, ...traps }) },
   tasks: { perform, produce, ...tasks },
   codeVersion: process.env.VARIANT === "later" ? 2 : 1,
 });

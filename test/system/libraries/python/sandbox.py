@@ -5,6 +5,7 @@ import socket
 from typing import Any
 
 import ovid
+import traps
 from flow import Flow
 from ovid._application import Application
 from subject import TASKS, FakeLedger, Shelf, Subject, post
@@ -26,6 +27,10 @@ def obey(sandbox: ovid.Sandbox[Any], request: dict[str, Any]) -> Any:
             return sandbox.call(cls.peek, script)
         case {"type": "tell", "text": text}:
             return sandbox.call(Flow.tell, text)
+        case {"type": "trap", "text": name, "plan": plan}:
+            trap = getattr(traps, name)
+            return ovid.Sandbox(trap, "k").call(trap.act,
+                                                traps.Price(**plan) if name == "Plan" else plan)
         case {"type": "cancel"}:
             return sandbox.call(Flow.cancel)
         case {"type": "result"}:

@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 import flow
 import ovid
 from flow import Desk, Flow  # noqa: F401
+from traps import Block, Clock, Logs, Plan  # noqa: F401
 
 Script = list[list[str]]
 gate = threading.Semaphore(0)
@@ -250,7 +251,7 @@ class Shelf(ovid.Entity):
 
 
 if os.environ.get("VARIANT") == "unlimited":
-    del Shelf, Flow
+    del Shelf, Flow, Block, Clock, Logs, Plan
 
 
 class Subject(ovid.Entity):
