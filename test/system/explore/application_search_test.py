@@ -51,8 +51,9 @@ def note(world):
 def test_an_attempt_is_repeated_cut_off_or_late(service):
     task = job('bank.write("x"); return bank.write("y")')
     assert endings(service, START, task, attempts=1) == {("xy", 2)}
-    assert endings(service, START, task) == {("xy", 2), ("xxy", 3), ("xyxy", 4),
-                                             ("xyx", 2), ("xyxy", 2)}
+    none, one, two = (endings(service, START, task, preemptions=count) for count in range(3))
+    assert none == {("xy", 2), ("xxy", 3), ("xyxy", 4), ("xyx", 2), ("xyxy", 2)}
+    assert (one - none, two - one) == ({("xxyy", 3)}, {("xxyy", 4)})
 
 
 def test_an_attempt_may_follow_giving_up_or_a_cancellation(service):
@@ -109,7 +110,7 @@ def test_the_clock_jumps_past_the_constants_of_the_code(service):
     'self.count += 1; self.send(Box.poke, "a")',
     'self.send(Box.poke, "a"); self.send(Box.poke, "a")'])
 def test_messages_that_never_end_are_found_without_a_check(service, body, options):
-    report = str(failure_of(service(box(body)), **options))
+    report = str(failure_of(service(box(body)), **options, fuel=4000))
     assert "messages or tasks never end" in report and "-> Box/a poke()" in report
 
 
@@ -120,8 +121,7 @@ def test_a_loop_that_multiplies_its_messages_is_told_from_a_wide_tree(service):
 
     def spread(self, depth: int) -> None:
         [self.send(Box.spread, "a", depth - 1) for _ in range(9) if depth]""")
-    found = ovid.explore(service(tree), exhaustive=True, calls=1, depth=2)
-    assert not found.complete and "too much work for the final checks" in str(found)
+    assert ovid.explore(service(tree), exhaustive=True, calls=1, depth=2).complete
 
 
 @pytest.mark.parametrize("body", [
@@ -174,7 +174,7 @@ class Till(ovid.Entity):
 
 
 def test_a_pass_names_what_it_has_not_covered_and_strict_fails_for_it(service):
-    file = service(GUARDED % "True")
+    file = service(GUARDED.replace("cents < LEAST", "cents - LEAST < 0") % "True")
     assert ovid.explore(file, exhaustive=True).not_covered == (
         "never ran: Till.book (shop)", "always refused: Till.pay (too little) (shop)")
     assert "never ran: Till.book" in str(failure_of(file, exhaustive=True, strict=True))

@@ -297,8 +297,9 @@ def test_only_the_messages_of_one_pair_keep_their_order(service):
 def test_timers_are_replaced_cancelled_and_ordered(service):
     timers = ("self.after(9, self.got, 1); self.after(2, self.got, 2); self.after(1, self.got, 1); "
               "self.after(1, self.got, 3); self.cancel(self.got, 3)")
-    assert final_counts(service, timers) == {12, 21}
-    assert final_counts(service, timers, ordered_timers=True) == {12}
+    assert final_counts(service, timers) == {12}
+    later = 'self.after(2, self.got, 2); self.send(Box.set, "a")\n\n    def set(self) -> None:\n'
+    assert final_counts(service, later + "        self.after(1, self.got, 1)") == {12, 21}
 
 
 def test_a_task_has_one_of_its_results_unless_its_entity_was_deleted(service):
@@ -424,7 +425,8 @@ class Bill(ovid.Entity):
 added = ovid.sometimes(lambda world: str(world.entities(Bill)["b"].total) == "2.50")
 """
     found = str(ovid.explore(service(application), exhaustive=True, calls=1))
-    assert "default workload: 48 distinct calls" in found and "rejected" not in found
+    assert "default workload: 64 distinct calls" in found and "rejected" not in found
+    assert "from the code, also 4" in found
 
 
 def test_the_cache_of_handlers_hides_no_global_variable(service):

@@ -18,6 +18,8 @@ if python_package.length() > 0
   test('package explore workflows', package_python,
     args: [package_runner, files('workflow_test.py', 'stopping_test.py')],
     env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
+  test('package explore fidelity', package_python, args: [package_runner, files('fidelity_test.py')],
+    env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore applications long', package_python,
     args: [package_runner, files('application_test.py'), '-k', 'defaults_find'],
     env: package_env + {'OVID_LONG': '1'}, depends: python_package, suite: long_nightly, timeout: 300)

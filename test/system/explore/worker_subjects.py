@@ -262,3 +262,124 @@ func main() {
     }).Main()
 }
 """
+
+# A payment asks its bank before it charges. The variable CASE selects a mistake.
+_GO_PAYMENT = """
+package main
+
+import (
+    "context"
+    "errors"
+    "os"
+    "time"
+
+    "example.com/shop/ovid"
+)
+
+var which = os.Getenv("CASE")
+
+type Bank interface {
+    Has(context.Context, string) (bool, error)
+    Charge(context.Context, string) error
+}
+
+type FakeBank struct {
+    ovid.Fake
+    Counts map[string]int
+}
+
+func (b *FakeBank) Has(_ context.Context, key string) (bool, error) {
+    return b.Counts[key] > 0, nil
+}
+
+func (b *FakeBank) Charge(_ context.Context, key string) error {
+    if which == "overlap" || b.Counts[key] == 0 {
+        b.Counts[key]++
+    }
+    return nil
+}
+
+var bank = &ovid.Outside[Bank]{Real: func() (Bank, error) { panic("real") }, Fake: &FakeBank{}}
+
+var charge = &ovid.Task[ovid.None, ovid.None]{
+    Name: "charge", Timeout: time.Second, Uses: []ovid.AnyOutside{bank},
+    Func: func(ctx context.Context, attempt ovid.Attempt, none ovid.None) (ovid.None, error) {
+        if has, err := ovid.Use(ctx, bank, Bank.Has, attempt.TaskID); has || err != nil {
+            return none, err
+        }
+        return none, ovid.Do(ctx, bank, Bank.Charge, attempt.TaskID)
+    }}
+
+type Payment struct{ ovid.Workflow[ovid.None] }
+
+type Order struct {
+    Cents int    `json:"cents"`
+    Plan  string `json:"plan"`
+}
+
+func (*Payment) Pay(ctx *ovid.WorkflowContext, order Order) (ovid.None, error) {
+    if which == "comparison" && order.Cents > 50_000 && order.Plan == "team" {
+        panic("a second approver")
+    }
+    return ovid.Run(ctx, charge, ovid.None{}).Await(ctx)
+}
+
+func once(w *ovid.World) error {
+    charges := 0
+    for _, count := range ovid.FakeState[FakeBank](w).Counts {
+        charges += count
+    }
+    if charges > len(ovid.Entities[Payment](w)) {
+        return errors.New("a double charge")
+    }
+    return nil
+}
+
+func main() {
+    payment := ovid.Entity{Type: Payment{}, Public: []any{(*Payment).Pay}}
+    if which == "retention" {
+        payment.Retention = time.Minute
+    }
+    (&ovid.App{Entities: []ovid.Entity{payment}, Tasks: []ovid.AnyTask{charge},
+        Checks: []ovid.Check{ovid.Invariant("once", once)}}).Main()
+}
+"""
+
+_JS_PAYMENT = """
+import assert from "node:assert";
+import * as ovid from "./ovid.mjs";
+
+const which = process.env.CASE;
+
+class FakeBank extends ovid.Fake {
+  counts = {};
+  has(key) { return key in this.counts; }
+  charge(key) { this.counts[key] = which === "overlap" ? (this.counts[key] ?? 0) + 1 : 1; }
+}
+
+const bank = ovid.outside({}, { fake: FakeBank });
+const charge = ovid.task({
+  run: async (task) => { if (!(await bank.has(task.id))) await bank.charge(task.id); },
+  timeout: 1,
+  uses: [bank],
+});
+
+class Payment extends ovid.Workflow {
+  static EUROS = 500;
+  static api = { pay: ovid.public(["cents", ovid.integer], ["plan", ovid.string]) };
+  async pay(cents, plan) {
+    assert(!(which === "comparison" && cents > Payment.EUROS * 100 && plan === "team"), "a second approver");
+    await this.run(charge);
+  }
+}
+if (which === "retention") Payment.retention = 60;
+
+const once = ovid.invariant((world) => {
+  const charges = Object.values(world.outside(FakeBank).counts).reduce((a, b) => a + b, 0);
+  assert(charges <= world.all(Payment).length, "a double charge");
+});
+
+ovid.serve(import.meta.url, { entities: { Payment }, tasks: { charge }, checks: { once } });
+"""
+
+PAYMENTS = {"go": _GO_PAYMENT, "js": _JS_PAYMENT}

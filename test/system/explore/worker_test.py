@@ -9,7 +9,7 @@ import ovid
 import pytest
 import support
 from stepper_test import ask, serving
-from worker_subjects import GO_BILLING, PROGRAMS
+from worker_subjects import GO_BILLING, PAYMENTS, PROGRAMS
 
 SHOP = support.ROOT / "examples/shop"
 HEAD = 'name = "s"\nboxes.a = "127.0.0.1:5401"\n'
@@ -107,6 +107,15 @@ def test_the_body_of_a_go_task_runs_against_a_fake(language, tmp_path):
     assert "charge is not deterministic" in result_of(file, search, case="clock")["violation"]
     for case in "socket", "process":
         assert "opened a socket or started" in result_of(file, search, case=case)["violation"]
+
+
+def test_the_search_overlaps_attempts_forgets_workflows_and_passes_comparisons(language, tmp_path):
+    file = service_of(tmp_path, pay=language.program("payment", PAYMENTS[language.name]))
+    assert result_of(file, SEARCH, "--calls", "2")["search"]["complete"]
+    for case, text in [("overlap", "goes on"), ("retention", "the retention of its earlier run"),
+                       ("comparison", "50001")]:
+        found = result_of(file, SEARCH, "--calls", "2", case=case)
+        assert found["result"] == "failed" and text in found["report"]
 
 
 def test_checks_that_hold_are_named_and_see_the_whole_world(run):

@@ -183,7 +183,7 @@ def test_only_the_search_across_an_upgrade_finds_unguarded_compensation(service,
 
 
 @pytest.mark.parametrize("step, explored, simulated", [
-    ("self.run(work)", "tasks never end", "still open"),
+    ("self.run(work)", "tasks never end", "tasks never end"),
     ("self.sleep(60)", "still open", "still open")])
 def test_a_workflow_that_never_ends_is_noticed(service, step, explored, simulated):
     file = service(FOREVER.replace("STEP", step))
@@ -196,7 +196,7 @@ def test_a_schedule_passes_and_the_simulator_says_that_it_goes_on(service):
     file = service(FOREVER.replace("STEP", "self.sleep(60)").replace("@ovid.at_end", ""))
     assert ovid.explore(file, exhaustive=True, calls=1).complete
     status, output = sim(file, "--seeds 1..1 --seconds 6 --faults none")
-    assert status == 0 and "work kept recurring: the later states of Loop" in output
+    assert status == 0 and "timers kept recurring: the later states of Loop" in output
 
 
 def test_a_cancellation_reaches_the_children_of_a_fan_out(service):

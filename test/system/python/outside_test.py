@@ -406,13 +406,13 @@ def workload(caller):
 
 def test_the_constants_are_those_that_handlers_can_meet(load):
     limits = "MOST = 22\ndef fee(_): return 23\ndef unused(): return 909"
-    assert load(CONSTANTS, app_limits=limits).constants() == [
+    assert load(CONSTANTS, app_limits=limits).constants()[0] == [
         -16, 0, 0.25, 9.5, 11, 12.5, *range(13, 16), *range(17, 24), 120, 3600, 86400, 30 * 86400]
 
 
 def test_of_too_many_constants_those_of_handlers_stay(load):
     constants = load("".join(f"N{each} = {each}\n" for each in range(300))
-                     + "class A(ovid.Entity):\n    def act(self) -> None: print(5000)").constants()
+                     + "class A(ovid.Entity):\n    def act(self) -> None: print(5000)").constants()[0]
     assert (len(constants), constants[-1]) == (200, 5000)
 
 

@@ -288,7 +288,7 @@ def test_a_base_class_shares_helpers_and_is_not_served(load):
     [(name, _, methods, _, is_workflow)], _ = application.schema()
     assert (name, is_workflow) == ("A", True)
     assert [each[0] for each in methods if each[-1]] == ["run"]
-    assert application.constants() == [86_399]
+    assert application.constants()[0] == [86_399]
 
 
 def step(application, method, arguments, state=None):
