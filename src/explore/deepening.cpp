@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint32_t kRaisedCallsMax = 10;
 constexpr std::uint32_t kRaisedTimersMax = 512;
 constexpr std::uint32_t kTimersPerCall = 4;
-/// A search with recurring timers may do this much work before the sweep, which gets the second.
+/// A search with timers may do this much work before the sweep, which gets the second.
 constexpr std::uint64_t kWorkBeforeSweep = 400'000;
 constexpr std::uint64_t kSweepWork = 2'000'000;
 
@@ -79,7 +79,7 @@ class Deepener {
     bool is_postponed = false;
     if (deepening_.raises_calls && deepening_.raises_timers && !has_swept_)
       options.poll = [&](const SearchResult& so_far, std::size_t growth_bytes) -> std::string {
-        is_postponed |= so_far.has_cut_timers && so_far.work > kWorkBeforeSweep;
+        is_postponed |= so_far.has_fired_timer && so_far.work > kWorkBeforeSweep;
         return is_postponed    ? "postponed"
                : options_.poll ? options_.poll(so_far, growth_bytes)
                                : "";
@@ -91,7 +91,7 @@ class Deepener {
     return result;
   }
 
-  /// Recurring timers can use up all time, although a bug needs only another call. So this tries
+  /// Timers can use up all time, although a bug needs only another call. So this tries
   /// more calls without any timer or jump, and its result counts only if that is a counterexample.
   SearchResult sweep(const Bounds& bounds) {
     has_swept_ = true;

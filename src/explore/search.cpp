@@ -246,6 +246,7 @@ class Search final : Transitions, public StateSpace {
     moves_.clear();
     successors_.clear();
     add_moves(state, moves_);
+    result_.has_fired_timer |= state.left.timers < options_.bounds.timers;
     result_.has_cut_timers |= state.left.timers == 0 &&
                               has_pending(state, [](Action each) { return each == Action::Timer; });
     add_work(moves_.size() + 1);

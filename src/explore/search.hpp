@@ -33,8 +33,9 @@ struct SearchResult {
   bool is_at_limit = false;  ///< A poll, the budget or the memory has stopped the search.
   /// A limit of time or memory, and not the budget, has stopped a search with higher bounds.
   bool is_cut_short = false;
-  bool has_cut_timers = false;  ///< The bound on timers has kept one from firing.
-  bool has_jumps = false;       ///< An application reads the clock, so that has jumped.
+  bool has_fired_timer = false;  ///< This is known only if timers have a bound.
+  bool has_cut_timers = false;   ///< The bound on timers has kept one from firing.
+  bool has_jumps = false;        ///< An application reads the clock, so that has jumped.
 };
 
 struct SearchOptions {
