@@ -142,7 +142,7 @@ class Application:
     reached_awaits = staticmethod(reached_awaits)
 
     def constants(self) -> tuple[list[float], list[Comparison]]:
-        """Returns the numbers and comparisons in the code, as for entities::Schema. It never raises."""
+        """Returns the numbers and comparisons of entities::Schema. It never raises."""
         bodies: list[object] = [each.function for each in self.tasks.values()
                                 if each.uses is not None]
         modules = [each for each in self.modules if issubclass(type(each), types.ModuleType)]

@@ -44,7 +44,7 @@ def _awaits_in(node: ast.AST) -> Iterator[ast.Await]:
 
 
 def awaits_of(starts: Iterable[tuple[type, Any]], sources: Mapping[str, Source]) -> list[str]:
-    """Takes each workflow's class and function, and follows the helpers that those await by name."""
+    """Takes each workflow's class and function, and follows the helpers awaited by name."""
     places: set[tuple[str, int]] = set()
     trees: dict[str, ast.AST] = {}
     functions = list(starts)
@@ -74,4 +74,5 @@ def _helper_of(node: ast.Await, cls: type, scope: dict[str, Any]) -> Any:
             found = scope.get(name)
         case ast.Call(func=ast.Attribute(value=ast.Name(id=owner), attr=name)):
             found = inspect.getattr_static(cls if owner == "self" else scope.get(owner), name, None)
-    return found if type(found) is types.FunctionType and inspect.iscoroutinefunction(found) else None
+    is_function = issubclass(type(found), types.FunctionType)
+    return found if is_function and inspect.iscoroutinefunction(found) else None

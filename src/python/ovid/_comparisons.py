@@ -2,11 +2,10 @@
 import ast
 import enum
 import json
-import math
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-# The name of the compared variable, a value as JSON, and whether the code has that string elsewhere.
+# This has the variable's name, a value as JSON, and whether the code has that string elsewhere.
 Comparison = tuple[str, str, bool]
 # It returns the value of a constant expression, or None.
 Evaluate = Callable[[ast.AST], Any]
@@ -33,9 +32,10 @@ def _name_of(node: ast.AST, evaluate: Evaluate) -> str | None:
 
 
 def _members(node: ast.AST, evaluate: Evaluate) -> Iterable[Any]:
-    if isinstance(node, (ast.List, ast.Tuple, ast.Set, ast.Dict)):
-        items = node.keys if isinstance(node, ast.Dict) else node.elts
-        return [evaluate(each) for each in items if each]
+    if isinstance(node, ast.Dict):
+        return [evaluate(each) for each in node.keys if each]
+    if isinstance(node, (ast.List, ast.Tuple, ast.Set)):
+        return map(evaluate, node.elts)
     value = evaluate(node)
     if type(value) in (list, tuple, set, frozenset, dict) and len(value) <= _ITEMS_MAX:
         return sorted(value, key=repr)
@@ -67,7 +67,7 @@ def _passing(value: Any, is_order: bool) -> str | float | None:
     if type(value) not in (int, float) or not abs(value) < 2**53:
         return None
     if is_order:
-        return math.floor(value) + 1 if value >= 0 else math.ceil(value) - 1
+        return int(value) + (1 if value >= 0 else -1)
     return int(value) if value == int(value) else float(value)
 
 

@@ -1,4 +1,4 @@
-"""Finds the constants in an application's own code, from which tests derive arguments and delays."""
+"""Finds the constants in an application's code, from which tests derive arguments and delays."""
 import ast
 import contextlib
 import dataclasses
@@ -195,7 +195,8 @@ def constants_of(classes: list[type], functions: list[object], modules: list[typ
                       or any(cls.__module__ == each.__name__ for cls in classes)], sources)
     finder.visit_all([*classes, *functions])
     members = [each for cls in classes for each in _variables(cls).items()]
-    own = {"self": type("Constants", (), {name: value for name, value in members if name.isupper()})}
+    capitals = {name: value for name, value in members if name.isupper()}
+    own = {"self": type("Constants", (), capitals)}
     bodies = [(body, functools.partial(_evaluated, scope=scope | own))
               for body, scope in finder.bodies]
     return (sorted(itertools.islice(finder.found, _CONSTANTS_MAX)),

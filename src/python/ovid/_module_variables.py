@@ -50,7 +50,7 @@ def variables_of(classes: Iterable[type], modules: Iterable[types.ModuleType]) -
     visited: set[object] = set()
     while left:
         function = left.pop(0)
-        if (type(function) is not types.FunctionType or function in visited
+        if (not issubclass(type(function), types.FunctionType) or function in visited
                 or id(scope := function.__globals__) not in scopes):
             continue
         visited.add(function)
@@ -63,8 +63,8 @@ def variables_of(classes: Iterable[type], modules: Iterable[types.ModuleType]) -
 
 
 def changed_among(variables: list[Variable]) -> list[Variable]:
-    return [each for each in variables if type(now := each.scope.get(each.name))
-            is not type(each.initial) or now != each.initial]
+    return [each for each in variables if not issubclass(
+        type(now := each.scope.get(each.name)), type(each.initial)) or now != each.initial]
 
 
 @contextlib.contextmanager

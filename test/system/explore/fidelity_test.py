@@ -1,4 +1,4 @@
-"""The model of `ovid explore` does what a box does, reaches the code, and agrees with `ovid sim`."""
+"""`ovid explore` does what a box does, reaches the code, and agrees with `ovid sim`."""
 import application_test
 import ovid
 import pytest
@@ -43,7 +43,8 @@ class Flow(ovid.Workflow{retention}):
 def verdicts(file, *options):
     """Returns whether explore and sim pass."""
     try:
-        is_explored = ovid.explore(file, calls=1, walks=2, options=["--jobs=1", *options]).walks == 2
+        found = ovid.explore(file, calls=1, walks=2, options=["--jobs=1", *options])
+        is_explored = found.walks == 2
     except ovid.SimulationFailure:
         is_explored = False
     return is_explored, sim(file, " ".join([ONE_SEED, *options]))[0] == 0
@@ -60,7 +61,8 @@ def test_both_commands_judge_work_alike(service, body, fuel, passes):
 
 def test_a_loop_is_found_whatever_number_starts_it(service):
     loop = box('self.count += 1; self.send(Box.poke, "a", 99)').partition("def workload")[0]
-    file = service("from typing import Literal\n", loop.replace("poke(self", "poke(self, n: Literal[99]"))
+    file = service("from typing import Literal\n",
+                   loop.replace("poke(self", "poke(self, n: Literal[99]"))
     assert "raise --fuel" in str(failure_of(file, exhaustive=True, fuel=2000))
 
 
@@ -96,7 +98,7 @@ class Lock(ovid.Entity):
                 await self.sleep(5)
         for lock in "xy":
             self.send(Lock.free, lock)"""
-    workload = "def workload(caller):\n    yield caller.call(Flow.go, 'ab'[caller.unique()[0] == '1'])\n"
+    workload = "def workload(caller):\n    yield caller.call(Flow.go, 'ab'[caller.unique() < '2'])"
     crossed = flow(body.replace("ORDER", '"xy" if self.key == "a" else "yx"'))
     report = str(failure_of(service(locks, crossed, ALL_END, workload), exhaustive=True, fuel=1000))
     assert "all_end" in report
@@ -122,7 +124,7 @@ def test_attempts_overlap_between_their_calls(service, tmp_path, start, attempts
 
 
 def test_a_slow_attempt_goes_on_after_its_lease_has_expired(service):
-    leased = LOOK_THEN_ACT.replace('not bank.has("x")', 'bank.lease() and not bank.has("x")').replace(
+    leased = LOOK_THEN_ACT.replace("not bank.has", "bank.lease() and not bank.has").replace(
         "    def has(", """    until: float = 0
 
     def lease(self) -> bool:
@@ -169,7 +171,8 @@ def test_only_a_workflow_that_sets_its_retention_is_forgotten(service):
 def test_a_workflow_that_starts_anew_sees_that_its_retention_has_passed(service):
     wallet = WALLET.replace("credit(self)", "credit(self, at: float)").replace(
         "self.credits += 1", "self.credits += 2 * any(abs(at - each) < 60 for each in self.times)\n"
-        "        self.times.append(at)").replace("    credits:", "    times: list[float] = []\n    credits:")
+        "        self.times.append(at)").replace("    credits:",
+                                                 "    times: list[float] = []\n    credits:")
     started = flow("self.send(Wallet.credit, self.key, self.unix_time)", retention=", retention=60")
     assert ovid.explore(service(wallet, started), exhaustive=True, calls=3).states > 10
 
@@ -246,7 +249,7 @@ def test_a_recurring_timer_cannot_pass_a_long_one_for_ever(service):
 
 def test_a_schedule_of_0_6_may_fire_a_later_timer_first(service, tmp_path):
     file = service(box("self.after(1, self.got, 1); self.after(2, self.fail)"))
-    old = written(tmp_path, "start\ncall shop Box/a/poke\ntimer shop Box/a fail()\n", "old.schedule")
+    old = written(tmp_path, "start\ncall shop Box/a/poke\ntimer shop Box/a fail()\n", "0.6")
     assert "fires early" in str(failure_of(file, replay=old))
 
 

@@ -368,7 +368,8 @@ class Payment extends ovid.Workflow {
   static EUROS = 500;
   static api = { pay: ovid.public(["cents", ovid.integer], ["plan", ovid.string]) };
   async pay(cents, plan) {
-    assert(!(which === "comparison" && cents > Payment.EUROS * 100 && plan === "team"), "a second approver");
+    const isLarge = cents > Payment.EUROS * 100 && plan === "team";
+    assert(!(which === "comparison" && isLarge), "a second approver");
     await this.run(charge);
   }
 }

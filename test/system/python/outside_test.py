@@ -411,8 +411,8 @@ def test_the_constants_are_those_that_handlers_can_meet(load):
 
 
 def test_of_too_many_constants_those_of_handlers_stay(load):
-    constants = load("".join(f"N{each} = {each}\n" for each in range(300))
-                     + "class A(ovid.Entity):\n    def act(self) -> None: print(5000)").constants()[0]
+    constants, _ = load("".join(f"N{each} = {each}\n" for each in range(300)) + (
+        "class A(ovid.Entity):\n    def act(self) -> None: print(5000)")).constants()
     assert (len(constants), constants[-1]) == (200, 5000)
 
 
