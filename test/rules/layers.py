@@ -39,7 +39,7 @@ _PURE: Dict[str, Set[str]] = {
     "cluster/replica": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine"},
     "cluster/box": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine", "cluster/replica"},
     "entities": {*_KIND, "core/observe", "core/table", "cluster/layout"},
-    "entities/check": {*_AGENT, "entities"},
+    "entities/check": {*_AGENT, "cluster/layout", "entities"},
     "workers/supervision": {"core/agent", "entities"},
     "config": {"core/config"},
     "operator": {*_CLUSTER, "core/store", "cluster/layout", "cluster/box", "config", "entities",

@@ -336,13 +336,17 @@ std::optional<base::Duration> ApplicationState::end_of_retention(const Event& ev
              : std::nullopt;
 }
 
+std::uint64_t ApplicationState::Item::digest() const {
+  if (hash == 0) hash = base::text_hash(cluster::encode(*this));
+  return hash;
+}
+
 std::uint64_t ApplicationState::digest() const {
   constexpr std::uint64_t kOddMultiplier = 0x9e3779b97f4a7c15;
   std::uint64_t digest = 0;
   for (const auto& each : items_) {
     if (each->kind > Kind::Fake) break;
-    if (each->hash == 0) each->hash = base::text_hash(cluster::encode(*each));
-    digest = digest * kOddMultiplier + each->hash;
+    digest = digest * kOddMultiplier + each->digest();
   }
   return digest;
 }

@@ -92,11 +92,13 @@ class ApplicationState {
     /// Handlers::number_of() and Handlers::name_of() keep their results here.
     mutable std::uint32_t number = 0;
     mutable std::string move_name{};
-    mutable std::uint64_t hash = 0;  ///< digest() keeps its result for the item here.
+    mutable std::uint64_t hash = 0;  ///< digest() keeps its result here.
 
     static Item of(EntityId entity, StoredState state);
     /// Returns the event of a message or a timer.
     Event event() const;
+    /// Returns a hash of the compared members.
+    std::uint64_t digest() const;
     StoredState stored_state() const { return {version, json, revision, tables}; }
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,

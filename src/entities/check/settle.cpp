@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <tuple>
-#include <unordered_set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -124,8 +124,10 @@ class Settler {
     auto time = waited_ < kWaitedMax ? std::max(std::chrono::seconds(1), waited_ / kWaitDivisor)
                                      : std::chrono::seconds();
     if (!has_shrunk) waited_ += time;
-    // A frequent timer must not keep the later ones from firing.
-    if (spread > time && skipped_ + spread <= kSkippedMax) skipped_ += time = spread;
+    // A frequent timer must not keep the later ones from firing. While its states are new, it may
+    // be a chain that ends in time, so it is not hurried.
+    if ((repeats || time.count() == 0) && spread > time && skipped_ + spread <= kSkippedMax)
+      skipped_ += time = spread;
     const auto now = time.count() > 0 ? application_.wait(time) : std::nullopt;
     overdue_ = now.value_or(overdue_);
     must_fire_ = repeats || !now;
@@ -144,8 +146,8 @@ class Settler {
 
   std::uint64_t laps_ = 0;
   std::uint64_t lap_fuel_ = 0;
-  std::unordered_set<std::uint64_t> seen_;  // in this lap
-  std::unordered_set<std::uint64_t> ends_;  // of the laps that have repeated a state
+  std::set<std::uint64_t> seen_;  // in this lap
+  std::set<std::uint64_t> ends_;  // of the laps that have repeated a state
   std::size_t least_backlog_ = std::numeric_limits<std::size_t>::max();  // at the end of a lap
   std::chrono::seconds waited_{};
   std::chrono::seconds skipped_{};

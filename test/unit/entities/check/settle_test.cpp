@@ -179,6 +179,13 @@ std::vector<Case> cases_of_time() {
          if (!(toy.is_done = ++toy.count == 365)) toy.after(hours(24), 1);
        },
        End::Recurring, 365, 2000, false, true},
+      {"a chain of timers that ends before its timeout",
+       [](Toy& toy) { set_timer(toy), toy.after(hours(24), 1); },
+       [](Toy& toy, int tag) {
+         toy.has_failed = tag == 1;
+         ++toy.count < 2000 ? set_timer(toy) : toy.items.clear();
+       },
+       End::Finished, 2000, 2000},
       {"two chains of timers",
        [](Toy& toy) { set_timer(toy), set_timer(toy), toy.asked.causes = 2; },
        [](Toy& toy, int) { ++toy.count < 30'000 ? set_timer(toy) : void(); }, End::Finished, 30'001,
