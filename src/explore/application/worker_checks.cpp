@@ -17,9 +17,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cluster/layout/codec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 #include "entities/call.hpp"
 #include "entities/decorator.hpp"
 #include "entities/json_parts.hpp"
@@ -173,6 +173,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   Verdict evaluate(std::size_t check, const entities::ApplicationState& state) override {
     if (verdicts_bytes_ > kVerdictsBytesMax) {
       verdicts_.clear();
+      shown_.clear();
       verdicts_bytes_ = 0;
     }
     if (const auto known = verdicts_.find(key_of(check, state)); known != verdicts_.end())
@@ -215,6 +216,12 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   using Item = entities::ApplicationState::Item;
   using List = entities::ApplicationState::Kind;
 
+  /// What a check sees of an item. Items that look the same to it have the same key.
+  struct Shown {
+    nlohmann::json json;
+    std::string key;
+  };
+
   void declare(const nlohmann::json& described) {
     Check check{described.at("name").get<std::string>()};
     const auto kind = described.at("kind").get<std::string>();
@@ -237,14 +244,10 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
 
   /// States that differ only in what the check has never read have the same key. Its readings only
   /// grow, so their count identifies them.
-  std::string key_of(std::size_t check, const entities::ApplicationState& state) const {
+  std::string key_of(std::size_t check, const entities::ApplicationState& state) {
     std::string key = fmt::format("{} {} ", check, read_[check].size());
     for (const auto& item : state.items())
-      if (is_shown(check, *item))
-        key += item->kind == List::Entity
-                   ? fmt::format("{}\n{} {} {}\n", text_of(item->entity), item->version,
-                                 item->revision, without_journal(item->json))
-                   : cluster::encode(*item);
+      if (is_shown(check, *item)) key += shown_of(*item).key;
     return key;
   }
 
@@ -255,7 +258,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       if (std::ranges::count(read_[check], list.kind, &entities::Reading::kind) == 0) continue;
       nlohmann::json& items = world[list.name] = nlohmann::json::array();
       for (const auto& item : state.items(list.kind))
-        if (is_shown(check, *item)) items.push_back(json_of(*item));
+        if (is_shown(check, *item)) items.push_back(shown_of(*item).json);
     }
     const nlohmann::json reply =
         code_->ask({{"type", "check"}, {"check", check}, {"world", std::move(world)}},
@@ -273,6 +276,19 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   } catch (const nlohmann::json::exception& error) {
     give_up(fmt::format("the check {} has sent a malformed reply: {}", checks[check].name,
                         error.what()));
+  }
+
+  const Shown& shown_of(const Item& item) {
+    const auto [at, is_new] = shown_.try_emplace(item.digest());
+    if (!is_new) return at->second;
+    at->second.json = json_of(item);
+    const std::string text =
+        at->second.json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    at->second.key = fmt::format(
+        "{:x} ",
+        base::text_hash(fmt::format("{} {} {}", static_cast<int>(item.kind), item.revision, text)));
+    verdicts_bytes_ += 2 * text.size() + sizeof(*at);
+    return at->second;
   }
 
   nlohmann::json json_of(const Item& item) const {
@@ -319,7 +335,8 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   RepeatedSteps steps_{*code_, *this};
   std::vector<std::set<entities::Reading>> read_;  // by check, all that it has ever read
   std::unordered_map<std::string, Verdict> verdicts_;
-  std::size_t verdicts_bytes_ = 0;
+  std::unordered_map<std::uint64_t, Shown> shown_;  // by the item's digest
+  std::size_t verdicts_bytes_ = 0;                  // of both
   int workload_rounds_ = 0;
 };
 
