@@ -31,17 +31,17 @@ type priced struct {
 }
 
 type (
-	Clock struct{ ovid.Workflow[ovid.None] }
-	Block struct{ ovid.Workflow[ovid.None] }
-	Logs  struct{ ovid.Workflow[ovid.None] }
-	Plan  struct{ ovid.Workflow[ovid.None] }
+	Instant struct{ ovid.Workflow[ovid.None] }
+	Halt    struct{ ovid.Workflow[ovid.None] }
+	Logs    struct{ ovid.Workflow[ovid.None] }
+	Plan    struct{ ovid.Workflow[ovid.None] }
 )
 
-func (*Clock) Act(ctx *ovid.WorkflowContext, _ plain) (ovid.None, error) {
+func (*Instant) Act(ctx *ovid.WorkflowContext, _ plain) (ovid.None, error) {
 	return ovid.None{}, ctx.Sleep(time.Duration(time.Now().Second()+1) * time.Second)
 }
 
-func (*Block) Act(*ovid.WorkflowContext, plain) (ovid.None, error) {
+func (*Halt) Act(*ovid.WorkflowContext, plain) (ovid.None, error) {
 	time.Sleep(time.Millisecond)
 	return ovid.None{}, nil
 }
@@ -58,14 +58,14 @@ func (*Plan) Act(ctx *ovid.WorkflowContext, plan priced) (ovid.None, error) {
 	return ovid.None{}, nil
 }
 
-var traps = []ovid.Entity{{Type: Clock{}}, {Type: Block{}}, {Type: Logs{}}, {Type: Plan{}}}
+var traps = []ovid.Entity{{Type: Instant{}}, {Type: Halt{}}, {Type: Logs{}}, {Type: Plan{}}}
 
 func springTrap(name string) error {
 	switch name {
-	case "Clock":
-		return ovid.Start(ovid.NewSandbox(app, "k", Clock{}), (*Clock).Act, plain{9, 1})
-	case "Block":
-		return ovid.Start(ovid.NewSandbox(app, "k", Block{}), (*Block).Act, plain{9, 1})
+	case "Instant":
+		return ovid.Start(ovid.NewSandbox(app, "k", Instant{}), (*Instant).Act, plain{9, 1})
+	case "Halt":
+		return ovid.Start(ovid.NewSandbox(app, "k", Halt{}), (*Halt).Act, plain{9, 1})
 	case "Logs":
 		return ovid.Start(ovid.NewSandbox(app, "k", Logs{}), (*Logs).Act, plain{9, 1})
 	}

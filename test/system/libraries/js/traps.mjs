@@ -9,14 +9,14 @@ const price = {
 };
 const api = { act: ovid.public(["plan", price]) };
 
-class Clock extends ovid.Workflow {
+class Instant extends ovid.Workflow {
   static api = api;
   async act(plan) {
     await this.sleep((Date.now() % 2) + plan.left);
   }
 }
 
-class Block extends ovid.Workflow {
+class Halt extends ovid.Workflow {
   static api = api;
   async act(plan) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, plan.left);
@@ -37,4 +37,4 @@ class Plan extends ovid.Workflow {
   }
 }
 
-export const traps = { Clock, Block, Logs, Plan };
+export const traps = { Instant, Halt, Logs, Plan };

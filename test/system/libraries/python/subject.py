@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 import flow
 import ovid
 from flow import Desk, Flow  # noqa: F401
-from traps import Block, Clock, Logs, Plan  # noqa: F401
+from traps import Halt, Instant, Logs, Plan  # noqa: F401
 
 Script = list[list[str]]
 gate = threading.Semaphore(0)
@@ -251,7 +251,7 @@ class Shelf(ovid.Entity):
 
 
 if os.environ.get("VARIANT") == "unlimited":
-    del Shelf, Flow, Block, Clock, Logs, Plan
+    del Shelf, Flow, Halt, Instant, Logs, Plan
 
 
 class Subject(ovid.Entity):

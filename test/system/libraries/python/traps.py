@@ -16,13 +16,13 @@ class Price:
         self.price *= 100
 
 
-class Clock(ovid.Workflow):
+class Instant(ovid.Workflow):
     @ovid.public
     async def act(self, _: dict[str, int]) -> None:
         await self.sleep(time.time() % 1 + 1)
 
 
-class Block(ovid.Workflow):
+class Halt(ovid.Workflow):
     @ovid.public
     async def act(self, _: dict[str, int]) -> None:
         time.sleep(0.001)
