@@ -377,7 +377,7 @@ if (which === "retention") Payment.retention = 60;
 
 const once = ovid.invariant((world) => {
   const charges = Object.values(world.outside(FakeBank).counts).reduce((a, b) => a + b, 0);
-  assert(charges <= world.all(Payment).length, "a double charge");
+  assert(charges <= world.entities(Payment).length, "a double charge");
 });
 
 ovid.serve(import.meta.url, { entities: { Payment }, tasks: { charge }, checks: { once } });
