@@ -239,8 +239,9 @@ class Application:
                        reply_to: dict[str, str] | None = None) -> Outcome:
         """Also fails a workflow's step that would differ with the initial values of variables."""
         event = type_name, key, method, arguments, state, version
-        changed = self._variables and changed_among(self._variables)
-        if not changed or not isinstance(self.types.get(type_name), WorkflowType):
+        # The first step of any class records the initial values.
+        is_watched = self._variables and isinstance(self.types.get(type_name), WorkflowType)
+        if not is_watched or not (changed := changed_among(self._variables)):
             return self.handle(*event, environment, read, reply_to)
         first, again = repeating_choices(environment)
         outcome = self.handle(*event, first, read, reply_to)
