@@ -195,6 +195,10 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                    if (Term* term = replicas_.term(requests.group); term && requests.box == from)
                      term->receive(requests, text);
                  },
+                 [&](Withdrawal& withdrawal) {
+                   if (Term* term = replicas_.term(withdrawal.group))
+                     term->receive(from, withdrawal);
+                 },
                  [&](ClockProbe& probe) { clocks.receive(from, probe); },
                  [&](Reads& reads) {
                    if (Term* term = replicas_.term(reads.group))

@@ -24,25 +24,37 @@ Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result,
                      std::pmr::memory_resource& memory)
     : box_(box),
       group_(group),
+      is_keyed_(box.latest.groups.at(group).logging == Logging::Keyed),
       on_result_(std::move(on_result)),
       writes_(&memory),
       reads_(&memory) {
   review();
 }
 
+bool Forwarder::admits(bool read_only) {
+  const OpenCalls& calls = read_only ? reads_ : writes_;
+  return !is_keyed_ || calls.empty() ||
+         shedder_of(calls).admits(calls.size(), calls.begin()->second.added_at, box_.now());
+}
+
 std::uint64_t Forwarder::add(Ticket ticket, std::string_view text, agent::SlotRange slots,
                              bool read_only) {
   OpenCalls& calls = read_only ? reads_ : writes_;
-  return calls
-      .emplace_hint(calls.end(), ++last_number_, Open{ticket, box_.latest.version, text, slots})
-      ->first;
+  const base::Time now = box_.now();
+  if (calls.empty()) shedder_of(calls).resume(now);
+  calls.emplace_hint(calls.end(), ++last_number_,
+                     Open{ticket, box_.latest.version, text, slots, now});
+  return last_number_;
 }
 
 bool Forwarder::withdraw(std::uint64_t number) {
   pacer_.close(number, false);
-  reads_.erase(number);
+  if (reads_.erase(number) > 0) read_shedder_.close(false, box_.now());
   const auto call = writes_.extract(number);
-  return call && call.mapped().transmitted;
+  if (!call) return false;
+  write_shedder_.close(false, box_.now());
+  if (is_keyed_ && call.mapped().transmitted && number > executed_) withdrawn_.insert(number);
+  return call.mapped().transmitted;
 }
 
 void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
@@ -52,6 +64,7 @@ void Forwarder::finish(OpenCalls& calls, std::uint64_t number, Result result) {
   const Ticket ticket = call->second.ticket;
   calls.erase(call);
   pacer_.close(number, true);
+  if (is_keyed_) shedder_of(calls).close(true, box_.now());
   on_result_(ticket, std::move(result));
 }
 
@@ -119,12 +132,20 @@ void Forwarder::tick() {
 void Forwarder::flush() {
   deadline_ = base::kNever;
   if (!leader_) return;
+  if (!withdrawn_.empty()) flush_withdrawals();
   wants_session_ &= !is_open_ && box_.latest.move.has_value();
   // A write that a stopping box may never answer would end with an unknown outcome.
   if ((!writes_.empty() || wants_session_) &&
       (leader_->box == box_.self || !is_stopping(box_.up, leader_->box)))
     flush_writes();
   if (!reads_.empty() && (read_batch_ == 0 || reads_.begin()->first > last_read_)) flush_reads();
+}
+
+void Forwarder::flush_withdrawals() {
+  const Withdrawal withdrawal{group_, box_.incarnation, std::exchange(withdrawn_, {})};
+  if (const auto leader = box_.up.find(leader_->box);
+      leader != box_.up.end() && leader->second.levels.max >= Withdrawal::kLevel)
+    box_.post(leader_->box, tagged(withdrawal));
 }
 
 void Forwarder::flush_writes() {

@@ -10,9 +10,11 @@
 #include <map>
 #include <memory_resource>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
+#include "cluster/box/load_shedder.hpp"
 #include "cluster/box/pacer.hpp"
 #include "cluster/replica/context.hpp"
 
@@ -26,6 +28,8 @@ class Forwarder {
 
   Forwarder(Context& box, GroupId group, OnResult on_result, std::pmr::memory_resource& memory);
 
+  /// Returns false if the group is an application's shard, and is too busy for a client's call.
+  bool admits(bool read_only);
   /// Returns the call's number. Borrows the text until the result, or withdraw().
   std::uint64_t add(Ticket ticket, std::string_view text, agent::SlotRange slots, bool read_only);
   /// The owner holds and opens its background calls there. The forwarder closes them.
@@ -62,18 +66,24 @@ class Forwarder {
     Version routed;
     std::string_view text;
     agent::SlotRange slots;
+    base::Time added_at;
     bool transmitted = false;
   };
   using OpenCalls = std::pmr::map<std::uint64_t, Open>;
 
+  LoadShedder& shedder_of(const OpenCalls& calls) {
+    return &calls == &reads_ ? read_shedder_ : write_shedder_;
+  }
   void start_over();
   void enter_session(std::uint64_t session, bool is_own);
   void finish(OpenCalls& calls, std::uint64_t number, Result result);
+  void flush_withdrawals();
   void flush_writes();
   void flush_reads();
 
   Context& box_;
   GroupId group_;
+  const bool is_keyed_;
   OnResult on_result_;
   std::optional<Leadership> leader_;
   base::Time heard_at_{};
@@ -81,8 +91,10 @@ class Forwarder {
   Pacer pacer_;
 
   OpenCalls writes_;
-  std::uint64_t session_ = 0;  // the latest one that the group has had for this box
-  bool is_open_ = false;       // it belongs to this incarnation
+  LoadShedder write_shedder_;
+  std::set<std::uint64_t> withdrawn_;  // The leader may still have these in its queue.
+  std::uint64_t session_ = 0;          // the latest one that the group has had for this box
+  bool is_open_ = false;               // it belongs to this incarnation
   bool wants_session_ = false;
   std::uint64_t attempt_ = 1;
   std::uint64_t sent_ = 0;                                       // the last call of this attempt
@@ -93,6 +105,7 @@ class Forwarder {
   base::Time deadline_ = base::kNever;
 
   OpenCalls reads_;
+  LoadShedder read_shedder_;
   std::uint64_t read_batch_ = 0;  // at most one is under way; 0: none
   std::uint64_t last_read_ = 0;   // in it
 };

@@ -5,6 +5,7 @@ cluster_box_files = files(
   'forwarder.cpp',
   'generations.cpp',
   'listeners.cpp',
+  'load_shedder.cpp',
   'operator_requests.cpp',
   'pacer.cpp',
   'peers.cpp',

@@ -332,6 +332,13 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn)
     via.pacer().hold(ticket, *client.queue);
     return call.hold(owner.group);
   }
+  // The calls of a group that cannot commit end by FailFast, with the true reason.
+  if (!client.queue && !via.admits(as_read) && can_commit(box_, owner.group) &&
+      !kind.is_internal(call.request)) {
+    box_.count_state("call rejected by an overloaded shard");
+    return call.finish({Outcome::NotExecuted, box_.latest.group_name(owner.group) +
+                                                  " is overloaded; it has too many open calls"});
+  }
 
   const std::string_view text =
       is_part ? call.parts->narrow(kind, call.request, owner.slots) : call.request;

@@ -5,7 +5,7 @@
 //
 // routed_call.hpp lists the states of a call. The router moves calls between them, and leaves the
 // rules to CallOrder, CallParts (splitting), ReplyDownloads (large replies), Pacer (background
-// calls), and CallTimer and FailFast (timeouts).
+// calls), LoadShedder (overload), and CallTimer and FailFast (timeouts).
 
 #include <cstddef>
 #include <cstdint>

@@ -119,6 +119,14 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   return is_complete_;
 }
 
+void Machine::share_table(table::Table equal) {
+  for (table::Space space = 0; space < table::kSpaces; ++space)
+    base::check(equal.usage(space).changes == table_.usage(space).changes &&
+                    equal.usage(space).bytes == table_.usage(space).bytes,
+                "a shared table has had the same changes");
+  table_ = std::move(equal);
+}
+
 bool Machine::has_room() {
   is_complete_ = !logs_effects(wiring_->plan.logging) ||
                  (effect_bytes_ < rules_of(state_.level).entry_effect_bytes_max && !is_costly());

@@ -114,6 +114,8 @@ class Machine {
   const Image& disk() const { return disk_; }
   /// Empty except with Logging::Keyed.
   const table::Table& table() const { return table_; }
+  /// Replaces the table by one with the same entries, whose pages are in memory anyway.
+  void share_table(table::Table equal);
   bool is_keyed() const { return wiring_->plan.logging == Logging::Keyed; }
   /// Returns the disk, or the pages of the table.
   Image saved_values() const { return is_keyed() ? Image{.values = table_.pages()} : disk_; }

@@ -100,6 +100,8 @@ class Executor {
   virtual std::unique_ptr<RunAhead> begin_term();
   /// The agent has already taken the steps of the batch that ends with this part.
   virtual void ran_ahead(std::uint64_t /*part*/) {}
+  /// See Machine::share_table.
+  void share_table(table::Table equal) { machine_.share_table(std::move(equal)); }
   /// The next steps of the agent are for these calls, which are borrowed until the next call of
   /// this function.
   virtual void expect_calls(std::span<const Request> /*calls*/) {}

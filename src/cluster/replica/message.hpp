@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -60,6 +61,18 @@ struct Confirm {
   static auto fields(auto& self) {
     return std::tie(self.group, self.sender, self.epoch, self.ballot, self.round);
   }
+};
+
+/// Tells the leader of an application's shard that nobody waits for these calls of Requests any
+/// more. It drops those that are still in its queue.
+struct Withdrawal {
+  static constexpr std::string_view kName = "withdraw";
+  static constexpr Level kLevel = 6;  ///< The leader's program must support it.
+  GroupId group = 0;
+  std::uint64_t incarnation = 0;
+  std::set<std::uint64_t> numbers{};
+
+  static auto fields(auto& self) { return std::tie(self.group, self.incarnation, self.numbers); }
 };
 
 struct Reads {
@@ -202,7 +215,7 @@ struct Fragment {
 
 using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
                              Report, Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices,
-                             Pull, Piece, ClockProbe, Chosen>;
+                             Pull, Piece, ClockProbe, Chosen, Withdrawal>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

@@ -137,6 +137,35 @@ void Term::receive(const Requests& requests, std::string_view message) {
         !requests.calls.empty());
 }
 
+/// The entries keep their places, because the timekeeper counts them.
+void Term::receive(BoxNumber from, const Withdrawal& withdrawal) {
+  const auto& sessions = latest().state().calls.sessions();
+  const std::uint64_t executed = sessions.contains(from) ? sessions.at(from).executed : 0;
+  std::map<std::uint64_t, std::uint64_t> predecessors;  // of the dropped calls
+  for (std::string& entry : pending_) {
+    if (!entry.starts_with(Requests::kName)) continue;
+    auto requests = std::get<Requests>(decode_stored<Entry>(entry));
+    if (requests.box != from || requests.incarnation != withdrawal.incarnation) continue;
+    // The group would refuse calls that come after one which it has never got.
+    if (const auto dropped = predecessors.find(requests.after); dropped != predecessors.end())
+      requests.after = dropped->second;
+    // The call of a postponed step stays, because no other may get the time of that step.
+    const bool is_postponed = postponed_at_ && &entry == &pending_.front();
+    std::uint64_t previous = requests.after;
+    for (const Request& call : std::exchange(requests.calls, {})) {
+      if (withdrawal.numbers.contains(call.number) && !(is_postponed && previous <= executed)) {
+        predecessors[call.number] = previous;
+        box_.count_state("withdrawn call dropped");
+      } else {
+        previous = requests.calls.emplace_back(call).number;
+      }
+    }
+    if (predecessors.empty()) continue;
+    pending_bytes_ -= std::exchange(entry, tagged(requests)).size();
+    pending_bytes_ += entry.size();
+  }
+}
+
 void Term::receive(const Packet& packet, std::string_view message) {
   if (transmitter_.receive(packet))
     offer(message, packet.messages.empty() ? 0 : packet.routed, !packet.messages.empty());
@@ -181,6 +210,7 @@ void Term::commit(std::string_view command) {
   if (outputs_.asked_time) timekeeper_.expect_use();
   has_outputs_ = true;
   if (proposed_.empty() || proposed_.front().part != applier_.position().part) return;
+  if (auto& table = proposed_.front().table) applier_.executor().share_table(*std::move(table));
   const base::Duration took = box_.now() - proposed_.front().at;
   proposed_.pop_front();
   ++metrics_.commits;
@@ -374,20 +404,6 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
   return batch.entries.take();
 }
 
-/// Otherwise a client that keeps repeating a call which hangs would queue hours of work. The
-/// entries keep their places, because the timekeeper counts them.
-void Term::refuse_pending_calls() {
-  for (std::string& entry : pending_) {
-    if (!entry.starts_with(Requests::kName)) continue;
-    auto requests = std::get<Requests>(decode_stored<Entry>(entry));
-    if (requests.calls.empty()) continue;
-    requests.after = std::exchange(requests.calls, {}).back().number;
-    pending_bytes_ -= std::exchange(entry, tagged(requests)).size();
-    pending_bytes_ += entry.size();
-    box_.count_state("calls refused after a long postponement");
-  }
-}
-
 void Term::propose_due_timers() {
   // Any time may have passed without a leader, and a restart has set the timers anew.
   if (!timekeeper_.is_stopped() && !std::exchange(has_checked_timers_, true) &&
@@ -450,10 +466,7 @@ std::vector<std::string> Term::take_proposals() {
     label_.time = admitted->timestamp->time;
     label.time.reset();
   }
-  const bool has_waited_long =
-      postponed_at_ && box_.now() >= *postponed_at_ + Calls::kReplyTimeout / 2;
   const std::string bytes = next_batch(*admitted);
-  if (has_waited_long && !postponed_at_) refuse_pending_calls();
   timekeeper_.taken(waiting - pending_.size());
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;
@@ -465,6 +478,10 @@ std::vector<std::string> Term::take_proposals() {
         at == 0 && box_.labels_records() ? std::optional(label) : std::nullopt}));
   }
   proposed_.push_back({last_part_, box_.now()});
+  if (latest().is_keyed() && (unshared_bytes_ += bytes.size()) >= tuning.chunk_bytes) {
+    proposed_.back().table = latest().table();
+    unshared_bytes_ = 0;
+  }
   if (ahead_) ahead_->proposed(last_part_);
   return commands;
 }

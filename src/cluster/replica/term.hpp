@@ -34,6 +34,7 @@ class Term {
   /// `message` is the encoding of the first argument.
   void receive(const Requests& requests, std::string_view message);
   void receive(const Packet& packet, std::string_view message);
+  void receive(BoxNumber from, const Withdrawal& withdrawal);
   void receive(const Chunk& chunk) { importer_.receive(chunk); }
   void receive(BoxNumber from, const Listen& listen);
   const Machine& committed() const;
@@ -71,6 +72,9 @@ class Term {
   struct Proposed {
     std::uint64_t part;
     base::Time at;
+    /// Some batches have the table as they leave it. The committed table then takes over its pages,
+    /// because each of the two would otherwise keep a copy of all that the term has written.
+    std::optional<table::Table> table{};
   };
 
   struct Batch {
@@ -89,8 +93,6 @@ class Term {
   std::string next_batch(const Timekeeper::Admission& admitted);
   /// Returns false if the step of a timer is postponed; then `entry` becomes that timer's.
   bool add_due_timers(Batch& batch, std::string& entry);
-  /// Makes the boxes send those of the pending calls again that they still wait for.
-  void refuse_pending_calls();
   bool is_waiting() const { return applier_.executor().instance().is_waiting(); }
   bool takes_part_in_move() const;
   bool expires_by_timer() const;
@@ -121,6 +123,7 @@ class Term {
   std::deque<std::string> pending_;
   std::size_t pending_bytes_ = 0;     // of pending_ and delayed_
   std::deque<Proposed> proposed_;     // batches that are not applied
+  std::size_t unshared_bytes_ = 0;    // of the batches since the last one with a table
   std::vector<std::string> delayed_;  // calls that wait for the agent's routes
   /// Set if the last step was postponed: since when the first pending entry has kept its time.
   std::optional<base::Time> postponed_at_;

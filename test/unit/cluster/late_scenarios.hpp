@@ -104,6 +104,27 @@ OVID_SCENARIO(calls_that_time_out_behind_a_late_handler_are_dropped) {
   same(grid.await(awaited), "ok 2");
 }
 
+OVID_SCENARIO(a_query_whose_caller_has_gone_does_not_run_and_delays_no_other_call) {
+  LateGrid grid;
+  const auto late = grid.begin_late('b', "add");
+  cluster::Calls& calls = grid['b'].supervisor->calls();
+  const base::ClientId gone = calls.connect(
+      "x", [](const cluster::Result&) {}, std::chrono::seconds(5));
+  calls.call(gone, "Counter/k/get");
+  grid.run(300);
+  const auto first = grid.begin('b', "Counter/k/add");  // It comes after the query in the session.
+  grid.run(300);
+  const auto second = grid.begin('c', "Counter/k/add");
+  grid.run(300);
+  calls.disconnect(gone);
+  grid.run(100);
+  grid.runner->finish();
+  same(grid.await(late), "ok 1");
+  same(grid.await(first), "ok 2");
+  same(grid.await(second), "ok 3");
+  require(grid.code->runs == 3, "the query has run");
+}
+
 OVID_SCENARIO(a_call_that_cannot_leave_its_box_in_good_time_is_not_executed) {
   LateGrid grid;
   grid.begin_late('b', "add");
