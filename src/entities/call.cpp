@@ -156,6 +156,10 @@ std::string end_notice_of(const EntityId& workflow) {
   return notice_of(workflow) + '.';
 }
 
+std::string time_notice_of(std::string_view call) {
+  return fmt::format("t{:x}", base::text_hash(call) >> 16);
+}
+
 std::string shown_handler(const Schema& schema, const Event& event) {
   const std::string entity = text_of(schema.shown(event.entity));
   if (is_hidden(event.method)) return entity + " (" + hidden_invocation_text(event.method) + ")";

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "core/agent/callers.hpp"
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "entities/inspection.hpp"
@@ -70,7 +71,12 @@ Reply serve_call(ShardStep& step, std::string_view text) {
   const auto resolved = event_of(call, step.host.application->schema());
   if (const auto* rejection = std::get_if<Reply>(&resolved)) return *rejection;
   const Event& event = std::get<Event>(resolved);
-  if (event.cause == Event::Cause::Query) return execute(step, event, {});
+  if (event.cause == Event::Cause::Query) {
+    Reply reply = execute(step, event, {});
+    if (step.has_read_time())
+      step.effects.reply(agent::kListeners, {base::Bytes::of(time_notice_of(text))});
+    return reply;
+  }
   if (!step.access.is_read()) return serve_write(step, event, call.idempotency_key);
   // The caller's box has other code, in which the method is a query. Asking for the time makes the
   // group discard this step, and repeat the call through its log.

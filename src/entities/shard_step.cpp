@@ -35,9 +35,18 @@ class ShardStep::StepEnvironment final : public Environment {
  public:
   StepEnvironment(ShardStep& step, Partition partition) : step_(step), partition_(partition) {}
 
-  base::Duration now() override { return step_.asked_time_.emplace(step_.records.now(partition_)); }
-  base::Duration unix_time() override { return step_.records.unix_time(); }
-  std::uint32_t choose(std::uint32_t count) override { return step_.effects.choose(count); }
+  base::Duration now() override {
+    step_.has_read_time_ = true;
+    return step_.asked_time_.emplace(step_.records.now(partition_));
+  }
+  base::Duration unix_time() override {
+    step_.has_read_time_ = true;
+    return step_.records.unix_time();
+  }
+  std::uint32_t choose(std::uint32_t count) override {
+    step_.has_read_time_ = true;
+    return step_.effects.choose(count);
+  }
   agent::StepTime peek_time() override {
     agent::StepTime time = step_.access.peek_time();
     const auto header = step_.records.get<PartitionHeader>(prefix_of(Space::Header, partition_));
@@ -106,6 +115,8 @@ HandlerResult ShardStep::handle(const Message& message, std::uint64_t arrival) {
     effects.count_state("message for another run ignored");
     return Outcome{.keeps_state = true};
   }
+  if (asks_for_open_result(host.application->schema(), event, state))
+    return Outcome{Outcome::End::NotYet};
   StepEnvironment environment(*this, partition_of(event.entity.key));
   HandlerResult handled = runs.handle(event, std::move(state), environment, access.is_read());
   if (const auto* outcome = std::get_if<Outcome>(&handled))
@@ -144,6 +155,7 @@ bool ShardStep::has_room_for(const Message& message) {
 
 void ShardStep::run_ahead(Event event) {
   auto state = state_of(event.entity);
+  if (asks_for_open_result(host.application->schema(), event, state)) return;
   const agent::StepTime time = StepEnvironment(*this, partition_of(event.entity.key)).peek_time();
   effects.count_state("handler started ahead of its step");
   runs.run_ahead({std::move(event), std::move(state), time, access.level()});

@@ -39,6 +39,8 @@ class ShardStep {
   std::optional<Outcome> run(const Message& message, std::uint64_t arrival = kJustArrived);
   /// Starts the handler of an event that a later step is likely to run.
   void run_ahead(Event event);
+  /// Returns whether a handler has read the time, or made a choice, which depends on the time.
+  bool has_read_time() const { return has_read_time_; }
   bool is_interrupted() const { return interruption_.has_value(); }
   /// Returns null unless the step is stalled for this reason, which is Pending or Unavailable.
   template <typename Reason>
@@ -122,6 +124,7 @@ class ShardStep {
   int handlers_ = 0;  // that have finished
   // The current handler has failed for a reason that may end without a change of the code.
   bool is_suspended_ = false;
+  bool has_read_time_ = false;
   std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
 };

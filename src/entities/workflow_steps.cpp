@@ -70,6 +70,13 @@ void release_key(ShardStep& step, const EntityId& workflow) {
   step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
 }
 
+bool asks_for_open_result(const Schema& schema, const Event& event,
+                          const std::optional<StoredState>& state) {
+  return event.cause == Event::Cause::Query && event.method == kWorkflowResultQuery &&
+         event.arguments == "{}" && state && state->wait &&
+         schema.stored_type(event.entity.type)->is_workflow;
+}
+
 bool continues_workflow(const ShardStep& step, const Message& message) {
   const Event& event = message.event;
   if (event.reply_to || step.records.first(prefix_of(Space::OpenWorkflow, event.entity)))

@@ -3,6 +3,7 @@
 // What a shard itself does for workflows, mostly on an operator's behalf. It runs no handler,
 // because the application may be paused, or its code may be the problem.
 
+#include <optional>
 #include <string>
 
 #include "entities/shard_step.hpp"
@@ -19,6 +20,9 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
 bool keeps_its_key(const ShardStep& step, const EntityId& workflow);
 /// Sets the timer after which a terminated workflow is forgotten.
 void release_key(ShardStep& step, const EntityId& workflow);
+/// Returns whether the event is the query `result` of an open workflow, whose answer is "not yet".
+bool asks_for_open_result(const Schema& schema, const Event& event,
+                          const std::optional<StoredState>& state);
 /// Returns whether an open workflow needs the event in order to finish, as opposed to new work.
 bool continues_workflow(const ShardStep& step, const Message& message);
 /// Returns whether this is the timer that forgets a workflow, and a send to that one has yet to

@@ -30,7 +30,10 @@ class ScriptedApplication final : public Application {
   Outcome handle(const Event& event, const StoredState* state, Environment& environment) override {
     last_tables = state ? state->tables : Tables();
     Outcome outcome{.text = "null", .state = state ? state->json : ""};
-    if (event.cause == Event::Cause::Query) return {.text = outcome.state};
+    if (event.cause == Event::Cause::Query) {
+      if (on_query) on_query(environment);
+      return {.text = outcome.state};
+    }
     outcome.state += event.method + (event.arguments == "{}" ? "" : event.arguments) + ";";
     if (const auto found = behaviors.find(event.method); found != behaviors.end())
       found->second(event, environment, outcome);
@@ -48,6 +51,7 @@ class ScriptedApplication final : public Application {
   void on_act(const std::function<void(Outcome&)>& change) {
     behaviors["act"] = [change](const Event&, Environment&, Outcome& outcome) { change(outcome); };
   }
+  Schema::Type& type() { return schema_.types.front(); }
   Schema::Task& task() { return schema_.tasks.front(); }
   void set_concurrency(std::uint32_t count) { schema_.tasks.front().concurrency = count; }
   void throws_in(const std::string& method) {
@@ -57,6 +61,7 @@ class ScriptedApplication final : public Application {
   }
 
   std::map<std::string, Behavior> behaviors;
+  std::function<void(Environment&)> on_query;
   std::function<std::string(const StoredArguments&)> check_arguments;
   std::function<std::string(const StoredState&)> check_state;
   Tables last_tables;  ///< those that the latest handler was shown

@@ -88,6 +88,27 @@ class OpenWorkflow : public testing::Test {
   TestShard shard;
 };
 
+TEST_F(OpenWorkflow, HasNoResultWithoutAskingItsHandler) {
+  int runs = 0;
+  shard.application->on_query = [&](Environment&) { ++runs; };
+  shard.application->type().is_workflow = true;
+  shard.application->type().methods.push_back({"result", "result", Schema::Access::Query});
+  EXPECT_EQ(shard.request("Box/a/result"), "not-yet ");
+  EXPECT_EQ(runs, 0);
+  terminate(true);
+  shard.request("Box/a/result");
+  EXPECT_EQ(runs, 1);
+}
+
+TEST(Queries, OnlyOneThatReadsTheTimeHasANotice) {
+  TestShard shard;
+  shard.request("Box/a/state?query");
+  EXPECT_TRUE(shard.notices.empty());
+  shard.application->on_query = [](Environment& environment) { environment.unix_time(); };
+  shard.request("Box/a/state?query");
+  EXPECT_EQ(shard.notices, std::vector{time_notice_of("Box/a/state?query")});
+}
+
 TEST_F(OpenWorkflow, NothingOvertakesItsParkedTimeout) {
   shard.application->throws_in(kTimeoutMethod);
   shard.advance(std::chrono::seconds(61));
