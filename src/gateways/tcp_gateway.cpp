@@ -112,6 +112,7 @@ void TcpGateway::run_sessions() {
     if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
       receive(connection);
     if (connection.hung_up) connection.session->hang_up();
+    if (connection.reset) connection.session->lose_client();
     connection.session->run(connection.readable);
   }
   // Those that are left go first in the next turn.
@@ -224,6 +225,7 @@ void TcpGateway::take_events() {
       continue;
     }
     connection->hung_up |= (event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    connection->reset |= (event.events & EPOLLERR) != 0;
     connection->readable |= connection->hung_up || (event.events & EPOLLIN) != 0;
     connection->writable |= connection->hung_up || (event.events & EPOLLOUT) != 0;
     activate(*connection);

@@ -60,9 +60,13 @@ void Listeners::review() {
   for (auto& [group, stream] : streams_) {
     const auto leader = leadership_of(box_.up, group);
     if (leader || stream.leader) stream.led_at = box_.now();
-    if (std::exchange(stream.leader, leader) != leader) stream.request = 0;
-    if (leader) stream.leader_version = box_.up.at(leader->box).version;
     Followed& followed = agents_.at(stream.agent);
+    if (std::exchange(stream.leader, leader) != leader) {
+      stream.request = 0;
+      // A shard that is out of reach sends no notices, so a listener must also hear of a loss.
+      followed.has_new_leader |= !leader || stream.next;
+    }
+    if (leader) stream.leader_version = box_.up.at(leader->box).version;
     if (group == followed.first_shard && box_.now() > stream.led_at + kLeaderlessMax) {
       followed.has_gap = true;
       stream.led_at = box_.now();
@@ -84,8 +88,10 @@ void Listeners::flush() {
     stream.asked_at = box_.now();
     box_.post(stream.leader->box, tagged(Listen{group, stream.request, stream.next}));
   }
-  for (auto& [agent, followed] : agents_)
+  for (auto& [agent, followed] : agents_) {
     if (std::exchange(followed.has_gap, false)) tell(agent, {Notice::Kind::Gap});
+    if (std::exchange(followed.has_new_leader, false)) tell(agent, {Notice::Kind::NewLeader});
+  }
 }
 
 void Listeners::receive(const Notices& notices) {

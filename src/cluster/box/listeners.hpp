@@ -24,7 +24,7 @@ class Listeners {
   void receive(const Notices& notices);
   /// After reports or the layout have changed.
   void review();
-  /// Sends requests, and tells listeners of gaps.
+  /// Sends requests, and tells listeners of gaps and of new leaders.
   void flush();
 
  private:
@@ -46,6 +46,7 @@ class Listeners {
     GroupId first_shard = 0;   // the owner of slot 0
     bool has_started = false;  // then further groups are followed from their first notice
     bool has_gap = false;
+    bool has_new_leader = false;
   };
 
   void follow_layout();

@@ -39,8 +39,9 @@ struct Result {
 struct Notice {
   enum class Kind : std::uint8_t {
     Text,
-    Start,  ///< a shard's notices arrive from now on
-    Gap,    ///< some may have been lost, or later ones may overtake earlier ones
+    Start,      ///< a shard's notices arrive from now on
+    Gap,        ///< some may have been lost, or later ones may overtake earlier ones
+    NewLeader,  ///< A shard needs or has a new leader, which may run other code.
   };
   Kind kind = Kind::Text;
   std::string_view text{};

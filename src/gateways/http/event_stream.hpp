@@ -46,7 +46,8 @@ class EventStream {
   /// Returns this stream's share of the memory of its answers.
   std::size_t buffered_bytes() const;
 
-  /// Returns a comment, which may be sent while output() is empty.
+  /// Returns a comment, which may be sent while output() is empty. No blank line follows it,
+  /// because some clients would take that for an event.
   std::string heartbeat() const;
 
  private:

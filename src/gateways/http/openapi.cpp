@@ -156,6 +156,27 @@ json operation_of(const std::string& type, const entities::Schema::Method& metho
   return operation;
 }
 
+/// With `wait`, the reply to a start has the status of its workflow instead of null.
+void add_wait_to_start(json& operation, const entities::Schema::Type& workflow,
+                       NamedSchemas& types) {
+  const auto variant = [](const char* status, const char* member = nullptr, json schema = {}) {
+    json object{{"type", "object"}, {"required", json::array({"status"})}};
+    object["properties"]["status"] = {{"type", "string"}, {"enum", json::array({status})}};
+    if (!member) return object;
+    object["properties"][member] = std::move(schema);
+    object["required"].push_back(member);
+    return object;
+  };
+  const auto* const query = workflow.method_named(entities::kWorkflowResultQuery);
+  const json result = types.referring(schema_of(query ? query->result : "{}"));
+  operation["parameters"].push_back(reference_to("parameters", "wait"));
+  operation["responses"]["200"]["content"] = content_of(
+      "application/json",
+      {{"anyOf",
+        json::array({json{{"type", "null"}}, variant("completed", "result", result),
+                     variant("refused", "reason", {{"type", "string"}}), variant("open")})}});
+}
+
 /// Says what the replies mean, which is the same for every workflow.
 void describe_workflow_replies(json& responses, const entities::Schema::Method& method,
                                int not_yet_status) {
@@ -163,7 +184,7 @@ void describe_workflow_replies(json& responses, const entities::Schema::Method& 
     responses[std::to_string(status)]["description"] = meaning;
   };
   if (method.starts_workflow) {
-    describe(200, "The workflow has started; the query `result` waits for its end");
+    describe(200, "The workflow has started; with `wait`, the reply has its status");
     describe(kRefused.status, "A workflow with this key is open, or has not been forgotten yet");
   } else if (method.name == entities::kWorkflowResultQuery) {
     describe(200, "The workflow has ended with this result");
@@ -202,6 +223,7 @@ std::string openapi_document(const entities::Schema& schema, const std::string& 
       if (method.access == entities::Schema::Access::Internal) continue;
       const char* verb = method.access == entities::Schema::Access::Query ? "get" : "post";
       json operation = operation_of(type.name, method, not_yet_status, types);
+      if (method.starts_workflow) add_wait_to_start(operation, type, types);
       if (type.is_workflow)
         describe_workflow_replies(operation["responses"], method, not_yet_status);
       document["paths"][fmt::format("/{}/{{key}}/{}", type.name, method.name)][verb] =

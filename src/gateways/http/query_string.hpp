@@ -2,6 +2,7 @@
 
 // Turns the query string of a URL into the arguments of a query, by the schemas of its parameters.
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -12,7 +13,7 @@ namespace ovid::gateways::http {
 
 struct QueryString {
   std::string arguments{};  ///< a JSON object, which the application has yet to check
-  base::Duration wait{};
+  std::optional<base::Duration> wait{};
   bool has_unknown_name = false;
   /// Names what the URL may have distorted, in case the application rejects the arguments. It is
   /// empty, or begins with a semicolon.

@@ -30,6 +30,10 @@ std::string_view reason_phrase(int status) {
   return "No Result Yet";
 }
 
+std::string json_string(std::string_view text) {
+  return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace
 
 const std::map<int, std::string_view>& reason_phrases() {
@@ -56,11 +60,9 @@ const std::map<int, std::string_view>& reason_phrases() {
 }
 
 Response response_for(const Problem& problem, std::string_view detail) {
-  const std::string quoted =
-      nlohmann::json(detail).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
-  return {problem.status,
-          fmt::format(R"({{"type":"{}{}","title":"{}","status":{},"detail":{}}})",
-                      kProblemTypePrefix, problem.name, problem.title, problem.status, quoted)};
+  return {problem.status, fmt::format(R"({{"type":"{}{}","title":"{}","status":{},"detail":{}}})",
+                                      kProblemTypePrefix, problem.name, problem.title,
+                                      problem.status, json_string(detail))};
 }
 
 Response response_for(entities::Reply reply, int not_yet_status) {
@@ -98,12 +100,24 @@ Response response_for(const cluster::Result& result, bool is_query, int not_yet_
                : response_for(unknown, "the agent behind this gateway is not an application");
 }
 
+Response response_for_start(const std::optional<cluster::Result>& read) {
+  const bool has_reply = read && read->outcome == cluster::Outcome::Replied;
+  const auto reply = has_reply ? entities::parse_reply(read->text) : std::nullopt;
+  if (reply && reply->status == entities::Status::Ok)
+    return {.body = fmt::format(R"({{"status":"completed","result":{}}})", reply->text)};
+  if (reply && reply->status == entities::Status::Refused)
+    return {.body = fmt::format(R"({{"status":"refused","reason":{}}})", json_string(reply->text))};
+  return {.body = R"({"status":"open"})"};
+}
+
 void append_response(std::string& output, const Response& response, const Framing& framing) {
-  output += fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason_phrase(response.status));
+  output +=
+      fmt::format("{}{} {}\r\n", kResponseStart, response.status, reason_phrase(response.status));
   // nginx buffers a stream unless it is told not to. A body ends with a line feed, for terminals.
   if (response.is_stream)
-    output += fmt::format("Content-Type: {}\r\n{}X-Accel-Buffering: no\r\n", kEventStreamType,
-                          framing.is_http_10 ? "" : "Transfer-Encoding: chunked\r\n");
+    output +=
+        fmt::format("Content-Type: {}; charset=utf-8\r\n{}X-Accel-Buffering: no\r\n",
+                    kEventStreamType, framing.is_http_10 ? "" : "Transfer-Encoding: chunked\r\n");
   else
     output +=
         fmt::format("Content-Type: application/{}\r\nContent-Length: {}\r\n",

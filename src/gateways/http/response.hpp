@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,7 @@ struct Problem {
   std::string_view name;  ///< ends the problem's type, after kProblemTypePrefix
   std::string_view title;
 };
+inline constexpr std::string_view kResponseStart = "HTTP/1.1 ";
 inline constexpr std::string_view kEventStreamType = "text/event-stream";
 inline constexpr std::string_view kProblemTypePrefix = "urn:ovid:problem:";
 
@@ -60,6 +62,10 @@ Response response_for(const Problem& problem, std::string_view detail);
 Response response_for(entities::Reply reply, int not_yet_status = kNotYet.status);
 /// The outcome of a query is never unknown, since a query has no effects.
 Response response_for(const cluster::Result& result, bool is_query, int not_yet_status);
+
+/// Returns the response to a start that has committed and then waited. It has the status 200,
+/// whatever has become of the last read of the workflow's result.
+Response response_for_start(const std::optional<cluster::Result>& read);
 
 /// How a response is framed.
 struct Framing {

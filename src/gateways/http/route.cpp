@@ -76,12 +76,37 @@ std::optional<Response> rejection_of_media_type(std::string_view declared, std::
                                             base::shown(without_spaces(parameters))));
 }
 
-std::optional<Response> read_body(const Request& request, entities::Call& call) {
-  if (const std::string_view query = Target(request).query; !query.empty())
-    return response_for(kBadRequest,
-                        fmt::format("the URL of a POST cannot have ?{}; its arguments belong in "
-                                    "its body, as JSON, and only a query can wait",
-                                    base::shown(query)));
+const entities::Schema::Method& method_of(const entities::Call& call, const Code& code) {
+  return *code.schema->type_named(call.entity.type)->method_named(call.method);
+}
+
+/// Only the start of a workflow has an option, which is `wait`.
+std::optional<Response> read_options(std::string_view text, const Code& code,
+                                     const entities::Call& call, Invocation& invocation) {
+  if (text.empty()) return std::nullopt;
+  if (method_of(call, code).starts_workflow) {
+    const auto parsed = parse_query_string(text, {});
+    if (const auto* why = std::get_if<std::string>(&parsed)) return response_for(kBadRequest, *why);
+    if (const auto& options = std::get<QueryString>(parsed);
+        options.wait && !options.has_unknown_name) {
+      invocation.wait = *options.wait;
+      invocation.result_query =
+          text_of(entities::Call{.entity = call.entity,
+                                 .method = std::string(entities::kWorkflowResultQuery),
+                                 .is_query = true});
+      return std::nullopt;
+    }
+  }
+  return response_for(kBadRequest,
+                      fmt::format("the URL of a POST cannot have ?{}; its arguments belong in its "
+                                  "body, as JSON, and only a query or a workflow's start can wait",
+                                  base::shown(text)));
+}
+
+std::optional<Response> read_body(const Request& request, const Code& code, entities::Call& call,
+                                  Invocation& invocation) {
+  if (auto rejection = read_options(Target(request).query, code, call, invocation))
+    return rejection;
   if (request.idempotency_key) {
     std::string_view key = *request.idempotency_key;
     // The IETF's draft of this header quotes the key, and most clients do not.
@@ -106,16 +131,15 @@ std::optional<Response> read_query(const Request& request, const Code& code, ent
                                    Invocation& invocation) {
   if (!request.body.empty())
     return response_for(kBadRequest, "the arguments of a GET belong in its URL, not in a body");
-  const auto& method = *code.schema->type_named(call.entity.type)->method_named(call.method);
-  auto parsed = parse_query_string(Target(request).query, method);
+  auto parsed = parse_query_string(Target(request).query, method_of(call, code));
   if (const auto* why = std::get_if<std::string>(&parsed)) return response_for(kBadRequest, *why);
   auto& query = std::get<QueryString>(parsed);
   if (query.has_unknown_name)
     if (auto deferral = deferral_to_other_box(code)) return deferral;
   call.arguments = std::move(query.arguments);
-  invocation.wait = query.wait;
+  invocation.wait = query.wait.value_or(base::Duration());
   invocation.is_stream = request.method == "GET" && prefers_event_stream(request.accept);
-  if (invocation.is_stream && query.wait > base::Duration())
+  if (invocation.is_stream && invocation.wait > base::Duration())
     return response_for(kBadRequest,
                         "a stream has no time limit; remove wait, or the Accept header");
   invocation.advice = std::move(query.advice);
@@ -200,7 +224,7 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   std::optional<Response> rejection;
   if (!invocation.is_query)
     rejection = request.method == "POST"
-                    ? read_body(request, call)
+                    ? read_body(request, code, call, invocation)
                     : wrong_method("POST", "this method may change the entity; use POST");
   else if (rejection = rejection_unless_read(request); !rejection)
     rejection = read_query(request, code, call, invocation);
@@ -217,7 +241,10 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   invocation.text = text_of(call);
   if (call.arguments.size() > kBodyBytesMax || invocation.text.size() > agent::kContentsBytesMax)
     return response_for(kBodyTooLarge, fmt::format("the call exceeds {} bytes", kBodyBytesMax));
-  if (invocation.wait > base::Duration()) invocation.notice = awaited_notice(event, schema);
+  if (!invocation.result_query.empty())
+    invocation.notice = entities::end_notice_of(event.entity);
+  else if (invocation.wait > base::Duration())
+    invocation.notice = awaited_notice(event, schema);
   // A stream also shows that a workflow has been forgotten, which is not its end.
   if (invocation.is_stream) invocation.notice = entities::notice_of(event.entity);
   return invocation;

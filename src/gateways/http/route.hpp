@@ -60,7 +60,8 @@ struct Invocation {
   bool is_query = false;
   base::Duration wait{};
   bool is_stream = false;
-  std::string notice{};  ///< announces a change of the entity, if the query waits or streams
+  std::string notice{};  ///< announces a change of the entity, if the request waits or streams
+  std::string result_query{};  ///< the request for the workflow's result, if a start waits
   std::string advice{};  ///< continues the application's reason, if that rejects the arguments
 };
 /// Returns the call that a complete request stands for, or the response that rejects it.

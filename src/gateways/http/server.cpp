@@ -49,9 +49,6 @@ void Server::begin_turn(base::Time now) {
 
 void Server::show_members(Sentinel::View view) {
   is_connected_ = leader_watch_.update(view, is_connected_, now_);
-  // A shard that is out of reach sends no notices, and only a read that fails ends its streams.
-  if (std::exchange(leaderless_shards_, view.leaderless_shards) < view.leaderless_shards)
-    queries_.wake_all();
   add_reply_counter(settings_.not_yet_status());
 }
 

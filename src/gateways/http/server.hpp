@@ -33,8 +33,8 @@ class Server final : public StreamServer {
     Access access{};
     /// If it is set, responses have a Date.
     std::function<base::Duration()> unix_time{};
-    /// A result may also depend on the time or on the code, whose changes have no notice. So a
-    /// waiting or streaming query is read this often, or less often if very many differ.
+    /// A waiting or streaming query that has read the time is read this often, or less often if
+    /// there are very many of them.
     base::Duration poll_interval = std::chrono::seconds(1);
     /// If it is set, it returns the meter of the application, or null while there is none.
     std::function<entities::CallMeter*()> meter{};
@@ -84,7 +84,6 @@ class Server final : public StreamServer {
   base::Timers<std::uint64_t> timers_;  // by session
   SharedQueries queries_;               // Its listeners are sessions.
   LeaderWatch leader_watch_;
-  int leaderless_shards_ = 0;
   bool is_connected_ = false;
   bool is_draining_ = false;  // It serves no streams.
   base::Time now_{};

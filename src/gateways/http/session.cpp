@@ -87,6 +87,19 @@ bool Session::review_password() {
   return !invocation_.is_stream || is_authorized(credentials_, server_.settings_.access);
 }
 
+bool Session::awaits_first_answer() const {
+  return invocation_.is_query &&
+         (state_ == State::Calling || (state_ == State::Waiting && !latest_));
+}
+
+void Session::lose_client() {
+  if (!awaits_first_answer()) return;
+  caller_.abandon();
+  state_ = State::Closing;
+  output_ = {};
+  end_request();
+}
+
 bool Session::must_stop_waiting() const {
   return has_hung_up_ || is_draining_ || is_stream_revoked();
 }
@@ -96,7 +109,7 @@ bool Session::can_run() const {
     case State::Reading:
       return is_starved_ ? !takes_input() : output().size() < kUnreadBytesMax;
     case State::Waiting:
-      return is_stream_revoked() ||
+      return is_stream_revoked() || (has_started() && must_stop_waiting()) ||
              (latest_ && (must_stop_waiting() || server_.now_ >= wait_until_));
     case State::Streaming:
       return must_stop_waiting();
@@ -116,6 +129,10 @@ void Session::run(bool /*has_more_input*/) {
     else
       revoke_stream();
   }
+  // A client that has hung up may still read. Only one that has gone resets the connection when it
+  // gets these first bytes of the response.
+  if (has_hung_up_ && awaits_first_answer() && !std::exchange(has_probed_, true))
+    output_.bytes += kResponseStart;
   set_timer();
 }
 
@@ -170,26 +187,36 @@ void Session::begin_request() {
   metered_ = server_.begin_call(invocation_.text);
   if (server_.is_draining_) on_drain();
   if (is_stream_revoked()) return revoke_stream();
-  if (invocation_.notice.empty()) {
-    state_ = State::Calling;
-    caller_.call(invocation_.text);
-    std::string().swap(invocation_.text);  // The box has its own copy.
-  } else {
-    state_ = State::Waiting;
-    last_read_from_ = wait_until_ = server_.now_ + invocation_.wait;
-    query_ = server_.queries_.join(invocation_.notice, invocation_.text, id_);
-  }
+  last_read_from_ = wait_until_ = server_.now_ + invocation_.wait;
+  if (invocation_.is_query && !invocation_.notice.empty()) return begin_waiting(invocation_.text);
+  state_ = State::Calling;
+  caller_.call(invocation_.text);
+  std::string().swap(invocation_.text);  // The box has its own copy.
+}
+
+void Session::begin_waiting(const std::string& query) {
+  state_ = State::Waiting;
+  query_ = server_.queries_.join(invocation_.notice, query, id_);
 }
 
 void Session::complete(const cluster::Result& result) {
   base::check(state_ == State::Calling, "each call has one result");
   metered_.end(result);
-  respond(response_to(result));
+  const Response response = response_to(result);
+  if (response.status != 200 || invocation_.result_query.empty()) {
+    respond(response);
+  } else {
+    metered_.count();
+    begin_waiting(invocation_.result_query);
+    // A box that stops may run no further turn.
+    if (is_draining_) continue_waiting();
+  }
   set_timer();
   on_output_();
 }
 
 Response Session::response_to(const cluster::Result& result) const {
+  if (has_started()) return response_for_start(result);
   const int not_yet = server_.settings_.not_yet_status();
   Response response = response_for(result, invocation_.is_query, not_yet);
   if (response.status != kBadRequest.status || invocation_.advice.empty()) return response;
@@ -224,6 +251,7 @@ void Session::on_read(const Read& read) {
 }
 
 void Session::continue_waiting() {
+  if (has_started() && must_stop_waiting()) return respond(response_for_start({}));
   // This status makes a proxy repeat the query at another box.
   if (is_draining_) return respond(response_for(kNotExecuted, shutdown_text()));
   if (has_hung_up_) return respond(response_to(latest_->result));
@@ -233,7 +261,7 @@ void Session::continue_waiting() {
 
 void Session::begin_stream() {
   framing_.closes = true;
-  server_.write(output_.bytes, {.is_stream = true}, framing_);
+  write({.is_stream = true});
   metered_.count();
   stream_.emplace(!framing_.is_http_10);
   state_ = State::Streaming;
@@ -264,9 +292,15 @@ void Session::end_stream(const Response& problem) {
   end_request();
 }
 
+void Session::write(const Response& response) {
+  const std::size_t start = output_.bytes.size();
+  server_.write(output_.bytes, response, framing_);
+  if (std::exchange(has_probed_, false)) output_.bytes.erase(start, kResponseStart.size());
+}
+
 void Session::respond(const Response& response, bool is_in_sync) {
   framing_.closes |= !is_in_sync || is_draining_ || is_retired_;
-  server_.write(output_.bytes, response, framing_);
+  write(response);
   state_ = std::exchange(framing_, {}).closes ? State::Closing : State::Reading;
   if (state_ == State::Closing) input_.consume(input_.view().size());
   is_starved_ = input_.view().empty();
@@ -297,7 +331,7 @@ base::Time Session::deadline() const {
     case State::Waiting:
       return !latest_ || can_run() ? base::kNever : wait_until_;
     case State::Streaming:
-      return active_at_ + kHeartbeatInterval;
+      return active_at_ - active_at_.time_since_epoch() % kHeartbeatGrain + kHeartbeatInterval;
     case State::Reading:
     case State::Closing:
       break;

@@ -4,12 +4,14 @@
 // and are answered in order.
 //
 //   Reading -> Calling -> Reading or Closing
+//              Calling -> Waiting
 //   Reading -> Waiting -> Reading or Closing
 //              Waiting -> Streaming -> Closing
 //
 // A query that waits or streams is Waiting, as a listener of a shared query. A wait ends with "not
 // yet" only after a read that began when the time was up, unless the client has hung up. A stream
-// begins with its first answer, and is the connection's last response.
+// begins with its first answer, and is the connection's last response. A start that waits is
+// Calling until it has committed, and then Waiting for the workflow's result.
 
 #include <chrono>
 #include <cstddef>
@@ -30,6 +32,8 @@ inline constexpr std::chrono::seconds kTransferTimeMax{30};
 /// It exceeds the 60 s after which nginx and many load balancers close idle connections themselves.
 inline constexpr std::chrono::seconds kIdleTimeMax{75};
 inline constexpr std::chrono::seconds kHeartbeatInterval{5};
+/// Heartbeats are due at multiples of this, so that many streams share a turn of the box.
+inline constexpr std::chrono::milliseconds kHeartbeatGrain{500};
 /// A stream ends if its reads fail for this long, or for the shorter time at a box that is cut off.
 inline constexpr std::chrono::seconds kStreamOutageMax{15};
 inline constexpr std::chrono::seconds kStreamIsolationMax{3};
@@ -46,6 +50,7 @@ class Session final : public StreamSession {
   bool can_read_ahead() const override;
   void receive(std::string_view bytes) override;
   void hang_up() override { has_hung_up_ = true; }
+  void lose_client() override;
   void shut_down() override { is_draining_ = true; }
   void retire() override;
   bool review_password() override;
@@ -70,10 +75,14 @@ class Session final : public StreamSession {
   bool takes_input() const { return state_ != State::Closing && !has_ended_ && !is_draining_; }
   bool is_inside_request() const { return parser_.has_head() || !input_.view().empty(); }
   bool is_stream_revoked() const { return invocation_.is_stream && (is_draining_ || is_retired_); }
+  /// Returns whether the request is a start that has committed.
+  bool has_started() const { return state_ == State::Waiting && !invocation_.is_query; }
+  bool awaits_first_answer() const;
   bool must_stop_waiting() const;
   void read();
   void end_input();
   void begin_request();
+  void begin_waiting(const std::string& query);
   void complete(const cluster::Result& result);
   Response response_to(const cluster::Result& result) const;
   void continue_waiting();
@@ -82,6 +91,7 @@ class Session final : public StreamSession {
   /// Tells the client to open its stream elsewhere, whether or not the stream has begun.
   void revoke_stream();
   void end_stream(const Response& problem);
+  void write(const Response& response);
   /// Ends the current request. Unless `is_in_sync`, the next one cannot be found in the input.
   void respond(const Response& response, bool is_in_sync = true);
   void end_request();
@@ -108,6 +118,7 @@ class Session final : public StreamSession {
 
   // These describe the current request.
   Framing framing_;
+  bool has_probed_ = false;  // The output has got kResponseStart ahead of the response.
   Invocation invocation_;
   /// A query that waits counts once, as its last read, and a stream counts as its first.
   entities::MeteredCall metered_;

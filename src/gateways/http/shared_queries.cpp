@@ -18,6 +18,7 @@ constexpr std::size_t kReadsPerTurn = 256;
 SharedQueries::Query::Query(SharedQueries& owner, Index::iterator indexed)
     : id(indexed->second),
       entry(indexed),
+      time_notice(entities::time_notice_of(indexed->first.second)),
       caller(
           owner.calls_, owner.settings_.agent,
           [this, &owner](cluster::Result result) { owner.end_read(*this, std::move(result)); },
@@ -38,6 +39,7 @@ SharedQueries::QueryId SharedQueries::join(const std::string& notice, const std:
   const Index::iterator entry = index_.try_emplace({notice, text}, ++last_id_).first;
   Query& query = queries_.try_emplace(entry->second, *this, entry).first->second;
   base::check(query.listeners.insert(listener).second, "a listener joins once");
+  time_notices_.emplace(query.time_notice, query.id);
   query.requesting.insert(listener);
   query.joining.insert(listener);
   wake(query);
@@ -57,9 +59,11 @@ void SharedQueries::leave(QueryId id, ListenerId listener) {
     each->erase(listener);
   if (!query.listeners.empty()) return;
   polls_.cancel(id);
+  polled_.erase(id);
   queued_.erase({query.queued_at, id});
   last_reads_.erase(id);
   index_.erase(query.entry);
+  time_notices_.erase({query.time_notice, id});
   queries_.erase(id);
 }
 
@@ -68,6 +72,16 @@ void SharedQueries::receive(const cluster::Notice& notice) {
   for (auto each = index_.lower_bound({std::string(notice.text), {}});
        each != index_.end() && each->first.first == notice.text; ++each)
     wake(queries_.at(each->second));
+  for (auto each = time_notices_.lower_bound({notice.text, 0});
+       each != time_notices_.end() && each->first == notice.text; ++each)
+    poll_later(queries_.at(each->second));
+}
+
+/// The reads of other gateways cause the same notice, and must not postpone the poll.
+void SharedQueries::poll_later(const Query& query) {
+  if (!polled_.insert(query.id).second) return;
+  polls_.set(query.id,
+             now_ + std::max(settings_.poll_interval, kPollSpacing * std::ssize(polled_)));
 }
 
 void SharedQueries::wake_all() {
@@ -131,6 +145,7 @@ void SharedQueries::begin_read(Query& query) {
               "a read begins when the previous one has been delivered");
   const std::string& text = query.entry->first.second;
   polls_.cancel(query.id);
+  polled_.erase(query.id);
   query.state = State::Reading;
   query.is_due = false;
   query.recipients.swap(query.requesting);
@@ -157,9 +172,8 @@ void SharedQueries::end_read(Query& query, cluster::Result result) {
   if (has_changed || has_failed)
     std::ranges::set_difference(query.listeners, query.joining,
                                 std::inserter(query.recipients, query.recipients.end()));
-  const base::Duration poll_delay =
-      std::max(settings_.poll_interval, kPollSpacing * std::ssize(queries_));
-  polls_.set(query.id, now_ + (has_failed ? kReadRetryDelay : poll_delay));
+  if (calls_.level() < entities::kTimeNoticeLevel) poll_later(query);
+  if (has_failed) polls_.set(query.id, now_ + kReadRetryDelay);
   query.state = State::Delivering;
   delivering_.push_back(query.id);
 }

@@ -2,7 +2,8 @@
 
 // The waiting and streaming queries of one gateway. Equal ones share their reads. A query waits in
 // its gateway, and is read again at each notice of its entity. Unlike an open call, that survives a
-// failover, a move and a change of the code.
+// failover, a move and a change of the code. It is also read again under a new leader, whose code
+// may differ. Only a query that has read the time is polled.
 //
 //     v------------------------------------------------+
 //   Idle ---------------> Ready -> Reading -> Delivering
@@ -98,6 +99,7 @@ class SharedQueries {
 
     const QueryId id;
     const Index::iterator entry;
+    const std::string time_notice;
     State state = State::Idle;
     bool is_due = false;  // It needs another read, without waiting for a turn.
     base::Time queued_at{};
@@ -110,6 +112,7 @@ class SharedQueries {
   };
 
   void receive(const cluster::Notice& notice);
+  void poll_later(const Query& query);
   void wake(Query& query);
   void schedule(Query& query);
   base::Time next_last_read() const;
@@ -121,10 +124,12 @@ class SharedQueries {
   cluster::Calls& calls_;
   const Settings settings_;
   Index index_;
-  std::map<QueryId, Query> queries_;  // Each has a listener.
+  std::set<std::pair<std::string_view, QueryId>> time_notices_;  // borrowed from the queries
+  std::map<QueryId, Query> queries_;                             // Each has a listener.
   QueryId last_id_ = 0;
   std::optional<base::ClientId> subscription_;  // to notices, from the first query on
-  base::Timers<QueryId> polls_;
+  base::Timers<QueryId> polls_;                 // These include the retries of failed reads.
+  std::set<QueryId> polled_;                    // Their latest reads may depend on the time.
   std::set<std::pair<base::Time, QueryId>> queued_;
   std::set<QueryId> last_reads_;  // the queries that have a turn
   base::Time last_read_at_{};     // when the latest turn was given

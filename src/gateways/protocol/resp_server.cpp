@@ -65,6 +65,7 @@ base::Time RespServer::deadline() const {
 }
 
 void RespServer::receive(const cluster::Notice& notice) {
+  if (notice.kind == cluster::Notice::Kind::NewLeader) return;
   if (notice.kind != cluster::Notice::Kind::Text) {
     waiters.wake_all();
     subscriptions.drop_all(notice.kind == cluster::Notice::Kind::Start);

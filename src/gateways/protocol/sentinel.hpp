@@ -31,7 +31,6 @@ class Sentinel {
     bool is_connected = false;  ///< this box reaches the leader or a majority of some shard
     /// This box reaches no leader, though a replica that it reaches follows one.
     bool misses_leader = false;
-    int leaderless_shards = 0;  ///< This box reaches none of their leaders.
   };
   /// A Pub/Sub message, in the format of Redis Sentinel.
   struct Event {

@@ -29,6 +29,8 @@ class StreamSession {
   virtual void receive(std::string_view bytes) = 0;
   /// The client has closed its side, though input may be left. No request waits any longer.
   virtual void hang_up() = 0;
+  /// The connection is reset, so the session may drop a request that would only read.
+  virtual void lose_client() {}
   /// Takes no more input. Requests that have begun are answered, and waiting ones stop waiting.
   virtual void shut_down() = 0;
   /// The gateway's settings no longer admit the client, so the session ends between two requests.

@@ -22,6 +22,8 @@ namespace http = gateways::http;
 
 constexpr std::size_t kWaitingQueriesMax = 6;
 constexpr std::uint64_t kStallMsMax = 1000;
+/// It is short, because the client's later calls are behind the start.
+constexpr std::chrono::milliseconds kStartWait{100};
 constexpr base::Duration kSegmentDelay = std::chrono::microseconds(200);
 constexpr std::string_view kHttpHeaders = " HTTP/1.1\r\nHost: localhost\r\n";
 
@@ -97,9 +99,10 @@ std::string event_of(const RecordedReads::Read& read) {
   return response.status == http::kNotYet.status ? "event: not-yet\ndata: " + response.body : "";
 }
 
-std::string post_request(const entities::Call& call, bool is_chunked) {
-  std::string head =
-      fmt::format("POST {}{}Content-Type: application/json\r\n", target_of(call), kHttpHeaders);
+std::string post_request(const entities::Call& call, bool waits, bool is_chunked) {
+  const std::string option = waits ? fmt::format("?wait={}e-3", kStartWait.count()) : "";
+  std::string head = fmt::format("POST {}{}{}Content-Type: application/json\r\n", target_of(call),
+                                 option, kHttpHeaders);
   if (!call.idempotency_key.empty()) head += "Idempotency-Key: " + call.idempotency_key + "\r\n";
   const std::string& body = call.arguments;
   return is_chunked ? fmt::format("{}Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{}\r\n0\r\n\r\n",
@@ -140,7 +143,9 @@ void HttpClient::call(const std::string& text) {
   call.idempotency_key = is_query ? "" : url_encoded(call.idempotency_key);
   if (is_query) return enqueue(main_, {call, true}, get_request(query_target(call, *method, {})));
   checker_.posted(agent_, call);
-  enqueue(main_, {call}, post_request(call, one_in(3)));
+  const bool waits = method && method->starts_workflow && one_in(4);
+  enqueue(main_, {call, false, waits ? run_.world().now() + kStartWait : base::Time()},
+          post_request(call, waits, one_in(3)));
 }
 
 void HttpClient::listen_to(const entities::Call& query, bool is_stream) {
@@ -249,9 +254,11 @@ void HttpClient::receive_events(Connection& connection) {
   const base::Time now = run_.world().now();
   for (std::string_view output;
        now >= connection.stalled_until && !(output = connection.session->output()).empty();) {
-    const std::string event(output.substr(0, output.find("\n\n")));
-    connection.session->sent(event.size() + 2);
-    if (event.starts_with(':')) continue;
+    const bool is_comment = output.starts_with(':');
+    const std::string_view end = is_comment ? "\n" : "\n\n";
+    const std::string event(output.substr(0, output.find(end)));
+    connection.session->sent(event.size() + end.size());
+    if (is_comment) continue;
     check_event(connection, event);
     if (!run_.world().idle() && one_in(4))
       connection.stalled_until = now + std::chrono::milliseconds(run_.random(kStallMsMax));
@@ -287,7 +294,10 @@ void HttpClient::complete(const Request& request, int status, const std::string&
     if (status != 200 && !is_unserved) run_.fail("an HTTP health check got the response " + body);
     return;
   }
-  if (!request.is_query) checker_.answered(agent_, *request.call, status, body);
+  const bool has_waited = status == 200 && request.waits_until != base::Time();
+  if (has_waited) check_start(request, body);
+  if (!request.is_query)
+    checker_.answered(agent_, *request.call, status, has_waited ? "null" : body);
   if (request.is_query && status == http::kNotYet.status) listen_to(*request.call, false);
   if (request.is_query && !is_unserved && one_in(4)) listen_to(*request.call, true);
   // A late listener of an equal query must not get a result that is older than this reply.
@@ -298,6 +308,23 @@ void HttpClient::complete(const Request& request, int status, const std::string&
         agent_, nlohmann::json::parse(body)["detail"].get<std::string>())] = 1;
   if (status == http::kOutcomeUnknown.status) return on_result_({cluster::Outcome::Unknown, body});
   on_result_({is_unserved ? cluster::Outcome::NotExecuted : cluster::Outcome::Replied, body});
+}
+
+void HttpClient::check_start(const Request& request, const std::string& body) {
+  const std::string query =
+      text_of(entities::Call{.entity = request.call->entity,
+                             .method = std::string(entities::kWorkflowResultQuery),
+                             .is_query = true});
+  ++run_.coverage.states["HTTP start waited for its workflow"];
+  const bool is_open = body == http::response_for_start({}).body;
+  const auto is_source = [&](const RecordedReads::Read& read) {
+    const bool is_last = run_.world().now() >= request.waits_until;
+    return read.began_at >= request.waits_until - kStartWait && (is_last || !is_open) &&
+           http::response_for_start(read.result).body == body;
+  };
+  if (!std::ranges::any_of(reads_.of(query), is_source) && !(is_open && box_.stopping_since))
+    run_.fail(fmt::format("{}: the waiting start {} got {}, which no read of its result supports",
+                          agent_, base::shown(text_of(*request.call)), base::shown(body)));
 }
 
 void HttpClient::end_wait(Connection& connection, const Request& request, int status,

@@ -18,7 +18,8 @@ namespace ovid::harness {
 
 /// It splits and pipelines its requests, and loses connections. A query that has no result yet is
 /// repeated on a connection of its own, where it waits. Some queries are repeated as streams, whose
-/// readers may stall. The caller that owns the client passes on the events of its box.
+/// readers may stall. Some starts of workflows wait briefly. The caller that owns the client passes
+/// on the events of its box.
 class HttpClient {
  public:
   /// Borrows `calls`. `on_result` gets one result for each call, in order, and not from within it.
@@ -37,7 +38,7 @@ class HttpClient {
   struct Request {
     std::optional<entities::Call> call{};  // nullopt for a health check
     bool is_query = false;
-    base::Time waits_until{};  // is kNever for a stream
+    base::Time waits_until{};  // is kNever for a stream, and zero unless the request waits
   };
   struct Connection {
     std::unique_ptr<gateways::StreamSession> session{};
@@ -58,6 +59,7 @@ class HttpClient {
   void send(Connection& connection);
   void receive(Connection& connection);
   void complete(const Request& request, int status, const std::string& body);
+  void check_start(const Request& request, const std::string& body);
   void receive_events(Connection& connection);
   void check_event(Connection& connection, const std::string& event);
   void end_wait(Connection& connection, const Request& request, int status,

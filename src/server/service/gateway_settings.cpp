@@ -92,7 +92,6 @@ gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,
         std::ranges::count_if(plan.boxes, [&](auto each) { return up.contains(each); });
     view.is_connected |= box || 2 * reached > std::ssize(plan.boxes);
     reaches_leader |= box.has_value();
-    view.leaderless_shards += box ? 0 : 1;
     for (const cluster::BoxNumber each : plan.boxes)
       if (const auto* status = cluster::status_of(up, each, group); status && status->follows)
         followers.insert(layout.box_name(each));

@@ -44,3 +44,33 @@ class Gauge(ovid.Entity):
         if self.count == 0:
             raise ovid.NotYet
         return self.count
+
+    @ovid.query
+    def is_past(self, moment: float) -> bool:
+        return self.unix_time >= moment
+
+    @ovid.query
+    def edition(self) -> str:
+        return "first\u2028édition"
+
+    @ovid.public
+    def stall(self) -> None:
+        """Creates a file, and blocks the application until the test has deleted it."""
+        HELD.touch()
+        while HELD.exists():
+            time.sleep(0.02)
+
+
+class Archive(ovid.Entity):
+    pages: ovid.Table[int, str]
+
+    @ovid.public
+    def fill(self) -> None:
+        for number in range(25):
+            self.pages[number] = "x" * 20_000
+
+
+class Vigil(ovid.Workflow):
+    @ovid.public
+    async def keep(self) -> None:
+        await self.sleep(3600)

@@ -3,7 +3,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import math
 import shutil
 import signal
 import socket
@@ -16,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import support
 from http_test import (HERE, NGINX_PORT, PORTS, TLS_PORT, Connection, apply, call, get_request,
-                       leader, needs, running_nginx)
+                       leader, needs, post_request, running_nginx)
 from support import TIMEOUT, wait_until
 from support.service import Service
 
@@ -153,16 +152,73 @@ def test_equal_streams_and_waits_cost_one_run_for_each_box_and_change(grid, stac
     waits = [stack.enter_context(Connection(box, get_request(path + "?wait=600"))) for box in boxes]
     streams = [stack.enter_context(Stream(PORTS[box], path)) for box in boxes]
     assert {each.event()[0] for each in streams} == {"not-yet"}
-    began = time.monotonic()
     for count in range(1, changes + 1):
         assert add("equal") == count
         assert {each.result() for each in streams} == {count}
         if count == 1:
             assert {each.reply() for each in waits} == {(200, 1)}
     runs = [each for each in (grid.directory / "runs").read_text().split() if each != "0"]
-    # A gateway also runs the query once a second.
-    periodic = math.ceil(time.monotonic() - began)
-    assert changes <= len(runs) <= len(PORTS) * (changes + periodic), runs
+    # A busy machine may cause a failover, after which a gateway runs the query again.
+    assert changes <= len(runs) <= len(PORTS) * (changes + 2), runs
+
+
+def test_only_a_query_that_reads_the_time_is_polled(grid, stack):
+    def runs():
+        return (grid.directory / "runs").read_text().split()
+
+    idle = [stack.enter_context(Stream(PORTS["b"], f"/Gauge/idle{each}/positive"))
+            for each in range(20)]
+    assert {each.event()[0] for each in idle} == {"not-yet"}
+    before = runs()
+    clock = stack.enter_context(Stream(PORTS["b"], f"/Gauge/idle0/is_past?moment={time.time() + 4}"))
+    while not clock.result():
+        pass
+    assert len(runs()) - len(before) < 3 * len(idle)
+
+
+def test_a_stream_follows_a_change_of_the_code(grid, stack):
+    first, second, last = sorted(PORTS, key=lambda box: box != leader(grid))
+    stream = stack.enter_context(Stream(PORTS[last], "/Gauge/code/edition"))
+    assert stream.reply.headers.get_content_charset() == "utf-8"
+    assert stream.reply.readline().decode() == 'data: "first\\u2028édition"\n'
+    source = grid.directory / "gauges.py"
+    source.write_text(source.read_text().replace('"first', '"second') + "\ncode_version = 2\n")
+    for box in second, first:
+        grid.stop(box)
+        grid.start(box)
+    assert stream.result() == "second\u2028édition"
+    grid.stop(last)
+    grid.start_all()
+
+
+def test_a_query_is_dropped_if_its_client_has_gone_but_not_if_that_half_closes(grid, stack):
+    held, runs, box = grid.directory / "held", grid.directory / "runs", leader(grid)
+    assert add("gone") + add("gone") + add("gone") == 6
+    stalled = stack.enter_context(Connection(box, post_request("/Gauge/stalled/stall")))
+    wait_until(held.exists, "the stall")
+    runs.write_text("")
+    try:
+        gone = [Connection(box, get_request("/Gauge/gone/positive")) for _ in range(10)]
+        reader = stack.enter_context(Connection(box, get_request("/Gauge/gone/positive")))
+        assert call("/health", port=PORTS[box])[0] == 200
+        for each in gone:
+            each.__exit__()
+        reader.socket.shutdown(socket.SHUT_WR)
+        assert reader.replies.peek(1)
+        for _ in range(3):  # Each takes a turn of the box, in which it sees the resets.
+            assert call("/health", port=PORTS[box])[0] == 200
+    finally:
+        held.unlink()
+    assert (stalled.reply(), reader.reply()) == ((200, None), (200, 3))
+    assert add("gone") == 4 and runs.read_text().split() == ["3"]
+
+
+def test_a_start_that_waits_has_the_status_200_when_its_box_stops(grid, stack):
+    start = stack.enter_context(Connection("b", post_request("/Vigil/1/keep?wait=600")))
+    wait_until(lambda: "Vigil/1" in grid.check("entities", grid.file, "it", "workflows"), "a start")
+    grid.stop("b")
+    assert start.reply() == (200, {"status": "open"})
+    grid.start_all()
 
 
 def stall(stack, box, key):
@@ -241,3 +297,12 @@ def test_streams_end_at_the_signal_and_a_stalled_one_does_not_hold_the_box(grid,
     assert status == 0
     # A box logs this if it has waited for a client in vain.
     assert "reads too slowly" not in grid.log(box)
+
+
+def test_a_leader_holds_its_data_once(grid):
+    """It comes last, because its data would slow down the restarts of the other cases."""
+    box, before = leader(grid), {box: grid.processes[box].rss_kib() for box in PORTS}
+    for key in range(120):
+        assert call(f"/Archive/{key}/fill", {}, port=PORTS[box])[0] == 200
+    grown = {box: grid.processes[box].rss_kib() - before[box] for box in PORTS}
+    assert grown[box] < 1.4 * max(grown[each] for each in PORTS if each != box), grown

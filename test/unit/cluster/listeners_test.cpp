@@ -28,6 +28,7 @@ class ListeningBox final : public Context, private agent::Platform {
     peers.up(kLeader);
     listeners.add({1}, "kv", [this](const Notice& notice) {
       if (notice.kind == Notice::Kind::Gap) ++gaps;
+      if (notice.kind == Notice::Kind::NewLeader) ++new_leaders;
     });
   }
 
@@ -41,6 +42,7 @@ class ListeningBox final : public Context, private agent::Platform {
   using Context::up_;
   std::vector<std::string> sent;
   int gaps = 0;
+  int new_leaders = 0;
   base::Time time{};
   Peers peers{*this, up_, [this](BoxNumber, std::string_view text) { sent.emplace_back(text); }};
   Listeners listeners{*this};
@@ -90,6 +92,23 @@ TEST(Listeners, ARequestWaitsForTheFirstReportAndReachesAPeerThatHasJustConnecte
   const std::vector<std::string> expected{tagged(box.up.at(box.self)),
                                           tagged(Listen{ListeningBox::kShard, 1})};
   EXPECT_EQ(box.sent, expected);
+}
+
+TEST(Listeners, HearOfEachLeaderAfterTheFirstAndOfItsLoss) {
+  ListeningBox box;
+  box.up_[box.self].box = "a";
+  box.follow(1, ListeningBox::kShard);
+  box.listeners.receive({ListeningBox::kShard, 1});
+  box.follow(1, ListeningBox::kShard);
+  EXPECT_EQ(box.new_leaders, 0);
+  ++box.up_[ListeningBox::kLeader].replicas[ListeningBox::kShard].epoch;
+  for (int turn = 0; turn < 2; ++turn) box.follow(1, ListeningBox::kShard);
+  EXPECT_EQ(box.new_leaders, 1);
+  box.up_.erase(ListeningBox::kLeader);
+  box.listeners.review();
+  box.listeners.flush();
+  EXPECT_EQ(box.new_leaders, 2);
+  EXPECT_EQ(box.gaps, 0);
 }
 
 TEST(Peers, TheMessagesOfATurnLeavePeerByPeerAndEndWithTheirSession) {

@@ -54,7 +54,7 @@ class HttpClient {
                        .agent = "shop",
                        .code =
                            [this] {
-                             return Code{&kShopSchema, 1, [this] { return is_outdated; }};
+                             return Code{schema, 1, [this] { return is_outdated; }};
                            },
                        .access = {std::move(tokens), {"a.example.org"}},
                        .poll_interval = seconds(10),
@@ -97,6 +97,7 @@ class HttpClient {
   std::string called() const { return calls.open.size() == 1 ? calls.open.front().second : ""; }
   bool has(std::string_view text) const { return received.find(text) != std::string::npos; }
 
+  const entities::Schema* schema = &kShopSchema;
   bool is_outdated = false;
   bool is_stalled = false;
   int not_yet_status = 202;

@@ -7,13 +7,16 @@
 namespace ovid::gateways::http {
 namespace {
 
-const entities::Schema kTripSchema{.types = {{"Trip",
-                                              "Trip",
-                                              {{"#forget", "#forget"},
-                                               {"result", "result", Visibility::Query, "{}", "{}"},
-                                               {"state", "state", Visibility::Query, "{}", "{}"}},
-                                              "",
-                                              true}}};
+const entities::Schema kTripSchema{
+    .types = {{"Trip",
+               "Trip",
+               {{"#forget", "#forget"},
+                {"book", "book", Visibility::Public, "{}", "{}", "", true},
+                {"cancel", "cancel", Visibility::Public, "{}", "{}"},
+                {"result", "result", Visibility::Query, "{}", "{}"},
+                {"state", "state", Visibility::Query, "{}", "{}"}},
+               "",
+               true}}};
 
 std::string chunked_post(const std::string& chunks) {
   return "POST /Order/17/place HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks;
@@ -297,6 +300,76 @@ TEST(HttpWorkflows, TheResultWaitsOnlyForTheEndAndHiddenHandlersAreNotFound) {
   EXPECT_EQ(std::get<Invocation>(route("/Trip/a/state?wait=1")).notice,
             entities::notice_of({"Trip", "a"}));
   EXPECT_EQ(std::get<Response>(route("/Trip/a/%23forget")).status, 404);
+}
+
+class HttpStart : public HttpSession {
+ public:
+  HttpStart() { schema = &kTripSchema; }
+  int post(const std::string& target) {
+    return send("POST /Trip/a/" + target + " HTTP/1.1\r\nHost: h\r\n\r\n");
+  }
+};
+
+TEST_F(HttpStart, WaitsForTheEndOfItsWorkflow) {
+  for (const auto& [end, body] : {std::pair{"ok [7]", R"({"status":"completed","result":[7]})"},
+                                  {"refused \"no\"", R"({"status":"refused","reason":"\"no\""})"},
+                                  {"failed secret", R"({"status":"open"})"}}) {
+    post("book?wait=5");
+    EXPECT_EQ(called(), "Trip/a/book");
+    EXPECT_EQ(reply("ok null"), 0);
+    EXPECT_EQ(called(), "Trip/a/result?query");
+    EXPECT_EQ(reply("not-yet "), 0);
+    calls.notify({.text = entities::end_notice_of({"Trip", "a"})});
+    pass({});
+    EXPECT_EQ(reply(end), 200);
+    EXPECT_TRUE(received.ends_with(std::string("\r\n\r\n") + body + "\n")) << received;
+  }
+}
+
+TEST_F(HttpStart, HasTheStatus200ExactlyIfItHasCommitted) {
+  for (const char* target : {"book?wait=-1", "book?wait=1&a=1", "book?a=1", "cancel?wait=1"})
+    EXPECT_EQ(post(target), 400) << target;
+  post("book?wait=5");
+  EXPECT_EQ(reply("refused in use"), 409);
+  post("book?wait=5");
+  EXPECT_EQ(reply("", cluster::Outcome::Unknown), 504);
+  for (const char* last : {"not-yet ", "unavailable "}) {
+    post("book?wait=0");
+    reply("ok null");
+    EXPECT_EQ(reply(last), 200);
+    EXPECT_TRUE(has(R"({"status":"open"})"));
+  }
+}
+
+TEST_F(HttpStart, SaysThatTheWorkflowIsOpenWhenItsBoxStops) {
+  for (const bool has_committed : {false, true}) {
+    session = server.open(has_committed ? 2 : 3, [] {}, {});
+    post("book?wait=30");
+    if (has_committed) reply("ok null");
+    session->shut_down();
+    EXPECT_EQ(has_committed ? pass({}) : reply("ok null"), 200);
+    EXPECT_TRUE(has(R"({"status":"open"})") && session->finished());
+  }
+}
+
+TEST_F(HttpSession, AQueryIsDroppedIfItsClientHasGoneButNotIfThatStillReads) {
+  for (const std::string& request :
+       {http_get("/Order/17/result"), http_get("/Order/17/result?wait=9"), http_post("{}")})
+    for (const bool is_gone : {false, true}) {
+      HttpClient client;
+      const bool is_query = request.starts_with("GET");
+      client.send(request);
+      client.session->hang_up();
+      client.session->run(false);
+      const std::string probe = read_from(*client.session);
+      EXPECT_EQ(probe.empty(), !is_query);
+      if (is_gone) client.session->lose_client();
+      EXPECT_EQ(client.session->finished(), is_gone && is_query);
+      client.calls.complete({.text = "ok 1"});
+      client.server.begin_turn(now);
+      EXPECT_EQ((probe + read_from(*client.session)).starts_with("HTTP/1.1 200 OK\r\n"),
+                !(is_gone && is_query));
+    }
 }
 
 TEST_F(HttpSession, AWaitEndsAtItsDeadlineOrWithItsBox) {

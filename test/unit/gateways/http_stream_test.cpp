@@ -17,8 +17,9 @@ std::string stream_request(const std::string& query = {}, const std::string& hea
 TEST_F(HttpStream, SendsTheResultAndThenEachChangedOne) {
   EXPECT_EQ(send(stream_request() + http_post("{}")), 0);
   EXPECT_EQ(reply("ok 1"), 200);
-  EXPECT_TRUE(has("Content-Type: text/event-stream\r\n") && has("X-Accel-Buffering: no\r\n") &&
-              has("Transfer-Encoding: chunked\r\n") && !has("Content-Length"));
+  EXPECT_TRUE(has("Content-Type: text/event-stream; charset=utf-8\r\n") &&
+              has("X-Accel-Buffering: no\r\n") && has("Transfer-Encoding: chunked\r\n") &&
+              !has("Content-Length"));
   EXPECT_TRUE(received.ends_with("\r\n\r\n9\r\ndata: 1\n\n\r\n"));
   EXPECT_TRUE(calls.open.empty());
   for (const auto& [result, bytes] : {std::pair{"ok 1", ""},
@@ -32,9 +33,37 @@ TEST_F(HttpStream, SendsTheResultAndThenEachChangedOne) {
   reply("not-yet unpaid");
   EXPECT_TRUE(has("event: not-yet\ndata: {") && has("unpaid"));
   pass(kHeartbeatInterval);
-  EXPECT_EQ(received, "3\r\n:\n\n\r\n");
+  EXPECT_EQ(received, "2\r\n:\n\r\n");
   EXPECT_EQ(meter.figures().methods.at("Order.result").counts.outcomes,
             (std::vector<std::uint64_t>{1, 0, 0, 0, 0, 0, 0, 0, 0}));
+}
+
+TEST_F(HttpStream, EscapesWhatSomeClientsTakeForTheEndOfALine) {
+  send(stream_request());
+  reply("ok \"\u2028é\xc2\x85\u2029\u2028\"");
+  EXPECT_TRUE(has(R"(data: "\u2028é\u0085\u2029\u2028")")) << received;
+}
+
+TEST_F(HttpStream, IsPolledOnlyWhileItsQueryReadsTheTime) {
+  const std::string notice = entities::time_notice_of("Order/17/result?query");
+  calls.reached = entities::kTimeNoticeLevel;
+  send(stream_request());
+  reply("ok 1");
+  calls.notify({.text = entities::time_notice_of("Order/17/since?query")});
+  pass(seconds(1000));
+  EXPECT_EQ(called(), "");
+  calls.notify({cluster::Notice::Kind::NewLeader});
+  pass({});
+  calls.notify({.text = notice});
+  reply("ok 2");
+  pass(seconds(9));
+  calls.notify({.text = notice});
+  EXPECT_EQ(called(), "");
+  pass(seconds(1));
+  ASSERT_EQ(called(), "Order/17/result?query");
+  reply("ok 3");
+  pass(seconds(1000));
+  EXPECT_EQ(called(), "");
 }
 
 TEST_F(HttpStream, HasNoChunksInHttp10) {
@@ -92,7 +121,8 @@ TEST_F(HttpStream, OutlastsAShortOutageWithoutRepeatingItsResult) {
       client.pass(time);
       client.reply("no majority", cluster::Outcome::NotExecuted);
     };
-    client.server.show_members({.is_connected = is_connected, .leaderless_shards = 1});
+    client.server.show_members({.is_connected = is_connected});
+    client.calls.notify({cluster::Notice::Kind::NewLeader});
     client.pass({});
     ASSERT_EQ(client.calls.open.size(), 1U);
     fail_after(limit - seconds(1));
