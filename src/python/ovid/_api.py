@@ -24,6 +24,7 @@ from ._streams import AsyncStream, Stream
 from ._table import Table
 from ._task import Refused, RetryAfter, Task, TaskFunction, task
 from ._workflow import Workflow, signal
+from ._workflow_status import WorkflowStatus
 from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                      invariant)
 
@@ -38,4 +39,5 @@ __all__ = [
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
     "Fake", "outside", "Table", "Workflow", "Handle", "Cancelled", "GaveUp", "TimedOut", "signal",
     "AsyncApplicationClient", "AsyncStream", "Stream", "connect", "connect_async",
+    "WorkflowStatus",
 ]

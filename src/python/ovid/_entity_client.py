@@ -1,22 +1,21 @@
 """The clients of an application, blocking and for asyncio. They differ only in how they wait."""
 import dataclasses
-import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
-from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, overload
 
 from ._codec import Payload
 from ._entity import E, Entity
 from ._entity_step import handler_of
-from ._request import (Request, check_idempotency_key, refuse_options, request_by_name,
-                       request_of)
+from ._request import (Request, check_idempotency_key, parse_exactly, refuse_options,
+                       request_by_name, request_of)
 from ._retries import answer_to
 from ._signature import InvalidCall
 from ._streams import AsyncStream, Stream, StreamSource
 from ._transport import AgentTransport, Transport
 from ._waits import Steps, run, run_async, seconds_of
 from ._workflow import Awaited, W, started_by
+from ._workflow_status import WorkflowStatus, outcome_of
 
 if TYPE_CHECKING:
     from ssl import SSLContext
@@ -29,13 +28,8 @@ _OPTIONS = frozenset({"idempotency_key", "wait", "timeout"})
 _TIMEOUT_SECONDS_MAX = 3600  # By default, an application keeps idempotency keys for so long.
 
 
-def _unrounded(number: str) -> float | Decimal:
-    rounded, exact = float(number), Decimal(number)
-    return rounded if Decimal(repr(rounded)) == exact else exact
-
-
-def _parse_exactly(text: str) -> Any:
-    return json.loads(text, parse_float=_unrounded)
+def _decoder_of(request: Request) -> Callable[[str], Any]:
+    return request.handler.signature.decode_result if request.handler else parse_exactly
 
 
 @dataclasses.dataclass(frozen=True, repr=False)
@@ -59,7 +53,8 @@ class _Options:
                 by default within an hour, repeats its result or refusal without running it again.
                 So the client retries by itself if the outcome is unknown, until the timeout.
                 Without this option, a client from `connect` makes a new key for each call.
-            wait: The seconds for which a query that raises `NotYet` is repeated; at first 0.
+            wait: The seconds for which a query that raises `NotYet` is repeated, and for which
+                `start_and_wait` waits; at first 0.
             timeout: The seconds for all attempts of a call together, up to 3600; at first 10.
         """
         check_idempotency_key(idempotency_key)
@@ -87,12 +82,30 @@ class _Options:
     def _answer(self, request: Request) -> Steps[str]:
         return answer_to(request, self._transport, self._wait, self._timeout)
 
+    def _status(self, start: Request, query: Request) -> Steps[WorkflowStatus[Any]]:
+        if self._wait == 0:
+            raise InvalidCall(f"start_and_wait needs a time to wait for {start.label}; write "
+                              "with_options(wait=SECONDS).start_and_wait(...)")
+        outcome = yield from outcome_of(start, query, self._transport, self._wait, self._timeout)
+        return WorkflowStatus(outcome, _decoder_of(query))
+
+    def _typed_status(self, start: object, key: str, args: Sequence[Any],
+                      kwargs: Mapping[str, Any]) -> Steps[WorkflowStatus[Any]]:
+        query = request_of(started_by(start).result, key, (), {})
+        return self._status(self._request(start, key, args, kwargs), query)
+
+    def _named_status(self, workflow_type: str, key: str, function: str,
+                      arguments: Mapping[str, Any]) -> Steps[WorkflowStatus[Any]]:
+        start = request_by_name(workflow_type, key, function, arguments, self._idempotency_key)
+        query = request_by_name(workflow_type, key, "result", {})
+        query.is_http_query = True
+        return self._status(start, query)
+
     def _source(self, request: Request) -> StreamSource:
         from ._gateways import Gateways
         if not isinstance(self._target, Gateways):
             raise InvalidCall("a stream needs an HTTP gateway; use a client from ovid.connect")
-        decode = request.handler.signature.decode_result if request.handler else _parse_exactly
-        return StreamSource(request, self._target, self._timeout, decode)
+        return StreamSource(request, self._target, self._timeout, _decoder_of(request))
 
 
 class ApplicationClient(_Options):
@@ -132,6 +145,21 @@ class ApplicationClient(_Options):
         result: R = self.call(started_by(start).result, key)
         return result
 
+    def start_and_wait(self, start: Callable[Concatenate[W, P], Awaited[R]], key: str, /,
+                       *args: P.args, **kwargs: P.kwargs) -> WorkflowStatus[R]:
+        """Starts a workflow, and waits for its end for as long as the option `wait` says.
+
+        For example: ``shop.with_options(wait=30).start_and_wait(Trip.book, "17").result()``.
+        It raises only the errors of the start, as `call` does. If it returns, the workflow has
+        started.
+        """
+        return run(self._typed_status(start, key, args, kwargs))
+
+    def start_and_wait_by_name(self, workflow_type: str, key: str, function: str, /,
+                               **arguments: Any) -> WorkflowStatus[Any]:
+        """Like `start_and_wait`, with the arguments and the result of `call_by_name`."""
+        return run(self._named_status(workflow_type, key, function, arguments))
+
     def call_by_name(self, entity_type: str, key: str, method: str, /, **arguments: Any) -> Any:
         """Like `call`, without the application's code: the arguments and result are parsed JSON.
 
@@ -139,7 +167,7 @@ class ApplicationClient(_Options):
         a number with its digits, and a number of the result that a float would round is one too.
         """
         request = request_by_name(entity_type, key, method, arguments, self._idempotency_key)
-        return _parse_exactly(run(self._answer(request)))
+        return parse_exactly(run(self._answer(request)))
 
     def stream(self, query: Callable[Concatenate[E, P], R], key: str, /, *args: P.args,
                **kwargs: P.kwargs) -> Stream[R]:
@@ -191,11 +219,21 @@ class AsyncApplicationClient(_Options):
         result: R = await self.call(started_by(start).result, key)
         return result
 
+    async def start_and_wait(self, start: Callable[Concatenate[W, P], Awaited[R]], key: str, /,
+                             *args: P.args, **kwargs: P.kwargs) -> WorkflowStatus[R]:
+        """See `ApplicationClient.start_and_wait`."""
+        return await run_async(self._typed_status(start, key, args, kwargs))
+
+    async def start_and_wait_by_name(self, workflow_type: str, key: str, function: str, /,
+                                     **arguments: Any) -> WorkflowStatus[Any]:
+        """See `ApplicationClient.start_and_wait_by_name`."""
+        return await run_async(self._named_status(workflow_type, key, function, arguments))
+
     async def call_by_name(self, entity_type: str, key: str, method: str, /,
                            **arguments: Any) -> Any:
         """See `ApplicationClient.call_by_name`."""
         request = request_by_name(entity_type, key, method, arguments, self._idempotency_key)
-        return _parse_exactly(await run_async(self._answer(request)))
+        return parse_exactly(await run_async(self._answer(request)))
 
     def stream(self, query: Callable[Concatenate[E, P], R], key: str, /, *args: P.args,
                **kwargs: P.kwargs) -> AsyncStream[R]:

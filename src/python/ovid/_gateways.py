@@ -111,6 +111,11 @@ def _error_of(status: int, body: bytes, url: str, label: str = "the call") -> Ex
     return NotExecuted(f"{url}: {detail}") if status in (408, 429) else InvalidCall(detail)
 
 
+def _seconds_to_retry(header: str) -> float:
+    """A proxy's Retry-After may be a date, which counts as one second."""
+    return float(header) if re.fullmatch("[0-9]+", header) else 1
+
+
 def _has_type(connection: Connection, media_type: str) -> bool:
     return connection.headers.get("content-type", "").partition(";")[0].strip() == media_type
 
@@ -120,6 +125,7 @@ class Gateways(Transport):
 
     def __init__(self, addresses: str | Iterable[str], token: str | None,
                  context: ssl.SSLContext | None) -> None:
+        super().__init__()
         if not isinstance(addresses, Iterable):
             raise TypeError(f"addresses is {addresses!r:.40}; expected a str, such as "
                             '"127.0.0.1:8081", or a list of them')
@@ -165,8 +171,10 @@ class Gateways(Transport):
         if self._process != os.getpid():  # The workers of a server spread over the boxes.
             self.preferred, self._process = chance.randrange(self.places), os.getpid()
         request.idempotency_key = request.idempotency_key or uuid.uuid4().hex
-        request.is_http_query = (request.handler.access == Access.QUERY if request.handler
-                                 else request.label in self._queries)
+        if request.handler:
+            request.is_http_query = request.handler.access == Access.QUERY
+        elif not request.waits_for_end:
+            request.is_http_query |= request.label in self._queries
 
     def prepare_stream(self, request: Request, source: "StreamSource") -> None:
         """Like `prepare`. `close` will also close the source."""
@@ -182,7 +190,7 @@ class Gateways(Transport):
         is_get = request.is_http_query
         status, is_json, body = yield from self._fetch(attempt, is_get)
         # A call by name may guess the wrong verb. A proxy's own 405 says nothing about the method.
-        if status == 405 and not request.handler and _problem_in(body):
+        if status == 405 and not (request.handler or request.waits_for_end) and _problem_in(body):
             attempt.is_sent, request.is_http_query = False, not is_get
             (self._queries.discard if is_get else self._queries.add)(request.label)
             status, is_json, body = yield from self._fetch(attempt, not is_get)
@@ -213,6 +221,7 @@ class Gateways(Transport):
             verb, body, path = "GET", b"", f"{path}?{'&'.join(pairs)}" if pairs else path
         else:
             verb, body = "POST", request.body.encode()
+            path += f"?wait={attempt.wait:.3f}" if request.waits_for_end else ""
             headers += [_key_header(request.idempotency_key or ""),
                         "Content-Type: application/json", f"Content-Length: {len(body)}"]
         lines = [f"{verb} {address.prefix}/{path} HTTP/1.1", *headers, "", ""]
@@ -223,7 +232,9 @@ class Gateways(Transport):
         connection = address.take() or (yield from address.open(attempt.deadline))
         connection.deadline, attempt.is_sent = attempt.deadline, True
         with connection.closed_on_error():
-            return connection, (yield from connection.exchange(message))
+            status = yield from connection.exchange(message)
+        attempt.retry_after = _seconds_to_retry(connection.headers.get("retry-after", "0"))
+        return connection, status
 
     def _fetch(self, attempt: Attempt, is_get: bool) -> Steps[tuple[int, bool, bytes]]:
         """Returns the status, whether the body is declared as JSON, and the body."""

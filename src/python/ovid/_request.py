@@ -26,6 +26,7 @@ class Request:
     idempotency_key: str | None
     handler: Handler | None = None  # A call by name has none.
     is_http_query: bool = False  # A gateway can hold it, and its outcome is never unknown.
+    waits_for_end: bool = False  # It starts a workflow, and a gateway can hold it too.
 
     @property
     def text(self) -> str:
@@ -48,6 +49,15 @@ def exact_json(plain: object) -> str:
     text = json.dumps(plain, separators=(",", ":"), sort_keys=True, ensure_ascii=False,
                       allow_nan=False, default=marked)
     return text.replace(f'"{_NUMBER_MARK}', "").replace(f'{_NUMBER_MARK}"', "")
+
+
+def _unrounded(number: str) -> float | Decimal:
+    rounded, exact = float(number), Decimal(number)
+    return rounded if Decimal(repr(rounded)) == exact else exact
+
+
+def parse_exactly(text: str) -> Any:
+    return json.loads(text, parse_float=_unrounded)
 
 
 def request_by_name(type_name: str, key: str, method: str, arguments: Mapping[str, Any],

@@ -8,6 +8,7 @@ from ._call_errors import HandlerFailed, NotExecuted, OutcomeUnknown
 from ._codec import Payload
 from ._entity import NotYet
 from ._request import Request
+from ._retry_budget import RetryBudget
 from ._signature import InvalidCall
 from ._task import Refused
 from ._waits import Steps
@@ -25,6 +26,8 @@ class Attempt:
     deadline: float
     is_sent: bool = False
     has_reply: bool = False
+    retry_after: float = 0  # the seconds in that header of the reply
+    is_paid: bool = False  # It has taken a repeat from the budget.
     began: float = dataclasses.field(default_factory=time.monotonic)
 
 
@@ -38,6 +41,9 @@ class Transport(abc.ABC):
     places = 1  # the number of addresses
     preferred = 0  # the place of a call's first attempt
     retries_unexecuted = False  # whether `NotExecuted` comes only after retries of its own
+
+    def __init__(self) -> None:
+        self.budget = RetryBudget()
 
     def prepare(self, request: Request) -> None:
         """Precedes the attempts of a call."""
@@ -65,6 +71,7 @@ class AgentTransport(Transport):
     retries_unexecuted = True
 
     def __init__(self, call: Callable[..., Payload]) -> None:
+        super().__init__()
         self._call = call
 
     def __str__(self) -> str:
