@@ -5,6 +5,7 @@ package ovid
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -20,8 +21,9 @@ type ClientOptions struct {
 }
 
 // A Client calls one application through its HTTP gateways, with [Invoke], [Request], [Query],
-// [Stream], [StartWorkflow] and [SignalWorkflow]. It retries at other gateways until its timeout
-// has passed or the call's context ends. It is safe for concurrent use, and reuses connections.
+// [Stream], [StartWorkflow], [StartAndWait] and [SignalWorkflow]. It retries at other gateways
+// until its timeout has passed or the call's context ends. It is safe for concurrent use, and reuses
+// connections.
 //
 // The error of a call is a [Refused], [ErrNotYet] or a *[CallError].
 type Client struct {
@@ -58,7 +60,8 @@ func (c *Client) WithTimeout(timeout time.Duration) *Client {
 }
 
 // WithWait returns a client whose queries wait so long for a result, before they return
-// [ErrNotYet]. The wait adds to the timeout, and may be [NoTimeout]. Methods and streams ignore it.
+// [ErrNotYet]. [StartAndWait] waits as long. The wait adds to the timeout, and may be [NoTimeout].
+// Methods and streams ignore it.
 func (c *Client) WithWait(wait time.Duration) *Client {
 	changed := *c
 	changed.wait = wait
@@ -145,6 +148,31 @@ func StartWorkflow[E, A, R any](ctx context.Context, c *Client,
 	return err
 }
 
+// StartAndWait starts a workflow, and waits for its end for as long as [Client.WithWait] says. It
+// returns only the errors of the start, as [StartWorkflow] does. Without one, the workflow has
+// started:
+//
+//	trip, err := ovid.StartAndWait(ctx, bank.WithWait(time.Minute), (*Trip).Book, "17", route)
+func StartAndWait[E, A, R any](ctx context.Context, c *Client,
+	function func(*E, *WorkflowContext, A) (R, error), key string, args A) (WorkflowStatus[R], error) {
+	return statusOf[R](ctx, c, typedCall(function, key, args))
+}
+
+// A WorkflowStatus describes a workflow that [StartAndWait] has started.
+type WorkflowStatus[R any] struct {
+	result R
+	err    error
+}
+
+// IsOpen returns whether the wait has ended before the client got the result or the refusal.
+func (s WorkflowStatus[R]) IsOpen() bool {
+	return s.err != nil && !IsRefused(s.err) && !errors.Is(s.err, ErrBadResult)
+}
+
+// Result returns the workflow's result or its [Refused], and makes no request. While the workflow
+// is open, the error is [ErrNotYet], or else the one that has kept the client from reading.
+func (s WorkflowStatus[R]) Result() (R, error) { return s.result, s.err }
+
 // SignalWorkflow sends a signal to the workflow with this key. It returns false if the workflow
 // has finished.
 func SignalWorkflow[E, A, V any](ctx context.Context, c *Client,
@@ -178,6 +206,44 @@ func QueryByName[R any](ctx context.Context, c *Client, entityType, key, query s
 func StreamByName[R any](ctx context.Context, c *Client, entityType, key, query string,
 	args Args) *ResultStream[R] {
 	return openStream[R](ctx, c, namedCall(entityType, key, query, args).asQuery())
+}
+
+// StartAndWaitByName is like [StartAndWait], with the arguments and the result of [RequestByName].
+func StartAndWaitByName[R any](ctx context.Context, c *Client, workflowType, key, function string,
+	args Args) (WorkflowStatus[R], error) {
+	return statusOf[R](ctx, c, namedCall(workflowType, key, function, args))
+}
+
+func statusOf[R any](ctx context.Context, c *Client,
+	start remoteCall) (status WorkflowStatus[R], _ error) {
+	began := time.Now()
+	if start.waitsForEnd = true; c != nil && c.wait == 0 {
+		start.mistake = errors.New("StartAndWait needs a time to wait; use Client.WithWait")
+	}
+	x, err := c.begin(ctx, start)
+	if err != nil {
+		return WorkflowStatus[R]{err: err}, err
+	}
+	defer x.cancel()
+	text, err := x.complete()
+	if err != nil {
+		return WorkflowStatus[R]{err: err}, err
+	}
+	var reply struct {
+		Status, Reason string
+		Result         json.RawMessage
+	}
+	switch isDecoded := json.Unmarshal([]byte(text), &reply) == nil; {
+	case isDecoded && reply.Status == "completed":
+		status.result, status.err = decodedResult[R](x, string(reply.Result))
+	case isDecoded && reply.Status == "refused":
+		status.err = Refused(reply.Reason)
+	default:
+		query := namedCall(start.entityType, start.key, "result", nil).asQuery()
+		status.result, status.err = resultOf[R](ctx, c.WithWait(longer(0, x.wait-time.Since(began))),
+			query)
+	}
+	return status, nil
 }
 
 func resultOf[R any](ctx context.Context, c *Client, call remoteCall) (result R, err error) {

@@ -17,6 +17,7 @@ type remoteCall struct {
 	entityType, key, method string
 	arguments               []namedArgument
 	isQuery                 bool
+	waitsForEnd             bool  // It starts a workflow, and the gateway may hold it.
 	mistake                 error // why the call cannot be sent
 }
 
@@ -141,12 +142,10 @@ func (call remoteCall) asQuery() remoteCall {
 func (call remoteCall) target(wait string) string {
 	path := "/" + pathSegment(call.entityType) + "/" + pathSegment(call.key) + "/" +
 		pathSegment(call.method)
-	if !call.isQuery {
-		return path
-	}
 	values := url.Values{}
 	for _, each := range call.arguments {
 		switch {
+		case !call.isQuery:
 		case !each.isText:
 			values.Set(each.name, each.json)
 		case each.json != "null": // The gateway would read "null" as a string.

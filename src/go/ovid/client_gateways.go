@@ -25,6 +25,7 @@ import (
 type gateways struct {
 	urls      []string // each without a final slash
 	current   atomic.Int64
+	budget    retryBudget
 	transport *http.Transport   // Unlike an http.Client, it follows no redirect.
 	authorize func(http.Header) // A closure keeps the token out of what fmt prints.
 
@@ -98,11 +99,9 @@ func randomBelow(bound int64) int64 {
 	return must(rand.Int(rand.Reader, big.NewInt(bound))).Int64()
 }
 
-// leave moves later calls on from an address that has failed, and returns the next address.
-func (g *gateways) leave(index int) int {
-	next := (index + 1) % len(g.urls)
-	g.current.CompareAndSwap(int64(index), int64(next))
-	return next
+// leave moves later calls on from an address that has failed.
+func (g *gateways) leave(index int) {
+	g.current.CompareAndSwap(int64(index), int64((index+1)%len(g.urls)))
 }
 
 func (g *gateways) close() {
@@ -114,6 +113,7 @@ func (g *gateways) close() {
 type problem struct {
 	status       int
 	name, detail string
+	retryAfter   time.Duration
 }
 
 // replyBytesMax also limits an event. A refusal of 1 MiB may take six times as much in JSON.
@@ -134,6 +134,15 @@ func mediaTypeOf(response *http.Response) string {
 	return media
 }
 
+// retryAfterOf counts a date, which a proxy may send, as one second.
+func retryAfterOf(response *http.Response) time.Duration {
+	seconds, err := strconv.ParseUint(orDefault(response.Header.Get("Retry-After"), "0"), 10, 31)
+	if errors.Is(err, strconv.ErrSyntax) {
+		return time.Second
+	}
+	return time.Duration(seconds) * time.Second
+}
+
 // parseProblem takes the status from the text if it gets 0, as it does for an event.
 func parseProblem(status int, text string) *problem {
 	const prefix = "urn:ovid:problem:"
@@ -144,7 +153,8 @@ func parseProblem(status int, text string) *problem {
 	if json.Unmarshal([]byte(text), &parsed) != nil || !strings.HasPrefix(parsed.Type, prefix) {
 		return &problem{status: status}
 	}
-	return &problem{orDefault(status, parsed.Status), parsed.Type[len(prefix):], parsed.Detail}
+	return &problem{status: orDefault(status, parsed.Status), name: parsed.Type[len(prefix):],
+		detail: parsed.Detail}
 }
 
 func (p *problem) Error() string {

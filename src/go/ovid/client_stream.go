@@ -11,6 +11,12 @@ import (
 	"time"
 )
 
+const (
+	silenceMax = 15 * time.Second // A gateway writes to a stream every 5 s.
+	// These are the bounds of the time from one opening of a stream to the next.
+	reopenMin, reopenMax = 100 * time.Millisecond, 300 * time.Millisecond
+)
+
 // During an upgrade, another box may have streams already.
 var errNoStream = errors.New("the reply is not a stream; streams need Ovid 0.6.0")
 
@@ -77,117 +83,104 @@ func (s *ResultStream[R]) Close() {
 
 // follow passes each result to deliver, through all reconnections, and returns why it has ended.
 func (x *exchange) follow(deliver func(string)) error {
-	deadline := time.Now().Add(x.timeout)
-	for x.goesOn(deadline) {
-		began, limit := time.Now(), x.limit(0, deadline)
-		// Once all other addresses have failed, the attempt gets the rest if no longer one can follow.
-		if rest := deadline.Sub(began); rest <= 2*limit && x.failures+1 >= len(x.gateways.urls) {
-			limit = rest
+	for {
+		got, err := x.settle(time.Now(), time.Now().Add(x.timeout), x.listen)
+		if err != nil {
+			return err
 		}
-		wasServed, err := x.listen(limit, deliver)
+		reopening := time.Now().Add(between(reopenMin, reopenMax))
+		err = readResults(got, deliver)
 		if p := (*problem)(nil); errors.As(err, &p) && !p.isTransient() {
 			return x.errorOfProblem(p)
 		}
-		if wasServed && x.ctx.Err() != nil {
-			break // The caller has left a gateway that works.
+		if x.ctx.Err() == nil { // Otherwise the caller has left a gateway that works.
+			x.gateways.leave(got.address)
 		}
-		if wasServed {
-			x.wrongAddresses = nil
-			deadline = time.Now().Add(x.timeout)
-		}
-		// The failures of streams that end at once add up, so that their pauses grow.
-		if wasServed && time.Since(began) > pauseMax {
-			x.outage = outage{}
-		}
-		x.failOver(answer{err: err, address: x.address}, deadline)
+		x.sleep(time.Until(reopening))
 	}
-	return x.errorAtEnd()
 }
 
-// listen reads one connection to its end. The limit is for the first sign that it is served.
-func (x *exchange) listen(limit time.Duration, deliver func(string)) (wasServed bool, err error) {
-	ctx, cancel := context.WithCancel(x.ctx)
-	defer cancel()
-	watchdog := time.AfterFunc(limit, cancel)
-	defer watchdog.Stop()
-	response, err := x.send(ctx, x.address, "", "text/event-stream")
+// listen opens a stream, and reads its first event. Cancelling the attempt closes the stream.
+func (x *exchange) listen(ctx context.Context, at *attempt) answer {
+	response, err := x.send(ctx, at.address, "", "text/event-stream")
 	if p := (*problem)(nil); errors.As(err, &p) && p.name == "not-yet" {
-		return false, errNoStream
+		return answer{err: errNoStream}
+	} else if err != nil {
+		return answer{err: err}
 	}
-	if err == nil {
-		defer response.Body.Close()
-		if media := mediaTypeOf(response); media == "application/json" {
-			return false, errNoStream
-		} else if media != "text/event-stream" {
-			return false, &problem{status: response.StatusCode}
+	if media := mediaTypeOf(response); media == "application/json" {
+		return answer{err: errNoStream}
+	} else if media != "text/event-stream" {
+		return answer{err: &problem{status: response.StatusCode}}
+	}
+	events := newEventReader(response.Body)
+	text, err := events.next()
+	return answer{text: text, events: events, err: err}
+}
+
+// readResults reads an open stream to its end.
+func readResults(stream answer, deliver func(string)) (err error) {
+	defer stream.cancel()
+	watchdog := time.AfterFunc(silenceMax, stream.cancel)
+	defer watchdog.Stop()
+	stream.events.onBytes = func() { watchdog.Reset(silenceMax) }
+	for text := stream.text; err == nil; text, err = stream.events.next() {
+		if text != "" {
+			deliver(text)
 		}
-		body := watchedReader{response.Body, func() {
-			if wasServed {
-				watchdog.Reset(silenceMax)
-			}
-		}}
-		err = readEvents(body, func(name, data string) error {
-			if name == "problem" {
-				return parseProblem(0, data)
-			}
-			wasServed = true
-			x.resetPatience()
-			watchdog.Reset(silenceMax)
-			if data != "" && (name == "" || name == "message") {
-				deliver(data)
-			}
-			return nil
-		})
 	}
-	switch {
-	case ctx.Err() == nil:
-		return wasServed, err
-	case wasServed:
-		return true, errors.New("the stream has fallen silent")
-	}
-	return false, x.noteSilence(limit)
+	return err
 }
 
-// A watchedReader reports the arrival of bytes, because a large event may take long.
-type watchedReader struct {
-	io.Reader
-	onBytes func()
+// An eventReader parses server-sent events.
+type eventReader struct {
+	from    io.Reader
+	lines   *bufio.Scanner
+	onBytes func() // reports the arrival of bytes, because a large event may take long
 }
 
-func (r watchedReader) Read(buffer []byte) (int, error) {
-	count, err := r.Reader.Read(buffer)
+func newEventReader(from io.Reader) *eventReader {
+	r := &eventReader{from: from, onBytes: func() {}}
+	r.lines = bufio.NewScanner(r)
+	r.lines.Buffer(nil, replyBytesMax)
+	return r
+}
+
+func (r *eventReader) Read(buffer []byte) (int, error) {
+	count, err := r.from.Read(buffer)
 	if count > 0 {
 		r.onBytes()
 	}
 	return count, err
 }
 
-// readEvents passes each complete event to handle, until that or the reader returns an error. A
-// comment that is followed by an empty line is an event without data.
-func readEvents(from io.Reader, handle func(name, data string) error) error {
-	lines, name, data, size := bufio.NewScanner(from), "", []string(nil), 0
-	lines.Buffer(nil, replyBytesMax)
-	for lines.Scan() {
-		line := lines.Text()
-		if size += len(line) + 1; size > replyBytesMax {
-			return errReplyTooLarge
-		}
-		switch field, value, _ := strings.Cut(line, ":"); {
-		case line == "":
-			if err := handle(name, strings.Join(data, "\n")); err != nil {
-				return err
-			}
-			name, data, size = "", nil, 0
+// next returns the JSON of the next result, or an empty string for "not yet".
+func (r *eventReader) next() (string, error) {
+	name, data, size := "", []string(nil), 0
+	for r.lines.Scan() {
+		switch field, value, hasColon := strings.Cut(r.lines.Text(), ":"); {
 		case field == "event":
 			name = strings.TrimPrefix(value, " ")
 		case field == "data":
+			if size += len(value) + 1; size > replyBytesMax {
+				return "", errReplyTooLarge
+			}
 			data = append(data, strings.TrimPrefix(value, " "))
+		case field != "" || hasColon: // This is a comment, or another field.
+		case data == nil:
+			name = ""
+		case name == "problem":
+			return "", parseProblem(0, strings.Join(data, "\n"))
+		case name == "" || name == "message":
+			return strings.Join(data, "\n"), nil
+		default:
+			return "", nil
 		}
 	}
-	if lines.Err() == bufio.ErrTooLong {
-		return errReplyTooLarge
-	} else if lines.Err() != nil {
-		return lines.Err()
+	if r.lines.Err() == bufio.ErrTooLong {
+		return "", errReplyTooLarge
+	} else if r.lines.Err() != nil {
+		return "", r.lines.Err()
 	}
-	return errors.New("the stream has ended")
+	return "", errors.New("the stream has ended")
 }

@@ -163,7 +163,10 @@ func TestRepliesAndEventsHaveALimit(t *testing.T) {
 	line := "data: " + large[:1<<20] + "\n"
 	for text, isTooLarge := range map[string]bool{large: true, strings.Repeat(line, 17): true,
 		strings.Repeat(line+"\n", 17): false} {
-		err := readEvents(strings.NewReader(text), func(_, _ string) error { return nil })
+		var err error
+		for events := newEventReader(strings.NewReader(text)); err == nil; {
+			_, err = events.next()
+		}
 		if (err == errReplyTooLarge) != isTooLarge {
 			t.Error(len(text), err)
 		}

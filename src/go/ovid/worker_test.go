@@ -339,7 +339,7 @@ func TestSnakeCase(t *testing.T) {
 }
 
 // attempt returns the reply to an attempt of f.
-func attempt[R any](f func() (R, error)) (rep *reply) {
+func attemptOf[R any](f func() (R, error)) (rep *reply) {
 	p := must(compile(&App{Tasks: []AnyTask{&Task[None, R]{Name: "t", Timeout: time.Minute,
 		Func: func(context.Context, Attempt, None) (R, error) { return f() }}}}, 1))
 	replies := make(chan *reply)
@@ -349,7 +349,7 @@ func attempt[R any](f func() (R, error)) (rep *reply) {
 }
 
 func returning[R any](value R) *reply {
-	return attempt(func() (R, error) { return value, nil })
+	return attemptOf(func() (R, error) { return value, nil })
 }
 
 // A hostile value runs its function in place of being described or marshaled.
@@ -437,10 +437,10 @@ func TestEveryFailureOfATaskGetsAReply(t *testing.T) {
 		{func() error { return errors.New("a\xffb") }, "aufffdb"},
 		{func() error { return errors.New(strings.Repeat("€", 1<<20)) }, `€..."}`},
 	} {
-		rep := attempt(func() (int, error) { return 0, c.fail() })
+		rep := attemptOf(func() (int, error) { return 0, c.fail() })
 		expect(t, c.want, rep, `{"id":0,"error":"`, c.want)
 	}
-	rep := attempt(func() (int, error) { return 0, Refused(strings.Repeat("a", 2<<20)) })
+	rep := attemptOf(func() (int, error) { return 0, Refused(strings.Repeat("a", 2<<20)) })
 	expect(t, "a long refusal", rep, `"refusal":"aaa`, `a..."}`)
 }
 
@@ -451,7 +451,7 @@ func TestRetryAfter(t *testing.T) {
 		`"retry_after":0}`:                             RetryAfter(-time.Second, nil),
 		`"retry_after":3153600000}`:                    RetryAfter(math.MaxInt64, nil),
 	} {
-		rep := attempt(func() (int, error) { return 0, err })
+		rep := attemptOf(func() (int, error) { return 0, err })
 		expect(t, want, rep, want, `"retry_after":`, "!refusal")
 	}
 	if !errors.Is(RetryAfter(0, os.ErrClosed), os.ErrClosed) {
