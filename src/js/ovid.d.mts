@@ -885,6 +885,17 @@ export interface Stream<T> extends AsyncIterableIterator<T> {
   return(): Promise<IteratorResult<T>>;
 }
 
+/** Describes a workflow that `startAndWait` has started. */
+export interface WorkflowStatus<T> {
+  /** Whether the wait has ended before the client got the workflow's result or refusal. */
+  readonly isOpen: boolean;
+  /**
+   * Returns the workflow's result, or throws its `Refused`. It makes no request. While `isOpen`, it
+   * throws `NotYet`, or the error that has kept the client from reading.
+   */
+  result(): T;
+}
+
 /** Calls one application through its HTTP gateways. Any number of calls may run at once. */
 export interface Client {
   /** Calls a public method, a signal or a query: `await shop.call(Stock, "tea").add(1)`. */
@@ -896,6 +907,19 @@ export interface Client {
     [K in Declared<C, "public" | "query">]: (
       ...args: ArgumentsOf<C, K>
     ) => Promise<ClientResult<C, K>>;
+  };
+  /**
+   * Starts a workflow, and waits for its end: `shop.startAndWait(Trip, "17", { wait: 30 }).book()`.
+   * It throws only the errors of the start, as `call` does. Otherwise the workflow has started.
+   */
+  startAndWait<C extends EntityClass>(
+    type: C,
+    key: string,
+    options: CallOptions & { readonly wait: number },
+  ): {
+    [K in Declared<C, "public"> & StartOf<C>]: (
+      ...args: ArgumentsOf<C, K>
+    ) => Promise<WorkflowStatus<ClientResult<C, "result">>>;
   };
   /** Follows a query: `for await (const free of shop.stream(Stock, "tea").available())`. */
   stream<C extends EntityClass>(
@@ -922,6 +946,14 @@ export interface Client {
     args?: object,
     options?: CallOptions,
   ): Promise<unknown>;
+  /** Like `startAndWait`, with the arguments and the result of `callByName`. */
+  startAndWaitByName(
+    type: string,
+    key: string,
+    method: string,
+    args: object,
+    options: CallOptions & { readonly wait: number },
+  ): Promise<WorkflowStatus<unknown>>;
   /** Like `queryByName`, for a stream. */
   streamByName(
     type: string,

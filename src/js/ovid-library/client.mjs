@@ -11,11 +11,14 @@ import {
   Mismatch,
   NotExecuted,
   reasonOf,
+  Refused,
   rejectOptions,
   show,
+  unlessThrown,
 } from "./errors.mjs";
 import { Exchange } from "./exchange.mjs";
 import { EVENT_STREAM, Gateways, headerValue } from "./gateways.mjs";
+import { now } from "./retries.mjs";
 import { nameOf } from "./sandbox.mjs";
 import { conform } from "./schema.mjs";
 import { Stream } from "./stream.mjs";
@@ -112,14 +115,13 @@ function typedCall(method, key, values) {
       schema: described,
     }));
   };
-  const decode = (text) => {
-    const value = decodeFromClient(text);
+  const convert = (value) => {
     if (value === null && (method.isResultOptional || method.startsWorkflow)) return null;
     // The copy has ordinary objects, with prototypes.
     return structuredClone(conform(method.result, value, "the result", true));
   };
   const [type, isQuery] = [nameOf(method.type.Class), method.access === "query"];
-  return { type, key, method: method.name, isQuery, args, decode };
+  return { type, key, method: method.name, isQuery, args, parse: decodeFromClient, convert };
 }
 
 function namedCall(type, key, method, values, isQuery) {
@@ -130,15 +132,29 @@ function namedCall(type, key, method, values, isQuery) {
     if (!isRecord(values)) fail("expected an object with the arguments, such as { count: 1 }");
     return Object.entries(values).map(([name, value]) => ({ name, value }));
   };
-  return { type, key, method, isQuery, args, decode: decodeWithBigints };
+  return { type, key, method, isQuery, args, parse: decodeWithBigints, convert: (value) => value };
 }
 
-function resultOf({ type, method, decode }, text) {
+/** `select` finds the result in the parsed reply. */
+function resultOf({ type, method, parse, convert }, text, select = (reply) => reply) {
   try {
-    return decode(text);
+    return convert(select(parse(text)));
   } catch (error) {
     const problem = `has been executed, but its result cannot be decoded: ${reasonOf(error)}`;
     fail(`${type}.${method} ${problem}`, CallError);
+  }
+}
+
+/** Returns the status of a workflow. `read` returns its result, or throws. */
+async function statusAfter(read, isOpenUnlessRefused) {
+  try {
+    const value = await read();
+    return { isOpen: false, result: () => value };
+  } catch (error) {
+    const result = () => {
+      throw error;
+    };
+    return { isOpen: isOpenUnlessRefused && !(error instanceof Refused), result };
   }
 }
 
@@ -160,6 +176,20 @@ class Client {
     return typeOf(Class).stub((method, args) =>
       this.#stream(typedCall(method, key, args), options),
     );
+  }
+
+  startAndWait(Class, key, options) {
+    const type = typeOf(Class);
+    return type.stub(async (method, args) => {
+      if (!method.startsWorkflow) fail(`${method.label} starts no workflow`, InvalidCall);
+      const query = type.stub((each) => typedCall(each, key, [])).result();
+      return this.#startAndWait(typedCall(method, key, args), query, options);
+    });
+  }
+
+  startAndWaitByName(type, key, method, args = {}, options = {}) {
+    const query = namedCall(type, key, "result", {}, true);
+    return this.#startAndWait(namedCall(type, key, method, args, false), query, options);
   }
 
   callByName(type, key, method, args = {}, options = {}) {
@@ -187,14 +217,33 @@ class Client {
     return { timeout: checkTimeout(timeout), signal, closed: this.#closing.signal };
   }
 
-  async #call(call, options = {}) {
+  /** Returns the exchange of a call, and its option `wait`. */
+  #begin(call, options = {}, waitsForEnd = false) {
     const owner = `the call of ${call.type}.${call.method}`;
     checkOptions(options, owner, "timeout: 5");
     const [{ idempotencyKey, wait }, others] = checkCallOptions(options);
     const { timeout, signal, closed } = this.#checked(others, owner);
-    const request = requestOf(call, { idempotencyKey });
-    const exchange = new Exchange(this.#gateways, request, timeout, [closed, signal]);
+    const request = { ...requestOf(call, { idempotencyKey }), waitsForEnd };
+    return [new Exchange(this.#gateways, request, timeout, [closed, signal]), wait];
+  }
+
+  async #call(call, options) {
+    const [exchange, wait] = this.#begin(call, options);
     return resultOf(call, await (call.isQuery ? exchange.query(wait) : exchange.call()));
+  }
+
+  async #startAndWait(start, query, options) {
+    const [exchange, wait] = this.#begin(start, options, true);
+    if (wait === 0) fail("startAndWait needs the option wait, such as { wait: 30 }", InvalidCall);
+    const waitEnd = now() + wait;
+    const text = await exchange.call(wait);
+    const { status, reason } = unlessThrown(() => JSON.parse(text)) ?? {};
+    const read = () => {
+      if (status === "refused") throw new Refused(reason);
+      if (status === "completed") return resultOf(query, text, ({ result }) => result);
+      return this.#call(query, { ...options, wait: Math.max(0, waitEnd - now()) });
+    };
+    return statusAfter(read, status !== "completed");
   }
 
   #stream(call, options = {}) {

@@ -10,18 +10,14 @@ import {
   Refused,
   unlessThrown,
 } from "./errors.mjs";
+import { now, Schedule } from "./retries.mjs";
 
 const PROBLEM_PREFIX = "urn:ovid:problem:";
 const RETRIED_STATUSES = [408, 429, 503, 504];
 // All durations are seconds.
-const FIRST_PATIENCE = 2;
-const FIRST_PAUSE = 0.05;
-const PAUSE_MAX = 1;
-const WAIT_SLICE_MAX = 10;
-const LAST_ATTEMPT_MIN = 0.25;
-const REJECTION_MARGIN = 1.25; // The next rejection may take this much longer than an earlier one.
-
-export const now = () => performance.now() / 1000;
+const FIRST_POLL_PAUSE = 0.005; // This follows a "not yet" that has come early.
+const POLL_PAUSE_MAX = 0.2;
+const HELD_START_MAX = 1; // A held request hides a frozen box.
 
 /** Returns the `status`, `name` and `detail` of a reply. Only Ovid's problems have a name. */
 export function problemOf(body, httpStatus) {
@@ -91,12 +87,10 @@ export class Exchange {
   #request;
   #timeout;
   #signals;
-  #open = new Set(); // These attempts have not ended.
+  #schedule; // This has the attempts of the latest `reply`.
   #final; // This attempt has a reply that is not retried.
-  #failureCount = 0;
   #reasons = new Map(); // This has the `latest` failure of each address, and Ovid's last `answer`.
   #foreign = new Set(); // These addresses have replied as if they led to no gateway.
-  #rejectionSeconds = 0; // This is the longest time that a box has taken to say "not executed".
   #isInDoubt = false; // An attempt that has ended may have been executed.
   #onChange;
 
@@ -108,10 +102,11 @@ export class Exchange {
     this.#signals = signals.filter(Boolean);
   }
 
-  /** Returns the JSON of a method's result. */
-  async call() {
+  /** Returns the JSON of a method's result. Only a request that `waitsForEnd` has a `wait`. */
+  async call(wait = 0) {
     try {
-      return this.#resultOf(await this.reply(now() + this.#timeout));
+      const holdEnd = now() + Math.min(wait, HELD_START_MAX);
+      return this.#resultOf(await this.reply(holdEnd + this.#timeout, holdEnd));
     } catch (cause) {
       const isSettled = this.#final && cause instanceof Refused;
       if (isSettled || !this.#isInDoubt) throw cause;
@@ -123,96 +118,57 @@ export class Exchange {
     }
   }
 
-  /** Returns the JSON of a query's result. A wait has slices, so that a frozen box is noticed. */
+  /** Returns the JSON of a query's result. */
   async query(wait) {
     const waitEnd = now() + wait;
+    const deadline = waitEnd + this.#timeout;
     // Until a box has said "not yet", requests do not wait, so silence soon reveals a frozen box.
-    let sliceMax = 0;
-    const slice = () => Math.min(sliceMax, Math.max(0, waitEnd - now()));
-    for (;;) {
-      const sliceEnd = Math.min(now() + WAIT_SLICE_MAX, waitEnd);
+    let holdEnd = 0;
+    for (let pause = FIRST_POLL_PAUSE; ; pause = Math.min(2 * pause, POLL_PAUSE_MAX)) {
+      const began = now();
       try {
-        return this.#resultOf(await this.reply(sliceEnd + this.#timeout, slice));
+        return this.#resultOf(await this.reply(deadline, holdEnd));
       } catch (error) {
-        this.#aborted?.throwIfAborted();
-        const hasNextSlice = !this.#final && sliceEnd < waitEnd;
-        if (!(error instanceof NotYet ? now() < waitEnd : hasNextSlice)) throw error;
-        if (error instanceof NotYet && sliceMax === 0) {
-          sliceMax = WAIT_SLICE_MAX;
-          continue;
-        }
+        // A read from before the end of the wait may have missed a result.
+        if (!(error instanceof NotYet) || began >= waitEnd || now() >= deadline) throw error;
       }
-      // A reply that comes before the end of its slice must not cause a busy loop.
-      await this.#sleep(Math.min(FIRST_PAUSE, sliceEnd - now()));
+      holdEnd = waitEnd;
+      await this.#sleepUntil(Math.min(began + pause, waitEnd));
     }
   }
 
   /**
    * Returns the first attempt whose reply is not retried, or throws NotExecuted by the deadline.
-   * A silent attempt stays open beside the later ones, because its handler may merely be slow.
-   * `slice` returns the seconds that an attempt asks the gateway to wait.
+   * Until `holdEnd`, a gateway may hold the request.
    */
-  async reply(deadline, slice = () => 0) {
-    const { urls, preferred } = this.#gateways;
-    // An attempt that the deadline interrupts would only make the outcome unknown.
-    const least = Math.min(LAST_ATTEMPT_MIN, this.#timeout / 4);
-    const hasTime = () =>
-      deadline - now() > Math.max(least, REJECTION_MARGIN * this.#rejectionSeconds);
-    let patience = urls.length > 1 ? Math.min(FIRST_PATIENCE, this.#timeout / 2) : Infinity;
-    let url = preferred;
-    const isOver = () => this.#final || this.#aborted;
+  async reply(deadline, holdEnd = 0) {
+    const schedule = new Schedule(this.#gateways, { timeout: this.#timeout, holdEnd, deadline });
+    const { open } = (this.#schedule = schedule);
     this.#final = undefined;
     this.#foreign.clear();
-    this.#aborted?.throwIfAborted();
     try {
-      do {
-        const attempt = this.#send(url, slice());
-        const hasEnded = () => isOver() || !this.#open.has(attempt);
-        await this.#sleep(Math.min(slice() + patience, deadline - now()), hasEnded);
-        if (isOver()) break;
-        if (this.#open.has(attempt)) {
-          patience *= 2;
-          this.#explain(url, "no reply");
-        }
-        url = this.#nextAfter(url);
-        await this.#sleep(Math.min(this.#nextPause(), deadline - now()), isOver);
-      } while (!isOver() && hasTime());
-      await this.#sleep(deadline - now(), () => isOver() || this.#open.size === 0);
+      while (!this.#final && !this.#aborted && (open.size > 0 || schedule.due < Infinity)) {
+        const overdue = [...open].find(({ end }) => now() >= end);
+        if (overdue) overdue.cutOff();
+        else if (now() >= schedule.due) schedule.start((url, wait) => this.#send(url, wait));
+        else await this.#sleepUntil(Math.min(schedule.due, ...Array.from(open, ({ end }) => end)));
+      }
       return this.#final ?? this.#giveUp();
     } finally {
-      // In this order, the client does not come back to the address that was silent the longest.
-      for (const attempt of [...this.#open].reverse()) {
-        if (!this.#final) this.#gateways.leave(attempt.url);
+      for (const attempt of open) {
+        this.#gateways.leave(attempt.url); // Its box may be frozen.
         this.#isInDoubt ||= attempt.isSent;
         attempt.abandon();
       }
-      this.#open.clear();
     }
   }
 
   /** Leaves the address at which a stream has ended, and throws NotExecuted at the deadline. */
-  async leave(url, why, { deadline, hasLasted }) {
+  async leave(url, why, { reopening, deadline }) {
     this.#explain(url, why);
-    if (hasLasted) this.#failureCount = 0;
     this.#gateways.leave(url);
-    await this.#sleep(Math.min(this.#nextPause(), deadline - now()));
+    await this.#sleepUntil(Math.min(reopening, deadline));
     if (now() >= deadline) this.#giveUp();
-  }
-
-  /** Leaves an address. It skips those that still owe a reply, unless all of them do. */
-  #nextAfter(failed) {
-    const silent = new Set(Array.from(this.#open, ({ url }) => url));
-    const canSkip = silent.size < this.#gateways.urls.length;
-    let next = this.#gateways.leave(failed);
-    while (canSkip && silent.has(next)) next = this.#gateways.leave(next);
-    return next;
-  }
-
-  /** Counts a failure. The pause is 0 until all addresses have failed. */
-  #nextPause() {
-    const rounds = ++this.#failureCount / this.#gateways.urls.length;
-    if (!Number.isInteger(rounds)) return 0;
-    return Math.min(PAUSE_MAX, FIRST_PAUSE * 2 ** (rounds - 1)) * (0.5 + Math.random() / 2);
   }
 
   #giveUp() {
@@ -238,19 +194,18 @@ export class Exchange {
   #send(url, wait) {
     const request = { ...this.#request };
     const separator = request.target.includes("?") ? "&" : "?";
-    if (wait > 0) request.target += `${separator}wait=${Math.ceil(wait * 1e3) / 1e3}`;
-    const due = now() + wait;
-    const attempt = this.#gateways.send(url, request, () => this.#note(attempt, now() - due));
-    this.#open.add(attempt);
+    if (wait > 0 || request.waitsForEnd) {
+      request.target += `${separator}wait=${Math.ceil(wait * 1e3) / 1e3}`;
+    }
+    const attempt = this.#gateways.send(url, request, () => this.#note(attempt));
     return attempt;
   }
 
-  /** Takes note of an attempt that has ended, `seconds` after the end of its wait. */
-  #note(attempt, seconds) {
+  /** Takes note of an attempt that has ended. */
+  #note(attempt) {
     if (this.#final) return;
     const { url, error } = attempt;
     const problem = problemIn(attempt);
-    this.#open.delete(attempt);
     if (error) {
       this.#isInDoubt ||= attempt.isSent;
       this.#explain(url, error.message || error.code);
@@ -258,17 +213,14 @@ export class Exchange {
       this.#isInDoubt ||= leavesDoubt(problem);
       this.#explain(url, explanationOf(this.#request, problem), Boolean(problem.name));
     }
-    if (problem?.name === "not-executed" && !this.#request.isStream) {
-      this.#rejectionSeconds = Math.max(this.#rejectionSeconds, seconds);
-    }
-    if (!error && !(problem && isTemporary(problem))) {
-      if (problem && !problem.name) {
-        if (this.#foreign.add(url).size === this.#gateways.urls.length) this.#final = attempt;
-        this.#gateways.leave(url);
-      } else {
-        this.#final = attempt;
-        this.#gateways.preferred = url;
-      }
+    const isRejection = Boolean(problem && isTemporary(problem));
+    if (error || isRejection || (problem && !problem.name)) {
+      const isDefinite = isRejection && !leavesDoubt(problem);
+      this.#schedule.noteFailure(attempt, { isRejection, isDefinite });
+      if (!error && !isRejection) this.#foreign.add(url);
+      if (this.#foreign.size === this.#gateways.urls.length) this.#final = attempt;
+    } else {
+      this.#schedule.noteAnswer((this.#final = attempt));
     }
     this.#onChange?.();
   }
@@ -279,14 +231,14 @@ export class Exchange {
     return attempt.body;
   }
 
-  /** It asks `isOver` again whenever an attempt ends or a signal aborts. */
-  async #sleep(seconds, isOver = () => this.#aborted) {
-    if (seconds <= 0 || isOver()) return;
+  /** It ends early if an attempt ends or a signal aborts. */
+  async #sleepUntil(time) {
+    if (time <= now() || this.#aborted) return;
     let timer, removals;
     await new Promise((resolve) => {
-      this.#onChange = () => isOver() && resolve();
-      timer = setTimeout(resolve, Math.ceil(seconds * 1000));
-      removals = this.#signals.map((signal) => onAbort(signal, this.#onChange));
+      this.#onChange = resolve;
+      timer = setTimeout(resolve, Math.min(Math.ceil((time - now()) * 1000), 2 ** 31 - 1));
+      removals = this.#signals.map((signal) => onAbort(signal, resolve));
     });
     clearTimeout(timer);
     for (const remove of removals) remove();

@@ -6,6 +6,7 @@ import https from "node:https";
 import { createSecureContext } from "node:tls";
 
 import { fail, isRecord, unlessThrown } from "./errors.mjs";
+import { RetryBudget } from "./retries.mjs";
 
 /** This is far above any result, and only protects against a server that is no gateway. */
 export const REPLY_BYTES_MAX = 16 * 2 ** 20;
@@ -39,6 +40,7 @@ class Attempt {
   status;
   body;
   isJson; // The reply's Content-Type says so.
+  retryAfter = 0; // These are the seconds in that header of the reply.
   stream; // This is the response, if it has events.
   error;
   #outgoing;
@@ -58,6 +60,12 @@ class Attempt {
     outgoing.end(body);
   }
 
+  /** Ends it with an error, of which `onEnd` learns. */
+  cutOff() {
+    this.#end({ error: new Error("no reply") });
+    this.abandon();
+  }
+
   abandon() {
     this.#onEnd = undefined;
     this.#outgoing.destroy();
@@ -65,6 +73,8 @@ class Attempt {
 
   #receive(response, isStream) {
     const { statusCode: status, headers } = response;
+    const retryAfter = headers["retry-after"] ?? "0";
+    this.retryAfter = /^\d+$/.test(retryAfter) ? Number(retryAfter) : 1; // A proxy may send a date.
     response.on("error", (error) => this.#end({ error }));
     if (isStream && status === 200 && headers["content-type"]?.startsWith(EVENT_STREAM)) {
       this.#end({ status, stream: response });
@@ -93,6 +103,7 @@ class Attempt {
 export class Gateways {
   urls;
   preferred; // Each call begins with this one of `urls`.
+  budget = new RetryBudget();
   #authorization;
   #agents;
 
@@ -117,11 +128,10 @@ export class Gateways {
     };
   }
 
-  /** Returns the address after one that has failed, and lets later calls avoid the failed one. */
+  /** Lets later calls avoid an address that has failed. */
   leave(url) {
     const next = this.urls[(this.urls.indexOf(url) + 1) % this.urls.length];
     if (this.preferred === url) this.preferred = next;
-    return next;
   }
 
   /** A request with a `body` is a POST. */

@@ -2,11 +2,12 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import { errorOf, Exchange, isTemporary, now, onAbort, problemIn, problemOf } from "./exchange.mjs";
+import { errorOf, Exchange, isTemporary, onAbort, problemIn, problemOf } from "./exchange.mjs";
 import { REPLY_BYTES_MAX } from "./gateways.mjs";
+import { between, now } from "./retries.mjs";
 
 const SILENCE_MS_MAX = 15_000;
-const LASTING_SECONDS = 1; // Shorter streams count as failures, so that reconnecting pauses.
+const REOPEN_SECONDS = [0.1, 0.3]; // These bound the time from one opening to the next.
 
 /** Yields the `name` and the `data` of each complete event, until the response ends or breaks. */
 async function* eventsOf(response) {
@@ -105,12 +106,11 @@ export class Stream {
     try {
       for (let deadline = now() + timeout; ; ) {
         const attempt = await exchange.reply(deadline);
-        const began = now();
+        const reopening = now() + between(...REOPEN_SECONDS);
         const { why, hasServed } = await this.#read(attempt, deadline);
         stop.throwIfAborted();
         if (hasServed) deadline = now() + timeout;
-        const hasLasted = hasServed && now() - began > LASTING_SECONDS;
-        await exchange.leave(attempt.url, why, { deadline, hasLasted });
+        await exchange.leave(attempt.url, why, { reopening, deadline });
       }
     } catch (error) {
       if (!stop.aborted) this.#failure = { error };

@@ -75,6 +75,13 @@ is<string>()(await client.call(Child, "1").result(), true);
 // @ts-expect-error: Only entities and workflows can start it.
 await client.call(Child, "1").work();
 
+const status = await client.startAndWait(Trip, "17", { wait: 30 }).book("LH1");
+is<Date>()(status.result(), true);
+// @ts-expect-error: A signal starts no workflow.
+await client.startAndWait(Trip, "17", { wait: 30 }).approve(1);
+// @ts-expect-error: The wait is required.
+client.startAndWait(Trip, "17", {});
+
 for await (const due of client.stream(Stock, "tea").due()) is<Date | null>()(due, true);
 for await (const date of client.stream(Trip, "17").result()) is<Date>()(date, true);
 // @ts-expect-error: Only a query has a stream.
