@@ -8,6 +8,8 @@ answers with one line on its standard output. The member `op` selects the comman
 - `call` has `method`, `key`, and `arguments` by name. It may have `idempotency_key`, and `wait` and
   `timeout` in seconds. The call is typed, unless `by_name` is true. The answer is {"result": ...}.
   With `cancel`, the caller cancels the call after that many seconds, and any error is right.
+- `burst` makes `count` such calls at once. Its result is the number of successes.
+- `start` starts the workflow Nap, and waits. Its result has `is_open`, and `result` or `error`.
 - `stream` has the same members, and replaces the stream. Its method is `total`. The answer is {}.
 - `next` answers with the stream's next result, as {"result": ...}.
 - `close` ends the stream, as leaving its loop does. The answer is {}.
@@ -45,11 +47,11 @@ NO_MAJORITY = problem(503, "not-executed", "no majority")
 
 class Driver:
     def __init__(self, command):
-        self._command, self._process = command, None
+        self.command, self._process = command, None
 
     def send(self, op, **members):
         self._process = self._process or subprocess.Popen(
-            self._command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._process.stdin.write(json.dumps({"op": op, **members}).encode() + b"\n")
         self._process.stdin.flush()
 
@@ -338,7 +340,7 @@ def test_a_wait_adds_to_the_timeout_and_ends_with_not_yet(driver, serve):
 
 @pytest.mark.parametrize("chunked", [False, True])
 def test_a_stream_yields_whole_results_and_closes_its_connection(driver, serve, chunked):
-    gateways = serve(events(":\n\n", problem_event(202, "not-yet"), "data: 1\n\nda", pause, "ta: 2",
+    gateways = serve(events(":\n\n:\n", problem_event(202, "not-yet"), "data: 1\n\nda", pause, "ta: 2",
                             "3\n", "\n", silent, chunked=chunked))
     assert driver.stream(1) == {"result": 1}
     gateways.resume()
@@ -426,6 +428,19 @@ def test_keys_and_arguments_reach_real_boxes_exactly(driver, grid, by_name):
                             arguments={"text": text, "words": words})
         assert answer == {"result": [key, text, *words]}
     assert driver.add(-1, by_name=by_name) == {"error": "refused", "text": "negative"}
+
+
+@pytest.mark.parametrize("by_name", [False, True])
+def test_a_start_waits_at_real_boxes_and_again_with_its_key(driver, grid, by_name):
+    def start(key, seconds, wait):
+        return driver.ask("start", key=f"{driver.command[-1]} {by_name} {key}", wait=wait,
+                          idempotency_key="mine", by_name=by_name, arguments={"seconds": seconds})
+
+    assert driver.ask("connect", addresses=grid[1]) == {}
+    for _ in range(2):
+        assert start("short", 0, TIMEOUT / 2) == {"result": {"is_open": False, "result": 0}}
+    assert start("bad", -1, TIMEOUT / 2) == {"result": {"is_open": False, "error": "refused"}}
+    assert start("long", 1000, 0.05) == {"result": {"is_open": True, "error": "not-yet"}}
 
 
 def test_calls_and_a_stream_outlast_a_killed_and_a_frozen_box(driver, grid):

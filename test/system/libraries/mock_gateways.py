@@ -10,11 +10,12 @@ import json
 import queue
 import socket
 import threading
+import time
 import urllib.parse
 
 from support import TIMEOUT
 
-QUERIES = ("total", "echo")
+QUERIES = ("total", "echo", "result")
 
 
 @dataclasses.dataclass
@@ -25,6 +26,7 @@ class Request:
     parameters: dict
     headers: object
     body: bytes
+    arrived: float = dataclasses.field(default_factory=time.monotonic)
 
     @property
     def key(self):
@@ -137,6 +139,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 128  # A burst of calls must not overflow it.
+
+
 class Gateways(contextlib.ExitStack):
     """Has `count` servers, and `dead` further addresses that refuse connections."""
 
@@ -147,7 +153,7 @@ class Gateways(contextlib.ExitStack):
         self.hung_up, self.ended = threading.Event(), threading.Event()
         self.callback(self.ended.set)
         for _ in range(count):
-            server = self.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+            server = self.enter_context(Server(("127.0.0.1", 0), Handler))
             server.owner = self
             threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
             self.callback(server.shutdown)

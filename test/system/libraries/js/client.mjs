@@ -17,6 +17,11 @@ class Counter extends ovid.Entity {
   echo() {}
 }
 
+class Nap extends ovid.Workflow {
+  static api = { take: ovid.public(["seconds", ovid.integer]).returns(ovid.integer) };
+  async take() {}
+}
+
 const KINDS = {
   refused: ovid.Refused,
   "not-yet": ovid.NotYet,
@@ -27,6 +32,9 @@ const KINDS = {
 };
 
 const inOrder = (method, args) => Counter.api[method].parameters.map(({ name }) => args[name]);
+
+const kindOf = (error) =>
+  Object.keys(KINDS).find((name) => error instanceof KINDS[name]) ?? "other";
 
 let client, stream;
 
@@ -48,6 +56,21 @@ const commands = {
       options,
     );
   },
+  async burst(command) {
+    const calls = Array.from({ length: command.count }, () => commands.call(command));
+    return (await Promise.allSettled(calls)).filter(({ status }) => status === "fulfilled").length;
+  },
+  async start({ key, arguments: args, by_name: isByName, idempotency_key, wait, timeout }) {
+    const options = { idempotencyKey: idempotency_key, wait, timeout };
+    const { isOpen, result } = await (isByName
+      ? client.startAndWaitByName("Nap", key, "take", args, options)
+      : client.startAndWait(Nap, key, options).take(args.seconds));
+    try {
+      return { is_open: isOpen, result: result() };
+    } catch (error) {
+      return { is_open: isOpen, error: kindOf(error) };
+    }
+  },
   stream({ method, key, arguments: args, by_name: isByName, timeout }) {
     stream?.return();
     stream = isByName
@@ -66,8 +89,7 @@ async function answerTo(command) {
   try {
     return { result: await commands[command.op](command) };
   } catch (error) {
-    const kind = Object.keys(KINDS).find((name) => error instanceof KINDS[name]) ?? "other";
-    return { error: kind, text: error.message, idempotency_key: error.idempotencyKey };
+    return { error: kindOf(error), text: error.message, idempotency_key: error.idempotencyKey };
   }
 }
 

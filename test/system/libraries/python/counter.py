@@ -21,3 +21,12 @@ class Counter(ovid.Entity):
     @ovid.query
     def echo(self, text: str, words: list[str]) -> list[str]:
         return [self.key, text, *words]
+
+
+class Nap(ovid.Workflow):
+    @ovid.public
+    async def take(self, seconds: int) -> int:
+        if seconds < 0:
+            raise ovid.Refused("negative")
+        await self.sleep(seconds)
+        return seconds

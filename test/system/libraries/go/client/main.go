@@ -33,7 +33,17 @@ func (*Counter) Add(*ovid.Context, addArgs) (int, error)        { return 0, nil 
 func (*Counter) Total(*ovid.Context, totalArgs) (int, error)    { return 0, nil }
 func (*Counter) Echo(*ovid.Context, echoArgs) ([]string, error) { return nil, nil }
 
+// Nap has the signature of that workflow in python/counter.py.
+type Nap struct{}
+
+type takeArgs struct {
+	Seconds int `json:"seconds"`
+}
+
+func (*Nap) Take(*ovid.WorkflowContext, takeArgs) (int, error) { return 0, nil }
+
 type command struct {
+	Count                  int
 	Op, Token, Method, Key string
 	Addresses              []string
 	Arguments              json.RawMessage
@@ -81,6 +91,36 @@ func (c command) call(ctx context.Context, client *ovid.Client) (any, error) {
 	return ovid.Query(ctx, client, (*Counter).Echo, c.Key, argumentsOf[echoArgs](c))
 }
 
+func (c command) burst(ctx context.Context, client *ovid.Client) (successes int) {
+	ends := make(chan error)
+	for i := 0; i < c.Count; i++ {
+		go func() {
+			_, err := c.call(ctx, client)
+			ends <- err
+		}()
+	}
+	for i := 0; i < c.Count; i++ {
+		if <-ends == nil {
+			successes++
+		}
+	}
+	return successes
+}
+
+func (c command) start(ctx context.Context, client *ovid.Client) (_ any, err error) {
+	var status ovid.WorkflowStatus[int]
+	if c.ByName {
+		args := argumentsOf[ovid.Args](c)
+		status, err = ovid.StartAndWaitByName[int](ctx, client, "Nap", c.Key, "take", args)
+	} else {
+		status, err = ovid.StartAndWait(ctx, client, (*Nap).Take, c.Key, argumentsOf[takeArgs](c))
+	}
+	answer := answerTo(status.Result())
+	answer["is_open"] = status.IsOpen()
+	delete(answer, "text")
+	return answer, err
+}
+
 func (c command) stream(ctx context.Context, client *ovid.Client) *ovid.ResultStream[int] {
 	if c.ByName {
 		return ovid.StreamByName[int](ctx, client, "Counter", c.Key, c.Method, argumentsOf[ovid.Args](c))
@@ -106,6 +146,10 @@ func (d *driver) run(ctx context.Context, c command) (result any, err error) {
 		d.client, err = ovid.Connect(c.Addresses, &ovid.ClientOptions{Token: c.Token})
 	case "call":
 		return c.call(ctx, c.withOptions(d.client))
+	case "burst":
+		return c.burst(ctx, c.withOptions(d.client)), nil
+	case "start":
+		return c.start(ctx, c.withOptions(d.client))
 	case "stream":
 		d.stream = c.stream(ctx, c.withOptions(d.client))
 	case "next":

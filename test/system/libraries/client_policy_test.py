@@ -1,0 +1,108 @@
+"""One table of retries and waits, for the clients of all languages; see clients_test.py.
+
+The rows mostly wait, so they run side by side, each with a driver and gateways of its own. A busy
+machine can only lengthen a pause or leave out an attempt, so no row depends on speed.
+"""
+import itertools
+from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
+
+import pytest
+from clients_test import NOT_YET, Driver, driver  # noqa: F401
+from mock_gateways import Gateways, foreign, late, ok, problem, silent
+
+ADD = {"op": "call", "method": "add", "arguments": {"count": 1}}
+TOTAL = {"op": "call", "method": "total", "arguments": {"least": 0}}
+BURST = TOTAL | {"op": "burst", "count": 50}
+START = {"op": "start", "arguments": {"seconds": 1}, "wait": 20}
+OPEN = ok({"status": "open"})
+
+
+def rejected(retry_after):
+    return problem(503, "not-executed", **{"Retry-After": retry_after})
+
+
+def first_server_is_frozen(handler):
+    is_first = handler.server.server_port == handler.server.owner.requests[0].server
+    (silent if is_first else ok(1))(handler)
+
+
+class Row(NamedTuple):
+    addresses: int
+    script: list
+    command: dict
+    outcome: object  # the result, or the kind of the error
+    requests: range
+    pause: float = 0  # the least time between two requests at one address
+
+
+def exactly(count):
+    return range(count, count + 1)
+
+
+POLICY = {
+    "a silent attempt is repeated at the only address":
+        Row(1, [silent, ok(1)], ADD, 1, exactly(2), pause=1),
+    "a call has at most four open attempts":
+        Row(1, [silent], ADD | {"timeout": 11}, "outcome-unknown", range(2, 5), pause=1),
+    "a rejected call waits for Retry-After":
+        Row(1, [rejected(2), ok(1)], ADD, 1, exactly(2), pause=2),
+    "a date in Retry-After counts as a second":
+        Row(1, [foreign(429, **{"Retry-After": "Fri, 01 Jan 2100 00:00:00 GMT"}), ok(1)], ADD, 1,
+            exactly(2), pause=1),
+    "Retry-After does not delay the first attempt at another address":
+        Row(2, [rejected(3600), ok(1)], ADD, 1, exactly(2)),
+    "a Retry-After beyond the timeout ends the call":
+        Row(2, [rejected(3600)], ADD | {"timeout": 3000}, "not-executed", exactly(2)),
+    "after the first round each attempt waits for Retry-After":
+        Row(3, [rejected(1)], TOTAL | {"timeout": 5}, "not-executed", range(3, 8), pause=1),
+    "few of many slow calls are repeated":
+        Row(3, [late(3, ok(1))], BURST | {"timeout": 30}, 50, range(50, 81)),
+    "few of many rejected calls are repeated":
+        Row(3, [rejected(1)], BURST | {"timeout": 4}, 0, range(1, 81)),
+    "all calls get away from a frozen box":
+        Row(2, [first_server_is_frozen], BURST | {"timeout": 30}, 50, range(51, 121)),
+    "all calls outlast a short outage":
+        Row(1, [rejected(1)] * 60 + [ok(1)], BURST | {"timeout": 30}, 50, range(110, 121)),
+    "a wait ends with a read that begins after its end":
+        Row(1, [late(1, NOT_YET), ok(1)], TOTAL | {"wait": 0.5}, 1, exactly(2)),
+    "a start gets its result in one request":
+        Row(2, [ok({"status": "completed", "result": 7})], START,
+            {"is_open": False, "result": 7}, exactly(1)),
+    "the refusal of a workflow is no error of its start":
+        Row(2, [ok({"status": "refused", "reason": "no"})], START,
+            {"is_open": False, "error": "refused"}, exactly(1)),
+    "a start that is refused is an error":
+        Row(2, [problem(409, "refused")], START, "refused", exactly(1)),
+    "the wait for an open workflow goes on with queries":
+        Row(2, [OPEN, NOT_YET, ok(7)], START, {"is_open": False, "result": 7}, exactly(3)),
+    "an outage after the start leaves the workflow open":
+        Row(1, [OPEN, rejected(3600)], START, {"is_open": True, "error": "not-executed"},
+            exactly(2)),
+    "a start without a wait is invalid":
+        Row(1, [OPEN], START | {"wait": 0}, "invalid", exactly(0)),
+}
+
+
+@pytest.fixture(scope="module")
+def runs(driver):  # noqa: F811
+    def run(row):
+        own = Driver(driver.command)
+        with Gateways(row.script, row.addresses, 0) as gateways:
+            try:
+                assert own.ask("connect", addresses=gateways.addresses) == {}
+                return own.ask(key="k", **row.command), gateways.requests
+            finally:
+                own.stop()
+
+    with ThreadPoolExecutor(len(POLICY)) as pool:
+        yield {name: pool.submit(run, row) for name, row in POLICY.items()}
+
+
+@pytest.mark.parametrize("name", POLICY)
+def test_the_policy(runs, name):
+    row, (answer, requests) = POLICY[name], runs[name].result()
+    assert answer.get("result", answer.get("error")) == row.outcome, answer
+    assert len(requests) in row.requests
+    for first, second in itertools.combinations(requests if row.pause else [], 2):
+        assert first.server != second.server or second.arrived - first.arrived >= row.pause
