@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cluster/layout/planner.hpp"
 #include "config/topology.hpp"
 #include "core/base/counted.hpp"
 #include "entities/limits.hpp"
@@ -114,6 +115,20 @@ Capacities capacities_of(const GridHealth& health, cluster::GroupId group) {
   const auto leader = cluster::leader_of(health.reports, group);
   if (!leader) return {};
   return capacities_of(health.layout, group, *cluster::status_of(health.reports, *leader, group));
+}
+
+std::map<std::string, std::uint64_t> capacity_by_box(const cluster::Spec& spec) {
+  std::map<std::string, std::uint64_t> bytes;
+  for (const auto& [name, number] : spec.boxes) bytes[name] = 0;
+  const cluster::Layout layout = cluster::initial_layout(spec);
+  for (const auto& [group, plan] : layout.groups) {
+    if (plan.agent == cluster::kController) continue;
+    // The backlog and the parked events are parts of `capacity`.
+    BytesByCapacity limits = limits_of(spec.agents.at(plan.agent));
+    for (const cluster::BoxNumber box : plan.boxes)
+      bytes.at(layout.box_name(box)) += limits[Limits::kCapacity] + limits[Limits::kReplies];
+  }
+  return bytes;
 }
 
 void review_capacities(const GridHealth& health, Problems& problems, rpc::Errors& warnings) {

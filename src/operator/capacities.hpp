@@ -3,6 +3,7 @@
 // How much of their capacities the shards of stores and applications use, and what operators are
 // told about that. A remedy has the word FILE for the service file.
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -20,6 +21,10 @@ Capacities capacities_of(const cluster::Layout& layout, cluster::GroupId group,
                          const cluster::ReplicaStatus& replica);
 /// Returns those of the group's leader, or nothing without one.
 Capacities capacities_of(const GridHealth& health, cluster::GroupId group);
+
+/// Returns, by the name of each box of a new grid, the bytes that its replicas hold when all of
+/// them are full. Agents without a capacity count as empty.
+std::map<std::string, std::uint64_t> capacity_by_box(const cluster::Spec& spec);
 
 /// Adds a problem for each capacity that a shard of an application has reached, and a warning for
 /// each other capacity of which a shard uses 80 % or more.

@@ -177,6 +177,12 @@ def late(name):
         self.assertEqual(pod["volumes"][1]["projected"]["sources"][-1]["configMap"]["items"],
                          [{"key": "run", "path": "run", "mode": 0o550}])
 
+    def test_pods_request_memory_for_the_capacities_of_their_replicas(self):
+        self.home.mkdir()
+        self.deploy("kvs", "kubernetes")
+        pod = objects_in(self.home / "out")["StatefulSet", "app-a"]["spec"]["template"]["spec"]
+        self.assertEqual(pod["containers"][0]["resources"]["requests"]["memory"], "2304Mi")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -22,6 +22,8 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/resolver.hpp"
 #include "kinds/drain_time.hpp"
+#include "kinds/service_spec.hpp"
+#include "operator/capacities.hpp"
 #include "os/files.hpp"
 #include "os/invocation.hpp"
 #include "server/options/configuration_file.hpp"
@@ -93,6 +95,7 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
   }
   add_project_files(deployment, options, warnings);
   deployment.drain = longest_drain(service, options.kinds);
+  deployment.capacities = capacity_by_box(spec_of(service, options.kinds));
   deployment.exporter = exporter_of(service, location);
   if (!deployment.exporter)
     warnings.insert(fmt::format(

@@ -2,6 +2,7 @@
 // The input and output of the generators of `ovid deploy`, which do no I/O.
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -36,6 +37,8 @@ struct Deployment {
   bool runs_own_code = false;                   ///< an agent is no part of Ovid's program
   /// A box gets this time to stop, on top of the default of whatever runs it.
   std::chrono::seconds drain{};
+  /// By box, this has the bytes that its replicas hold when all of them are full.
+  std::map<std::string, std::uint64_t> capacities{};
 };
 
 }  // namespace ovid::app

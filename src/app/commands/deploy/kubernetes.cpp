@@ -97,7 +97,7 @@ constexpr const char* kStatefulSet = R"(spec:
           ports:
             - {{name: mesh, containerPort: {port}}}{ports}
           resources:
-            requests: {{cpu: 250m, memory: 256Mi}}
+            requests: {{cpu: 250m, memory: {memory}Mi}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -226,6 +226,12 @@ std::string yaml_block(const std::string& text) {
   for (std::string line; std::getline(lines, line);)
     block += line.empty() ? "\n" : fmt::format("    {}\n", line);
   return block;
+}
+
+/// This follows the table in docs/operating/sizing.md.
+std::uint64_t memory_mib_for(std::uint64_t stored_bytes) {
+  constexpr std::uint64_t kEmptyBoxMib = 256;
+  return kEmptyBoxMib + 2 * (stored_bytes >> 20);
 }
 
 /// A StatefulSet appends 11 characters to its name in a label of at most 63.
@@ -430,6 +436,7 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
                     fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
                     fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
                     fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
+                    fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),
                     fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source),
                     fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
   }
