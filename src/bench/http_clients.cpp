@@ -59,6 +59,17 @@ void take_http_chunks(std::string& input, std::string& text) {
   }
 }
 
+std::string http_request_for(const HttpCall& call, int port) {
+  std::string request = fmt::format("{} {} HTTP/1.1\r\nHost: 127.0.0.1:{}\r\n",
+                                    call.body.empty() ? "GET" : "POST", call.target, port);
+  if (!call.body.empty())
+    request +=
+        fmt::format("Content-Type: application/json\r\nContent-Length: {}\r\n", call.body.size());
+  if (!call.idempotency_key.empty())
+    request += fmt::format("Idempotency-Key: {}\r\n", call.idempotency_key);
+  return request.append("\r\n").append(call.body);
+}
+
 void send_http_request(const Descriptor& socket, std::string_view request) {
   while (!request.empty())
     if (!send_some(socket, request)) throw BenchError("the server closed a connection");
@@ -132,15 +143,7 @@ class HttpClient {
  private:
   bool send_current() {
     if (current_ == job_.size()) return false;
-    const HttpCall& call = job_[current_];
-    std::string request = fmt::format("{} {} HTTP/1.1\r\nHost: 127.0.0.1:{}\r\n",
-                                      call.body.empty() ? "GET" : "POST", call.target, port_);
-    if (!call.body.empty())
-      request +=
-          fmt::format("Content-Type: application/json\r\nContent-Length: {}\r\n", call.body.size());
-    if (!call.idempotency_key.empty())
-      request += fmt::format("Idempotency-Key: {}\r\n", call.idempotency_key);
-    send_http_request(socket_, request.append("\r\n").append(call.body));
+    send_http_request(socket_, http_request_for(job_[current_], port_));
     return true;
   }
 
@@ -188,7 +191,59 @@ void repeat_until_success(int port, const HttpCall& call) {
   }
 }
 
-HttpStreams::HttpStreams(const std::vector<int>& ports, int count, const std::string& target,
+OpenLoop::OpenLoop(std::vector<int> ports, std::function<HttpCall(std::int64_t)> call)
+    : ports_(std::move(ports)),
+      call_(std::move(call)),
+      epoll_(epoll_create1(EPOLL_CLOEXEC)),
+      idle_(ports_.size()) {}
+
+void OpenLoop::send(const HttpCall& call) {
+  const std::size_t server = static_cast<std::size_t>(calls_++) % ports_.size();
+  if (idle_[server].empty()) {
+    idle_[server].push_back(connections_.size());
+    connections_.push_back({connect_to_http(ports_[server]), server});
+    watch_http_socket(epoll_, connections_.back().socket.number(), idle_[server].back());
+  }
+  Connection& connection = connections_[idle_[server].back()];
+  idle_[server].pop_back();
+  connection.sent = Clock::now();
+  send_http_request(connection.socket, http_request_for(call, ports_[server]));
+}
+
+std::vector<OpenLoop::Reply> OpenLoop::run(double calls_per_s, Seconds length) {
+  std::vector<Reply> replies;
+  std::array<epoll_event, 256> events;
+  const Clock::time_point began = Clock::now();
+  double sent = 0;
+  for (Seconds passed{}; passed < length; passed = Clock::now() - began) {
+    for (; sent < calls_per_s * passed.count(); ++sent) send(call_(calls_));
+    const int ready = epoll_wait(epoll_.number(), events.data(), events.size(), 1);
+    for (const epoll_event& event :
+         std::span(events).first(static_cast<std::size_t>(std::max(ready, 0)))) {
+      const std::size_t index = event.data.u64;
+      Connection& connection = connections_[index];
+      std::array<char, 1> next;
+      // A gateway closes a connection that has been idle for long.
+      if (recv(connection.socket.number(), next.data(), 1, MSG_PEEK) == 0 &&
+          std::erase(idle_[connection.server], index) > 0) {
+        connection.socket = {};
+        continue;
+      }
+      receive_http_bytes(connection.socket, connection.input);
+      const auto reply = take_http_reply(connection.input);
+      if (!reply) continue;
+      const bool is_rejection = reply->status.starts_with("503");
+      if (!is_rejection && !reply->status.starts_with("200"))
+        throw BenchError(fmt::format("a call got {}: {}", reply->status, reply->body));
+      replies.push_back({connection.sent, Clock::now() - connection.sent, is_rejection});
+      idle_[connection.server].push_back(index);
+    }
+  }
+  return replies;
+}
+
+HttpStreams::HttpStreams(const std::vector<int>& ports, int count,
+                         const std::function<std::string(std::size_t)>& target,
                          const std::string& first)
     : epoll_(epoll_create1(EPOLL_CLOEXEC)) {
   // A larger batch could overflow a server's queue of new connections.
@@ -203,7 +258,7 @@ HttpStreams::HttpStreams(const std::vector<int>& ports, int count, const std::st
       watch_http_socket(epoll_, socket.number(), index);
       send_http_request(socket, fmt::format("GET {} HTTP/1.1\r\nHost: 127.0.0.1:{}\r\n"
                                             "Accept: text/event-stream\r\n\r\n",
-                                            target, port));
+                                            target(index), port));
     }
     await(batch, first);
   }

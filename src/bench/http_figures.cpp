@@ -271,13 +271,12 @@ std::string number_argument(std::int64_t number) {
 }
 
 std::vector<HttpCall> ovid_steps(std::int64_t number) {
-  return {{fmt::format("/Steps/{}/start", number), number_argument(number)},
-          {fmt::format("/Steps/{}/result?wait=30", number), "", std::to_string(number + 3)}};
+  return {{fmt::format("/Steps/{}/start?wait=30", number), number_argument(number),
+           fmt::format(R"({{"status":"completed","result":{}}})", number + 3)}};
 }
 
-/// Restate needs only one request, which starts the workflow and waits for its result. Its
-/// ingress may repeat that request while a partition gets a leader, and then rejects it as a second
-/// start. The workflow runs all the same, so the client attaches to it.
+/// Restate's ingress may repeat the request while a partition gets a leader, and then rejects it as
+/// a second start. The workflow runs all the same, so the client attaches to it.
 std::vector<HttpCall> restate_steps(std::int64_t number) {
   return {{.target = fmt::format("/Steps/{}/run", number),
            .body = number_argument(number),

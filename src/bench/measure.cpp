@@ -15,6 +15,7 @@
 #include "bench/http_figures.hpp"
 #include "bench/listener_figures.hpp"
 #include "bench/node_latency.hpp"
+#include "bench/overload_figures.hpp"
 #include "bench/recovery_figures.hpp"
 #include "bench/redis_figures.hpp"
 #include "bench/service_figures.hpp"
@@ -230,6 +231,7 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Waiting)) measure_waiting(choice, table);
   if (choice.figures.contains(Figure::Tables)) measure_tables(choice, table);
   if (choice.figures.contains(Figure::Listeners)) measure_listeners(choice, table);
+  if (choice.figures.contains(Figure::Overload)) measure_overload(choice, table);
   const bool broadcasts =
       choice.figures.contains(Figure::One) || choice.figures.contains(Figure::All);
   if (broadcasts && choice.nats.empty() && !table.empty())

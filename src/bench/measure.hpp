@@ -41,7 +41,8 @@ enum class Figure : std::uint8_t {
   Tables,
   Workflows,
   Waiting,
-  Listeners
+  Listeners,
+  Overload
 };
 
 struct Choice {

@@ -27,6 +27,7 @@ bench_files = files(
   'nats_rate.cpp',
   'node_latency.cpp',
   'options.cpp',
+  'overload_figures.cpp',
   'paxos_group.cpp',
   'recovery_figures.cpp',
   'redis_figures.cpp',

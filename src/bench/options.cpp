@@ -46,7 +46,8 @@ const std::map<std::string, Figure> kFigures{{"one", Figure::One},
                                              {"tables", Figure::Tables},
                                              {"workflows", Figure::Workflows},
                                              {"waiting", Figure::Waiting},
-                                             {"listeners", Figure::Listeners}};
+                                             {"listeners", Figure::Listeners},
+                                             {"overload", Figure::Overload}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -155,7 +156,8 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
       "repair, restart: the store of a service file; http: applications over HTTP; tables: writes "
       "to their tables; workflows: that part of http; waiting: the cost of workflows that wait; "
-      "listeners: the time for a change to reach many streams; "
+      "listeners: the time for a change to reach many streams, and the cost of idle ones; "
+      "overload: an application under twice its capacity, and after a stall; "
       "also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);

@@ -84,12 +84,19 @@ class HttpBenchTest(unittest.TestCase):
 
     def test_a_change_reaches_the_listeners_for_few_runs_of_the_handler(self):
         rows = json.loads(self.bench("--keys", "30000", figure="listeners").stdout)
-        self.assertEqual({row["unit"] for row in rows if row["median"] > 0},
-                         {"ms", "ms CPU", "runs"})
+        self.assertLessEqual({"ms", "ms CPU", "runs"},
+                             {row["unit"] for row in rows if row["median"] > 0})
+        self.assertEqual([row["median"] for row in rows if row["unit"] == "reruns"], [0, 0])
         runs = {row["of"]: row["median"] for row in rows if row["unit"] == "runs"}
-        # A box also reads the query once a second.
+        # A box also reads the query under a new leader.
         self.assertIn(runs["ovid, 300 at 3 boxes"], range(3, 30))
         self.assertIn(runs["ovid, 300 at 1 box"], range(1, 10))
+
+    @unittest.skipUnless(LONG, "in suite long")
+    def test_an_overload_is_rejected_and_a_stall_ends(self):
+        rows = json.loads(self.bench("--seconds", "3", figure="overload").stdout)
+        self.assertLessEqual({"overload, rate", "overload, rejected, p99", "overload, recovery"},
+                             {row["figure"] for row in rows})
 
     def test_too_few_descriptors_for_the_listeners_are_reported(self):
         def lower_limit():
