@@ -97,10 +97,11 @@ std::optional<Response> read_options(std::string_view text, const Code& code,
       return std::nullopt;
     }
   }
-  return response_for(kBadRequest,
-                      fmt::format("the URL of a POST cannot have ?{}; its arguments belong in its "
-                                  "body, as JSON, and only a query or a workflow's start can wait",
-                                  base::shown(text)));
+  return response_for(
+      kBadRequest,
+      fmt::format("the URL of a POST cannot have ?{}; its arguments belong in its "
+                  "body, as JSON, and the only option is the `wait` of a workflow's start",
+                  base::shown(text)));
 }
 
 std::optional<Response> read_body(const Request& request, const Code& code, entities::Call& call,

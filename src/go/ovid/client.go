@@ -162,12 +162,12 @@ func StartAndWait[E, A, R any](ctx context.Context, c *Client,
 type WorkflowStatus[R any] struct {
 	result R
 	err    error
+	isOpen bool
 }
 
 // IsOpen returns whether the wait has ended before the client got the result or the refusal.
-func (s WorkflowStatus[R]) IsOpen() bool {
-	return s.err != nil && !IsRefused(s.err) && !errors.Is(s.err, ErrBadResult)
-}
+// It is false if the start has failed.
+func (s WorkflowStatus[R]) IsOpen() bool { return s.isOpen }
 
 // Result returns the workflow's result or its [Refused], and makes no request. While the workflow
 // is open, the error is [ErrNotYet], or else the one that has kept the client from reading.
@@ -242,6 +242,8 @@ func statusOf[R any](ctx context.Context, c *Client,
 		query := namedCall(start.entityType, start.key, "result", nil).asQuery()
 		status.result, status.err = resultOf[R](ctx, c.WithWait(longer(0, x.wait-time.Since(began))),
 			query)
+		status.isOpen = status.err != nil && !IsRefused(status.err) &&
+			!errors.Is(status.err, ErrBadResult)
 	}
 	return status, nil
 }

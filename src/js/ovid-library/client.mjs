@@ -234,7 +234,7 @@ class Client {
 
   async #startAndWait(start, query, options) {
     const [exchange, wait] = this.#begin(start, options, true);
-    if (wait === 0) fail("startAndWait needs the option wait, such as { wait: 30 }", InvalidCall);
+    if (wait === 0) fail("startAndWait needs a wait above 0, such as { wait: 30 }", InvalidCall);
     const waitEnd = now() + wait;
     const text = await exchange.call(wait);
     const { status, reason } = unlessThrown(() => JSON.parse(text)) ?? {};

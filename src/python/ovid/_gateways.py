@@ -105,7 +105,8 @@ def _error_of(status: int, body: bytes, url: str, label: str = "the call") -> Ex
         return InvalidCall(f"{url} denies access; check the client's token ({detail})")
     if status == 405:
         return InvalidCall(f"the application declares {label} as another kind of method; "
-                           "only a query has a stream, and a typed call needs the current class")
+                           "only a query has a stream, only a workflow's function can be started, "
+                           "and a typed call needs the current class")
     if status in (413, 414, 431):
         return InvalidCall(f"the arguments of {label} are too large; {detail}")
     return NotExecuted(f"{url}: {detail}") if status in (408, 429) else InvalidCall(detail)
