@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "entities/call.hpp"
 #include "entities/kind.hpp"
 #include "entities/workflow_text.hpp"
 #include "harness/checkers/group_checker.hpp"
@@ -38,6 +39,8 @@ class AuctionStep {
   Outcome handle(const Event& event) {
     const Json arguments = Json::parse(event.arguments);
     if (event.method == entities::kForgetMethod) return {.text = "null", .deletes = true};
+    if (event.method == entities::kWorkflowResultQuery)
+      return record_.contains("end") ? outcome_ : Outcome{Outcome::End::NotYet};
     if (event.method == "open") {
       if (is_open() || record_.contains("end")) return {Outcome::End::Refused, "it has started"};
       record_["arguments"] = Json::array();
@@ -50,7 +53,7 @@ class AuctionStep {
     } else if (event.method == entities::kTimeoutMethod) {
       end_round(round() + 2);
     } else if (is_open()) {
-      take_signal(event.method, arguments.at(0));
+      take_signal(event.method, arguments.front());
     }
     outcome_.deletes = !is_open() && !record_.contains("end");
     outcome_.state = state_.dump();
@@ -143,7 +146,7 @@ class Auctions final : public entities::Application {
       return AuctionStep(state, environment, version_ == 1).handle(event);
     Outcome outcome{.text = "null", .state = "{}"};
     if (event.method != "take_part") return outcome;
-    const entities::EntityId auction{"Auction", Json::parse(event.arguments).at(0).dump()};
+    const entities::EntityId auction{"Auction", Json::parse(event.arguments).front().dump()};
     for (std::uint32_t left = 1 + environment.choose(4); left > 0; --left)
       outcome.sends.push_back({auction, environment.choose(3) == 0 ? "ask" : "bid",
                                fmt::format("[{}]", 1 + environment.choose(99))});
@@ -167,7 +170,8 @@ class Auctions final : public entities::Application {
         "Auction",
         {{"open", "open", Access::Public, kParameters, "", "", true},
          {"bid", "bid", Access::Public, kParameters},
-         {"ask", "ask", Access::Public, kParameters}},
+         {"ask", "ask", Access::Public, kParameters},
+         {"result", "result", Access::Query}},
         "",
         true},
        {"Bidder",

@@ -340,8 +340,8 @@ def test_a_wait_adds_to_the_timeout_and_ends_with_not_yet(driver, serve):
 
 @pytest.mark.parametrize("chunked", [False, True])
 def test_a_stream_yields_whole_results_and_closes_its_connection(driver, serve, chunked):
-    gateways = serve(events(":\n\n:\n", problem_event(202, "not-yet"), "data: 1\n\nda", pause, "ta: 2",
-                            "3\n", "\n", silent, chunked=chunked))
+    gateways = serve(events(":\n\n:\n", problem_event(202, "not-yet"), "data: 1\n\nda", pause,
+                            "ta: 2", "3\n", "\n", silent, chunked=chunked))
     assert driver.stream(1) == {"result": 1}
     gateways.resume()
     assert driver.ask("next") == {"result": 23}

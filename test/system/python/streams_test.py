@@ -170,7 +170,8 @@ def test_only_a_query_that_reads_the_time_is_polled(grid, stack):
             for each in range(20)]
     assert {each.event()[0] for each in idle} == {"not-yet"}
     before = runs()
-    clock = stack.enter_context(Stream(PORTS["b"], f"/Gauge/idle0/is_past?moment={time.time() + 4}"))
+    moment = time.time() + 4
+    clock = stack.enter_context(Stream(PORTS["b"], f"/Gauge/idle0/is_past?moment={moment}"))
     while not clock.result():
         pass
     assert len(runs()) - len(before) < 3 * len(idle)

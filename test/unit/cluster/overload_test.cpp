@@ -34,7 +34,8 @@ struct QueueModel {
   Counts run(double load, base::Duration length) {
     counts = {};
     for (const base::Time end = now + length; now < end; now += 1ms) {
-      for (offered += load * (1.0ms / cost); offered >= 1; --offered) arrive();
+      for (offered += load * (std::chrono::duration<double>(1ms) / cost); offered >= 1; --offered)
+        arrive();
       // The shard cannot drop a call that it has begun.
       for (; !open.empty() && now >= open.front() + patience; open.pop_front()) {
         shedder.close(false, now);
@@ -75,7 +76,7 @@ TEST(LoadShedder, KeepsTheRateAndAShortWaitUnderAnyOverload) {
       QueueModel shard{cost};
       shard.run(load, 60s);
       const QueueModel::Counts counts = shard.run(load, 20s);
-      EXPECT_GT(counts.completed, 0.9 * (20s / cost)) << cost.count() << " " << load;
+      EXPECT_GT(counts.completed, 18s / cost) << cost.count() << " " << load;
       if (cost > 100ms && load < 2) continue;  // Its rejections are too rare to keep it shedding.
       EXPECT_LT(counts.slowest, 2s) << cost.count() << " " << load;
     }
