@@ -36,8 +36,8 @@ class Worker(ovid.Entity):
 )py";
 
 constexpr std::chrono::seconds kStall{6};
-/// The boxes begin to reject calls within this time.
-constexpr std::chrono::seconds kOverloadOnset{10};
+/// Within this time, the boxes begin to reject calls, and work off their long queues.
+constexpr std::chrono::seconds kOverloadOnset{20};
 
 HttpCall work_call(std::int64_t number) {
   constexpr std::int64_t kWorkers = 1000;
