@@ -149,8 +149,8 @@ func StartWorkflow[E, A, R any](ctx context.Context, c *Client,
 }
 
 // StartAndWait starts a workflow, and waits for its end for as long as [Client.WithWait] says. It
-// returns only the errors of the start, as [StartWorkflow] does. Without one, the workflow has
-// started:
+// returns only the errors of the start, as [StartWorkflow] does. If the error is nil, the workflow
+// has started:
 //
 //	trip, err := ovid.StartAndWait(ctx, bank.WithWait(time.Minute), (*Trip).Book, "17", route)
 func StartAndWait[E, A, R any](ctx context.Context, c *Client,

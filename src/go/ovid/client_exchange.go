@@ -179,6 +179,7 @@ func (x *exchange) firstAnswer(s *schedule, answers chan answer,
 		case got := <-answers:
 			var p *problem
 			if got.err == nil || errors.As(got.err, &p) && !p.isTransient() {
+				timer.Stop()
 				s.noteAnswer(got.attempt)
 				return got, true
 			}

@@ -82,7 +82,7 @@ type schedule struct {
 	address    int   // The search for the next address begins here.
 	failed     []int // These addresses have failed since the last pause.
 	pause      time.Duration
-	retryAt    time.Time     // By a Retry-After, the failed addresses rest until then.
+	retryAt    time.Time     // Retry-After forbids retrying a failed address before this time.
 	needed     time.Duration // A new attempt needs this much time to get a definite reply.
 	isRejected bool          // A server has replied to the attempt that has failed last.
 }
@@ -162,7 +162,7 @@ func (s *schedule) remove(ended *attempt) {
 
 func (s *schedule) noteAnswer(winner *attempt) {
 	for _, each := range s.open {
-		// The repeats have got round a failure, and have not added to a load.
+		// These retries have bypassed a failure, so they have added no load.
 		if winner.isPaid && each.isPaid {
 			s.budget.refund(1)
 		}

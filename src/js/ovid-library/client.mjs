@@ -146,7 +146,7 @@ function resultOf({ type, method, parse, convert }, text, select = (reply) => re
 }
 
 /** Returns the status of a workflow. `read` returns its result, or throws. */
-async function statusAfter(read, isOpenUnlessRefused) {
+async function statusAfter(read) {
   try {
     const value = await read();
     return { isOpen: false, result: () => value };
@@ -154,7 +154,9 @@ async function statusAfter(read, isOpenUnlessRefused) {
     const result = () => {
       throw error;
     };
-    return { isOpen: isOpenUnlessRefused && !(error instanceof Refused), result };
+    // A plain CallError says that the result has arrived, but does not fit its type.
+    const hasEnded = error instanceof Refused || error?.constructor === CallError;
+    return { isOpen: !hasEnded, result };
   }
 }
 
@@ -243,7 +245,7 @@ class Client {
       if (status === "completed") return resultOf(query, text, ({ result }) => result);
       return this.#call(query, { ...options, wait: Math.max(0, waitEnd - now()) });
     };
-    return statusAfter(read, status !== "completed");
+    return statusAfter(read);
   }
 
   #stream(call, options = {}) {

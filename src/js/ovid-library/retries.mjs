@@ -52,7 +52,7 @@ export class Schedule {
   #place; // The search for the next address begins at this index.
   #failed = new Set(); // These addresses have failed since the last pause.
   #pause = FIRST_PAUSE;
-  #retryAt = 0; // By a Retry-After, the failed addresses rest until then.
+  #retryAt = 0; // Retry-After forbids retrying a failed address before this time.
   #needed; // A new attempt needs this much time to get a definite reply.
   #isRejected = false; // A server has replied to the attempt that has failed last.
 
@@ -88,7 +88,7 @@ export class Schedule {
   }
 
   noteAnswer(winner) {
-    // The repeats have got round a failure, and have not added to a load.
+    // These retries have bypassed a failure, so they have added no load.
     if (winner.isPaid) this.#gateways.budget.refund([...this.open].filter((a) => a.isPaid).length);
     this.open.delete(winner);
     this.#gateways.preferred = winner.url;

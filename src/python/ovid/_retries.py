@@ -47,7 +47,7 @@ class Attempts(Generic[T]):
         self._place = transport.preferred  # where the search for the next address begins
         self._failed: set[int] = set()  # the places that have failed since the last pause
         self._pause = _PAUSE_SECONDS_MIN
-        self._retry_at = 0.0  # By a Retry-After, the places that have failed rest until then.
+        self._retry_at = 0.0  # Retry-After forbids retrying a failed address before this time.
         self._is_rejected = False  # A server has replied to the attempt that has failed last.
         self._misdirected: set[int] = set()  # the places whose latest failure is `Misdirected`
         self._needed = min(_LAST_ATTEMPT_SECONDS, timeout / 4)  # the time for another attempt
@@ -76,7 +76,7 @@ class Attempts(Generic[T]):
                         self._note_failure(attempt, error)
                     except (InvalidCall, HandlerFailed) as error:
                         # These replies are not recorded, so they say nothing of other attempts.
-                        del self._open[attempt]
+                        self._note_answer(attempt)
                         raise self.verdict(error) from None
                 if len(self._misdirected) == self._transport.places:
                     raise self.verdict()
@@ -135,7 +135,7 @@ class Attempts(Generic[T]):
         self._due = max(earliest, min(now + pause, self._last_start)) if has_time else math.inf
 
     def _note_answer(self, attempt: Attempt) -> None:
-        if attempt.is_paid:  # The repeats have got round a failure, and have not added to a load.
+        if attempt.is_paid:  # These retries have bypassed a failure, so they have added no load.
             self._transport.budget.refund(sum(each.is_paid for each in self._open))
         del self._open[attempt]
         self._transport.preferred = attempt.place

@@ -57,5 +57,5 @@ def outcome_of(start: Request, query: Request, transport: Transport, wait: float
     try:
         left = max(began + wait - time.monotonic(), 0)
         return (yield from answer_to(query, transport, left, timeout))
-    except (Refused, NotYet, CallError) as error:
+    except (Refused, NotYet, CallError, ValueError) as error:  # The client may have been closed.
         return error
