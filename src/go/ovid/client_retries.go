@@ -18,12 +18,12 @@ const (
 	lastAttemptTime = 200 * time.Millisecond // One with less would only make the outcome unknown.
 	openAttemptsMax = 4                      // unless there are more addresses
 
-	repeatsMax     = 10
-	repeatsPerCall = 0.2
+	retriesMax     = 10
+	retriesPerCall = 0.2
 	probeInterval  = time.Second
 )
 
-// A retryBudget limits the repeated attempts of one client, so that they cannot prolong an
+// A retryBudget limits the retries of one client, so that they cannot prolong an
 // overload. It is safe for concurrent use.
 type retryBudget struct {
 	mutex   sync.Mutex
@@ -31,10 +31,10 @@ type retryBudget struct {
 	probeAt time.Time
 }
 
-func (b *retryBudget) refund(repeats float64) {
+func (b *retryBudget) refund(retries float64) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if b.spent -= repeats; b.spent < 0 {
+	if b.spent -= retries; b.spent < 0 {
 		b.spent = 0
 	}
 }
@@ -42,14 +42,14 @@ func (b *retryBudget) refund(repeats float64) {
 func (b *retryBudget) take() bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if b.spent+1 > repeatsMax {
+	if b.spent+1 > retriesMax {
 		return false
 	}
 	b.spent++
 	return true
 }
 
-// takeProbe lets one rejected call a second be repeated for free, to notice an outage's end.
+// takeProbe lets one rejected call a second be retried for free, to notice an outage's end.
 func (b *retryBudget) takeProbe(now time.Time) bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -65,7 +65,7 @@ type attempt struct {
 	address    int
 	began, end time.Time     // It is cut off at its end.
 	slice      time.Duration // The gateway may hold it for so long.
-	isPaid     bool          // It has taken a repeat from the budget.
+	isPaid     bool          // It has taken a retry from the budget.
 	isSent     atomic.Bool
 	cancel     context.CancelFunc
 }
@@ -88,7 +88,7 @@ type schedule struct {
 }
 
 func newSchedule(g *gateways, timeout time.Duration, holdEnd, deadline time.Time) *schedule {
-	g.budget.refund(repeatsPerCall)
+	g.budget.refund(retriesPerCall)
 	return &schedule{gateways: g, timeout: timeout, holdEnd: holdEnd, deadline: deadline,
 		due: time.Now(), address: int(g.current.Load()), pause: firstPause,
 		needed: shorter(lastAttemptTime, timeout/4)}

@@ -8,8 +8,8 @@ const PAUSE_MAX = 1;
 const LAST_ATTEMPT_MIN = 0.2; // An attempt with less time would only make the outcome unknown.
 const REJECTION_MARGIN = 1.25; // A box that was slow to say "not executed" will be as slow again.
 const OPEN_ATTEMPTS_MAX = 4; // There may be more if there are more addresses.
-const REPEATS_MAX = 10;
-const REPEATS_PER_CALL = 0.2;
+const RETRIES_MAX = 10;
+const RETRIES_PER_CALL = 0.2;
 const PROBE_INTERVAL = 1;
 
 export const now = () => performance.now() / 1000;
@@ -17,22 +17,22 @@ export const now = () => performance.now() / 1000;
 /** Returns a random time, so that calls do not repeat in step. */
 export const between = (least, most) => least + Math.random() * (most - least);
 
-/** Limits the repeated attempts of one client, so that they cannot prolong an overload. */
+/** Limits the retries of one client, so that they cannot prolong an overload. */
 export class RetryBudget {
-  #repeats = REPEATS_MAX;
+  #retries = RETRIES_MAX;
   #probeAt = 0;
 
-  refund(repeats) {
-    this.#repeats = Math.min(this.#repeats + repeats, REPEATS_MAX);
+  refund(retries) {
+    this.#retries = Math.min(this.#retries + retries, RETRIES_MAX);
   }
 
   take() {
-    if (this.#repeats < 1) return false;
-    this.#repeats--;
+    if (this.#retries < 1) return false;
+    this.#retries--;
     return true;
   }
 
-  /** Once a second, a rejected call may be repeated for free, to notice an outage's end. */
+  /** Once a second, a rejected call may be retried for free, to notice an outage's end. */
   takeProbe() {
     if (now() < this.#probeAt) return false;
     this.#probeAt = now() + PROBE_INTERVAL;
@@ -62,7 +62,7 @@ export class Schedule {
     this.#times = { timeout, holdEnd, deadline };
     this.#place = gateways.urls.indexOf(gateways.preferred);
     this.#needed = Math.min(LAST_ATTEMPT_MIN, timeout / 4);
-    gateways.budget.refund(REPEATS_PER_CALL);
+    gateways.budget.refund(RETRIES_PER_CALL);
   }
 
   /**

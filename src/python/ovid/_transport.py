@@ -27,7 +27,7 @@ class Attempt:
     is_sent: bool = False
     has_reply: bool = False
     retry_after: float = 0  # the seconds in that header of the reply
-    is_paid: bool = False  # It has taken a repeat from the budget.
+    is_paid: bool = False  # It has taken a retry from the budget.
     began: float = dataclasses.field(default_factory=time.monotonic)
 
 
