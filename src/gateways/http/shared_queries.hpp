@@ -80,7 +80,6 @@ class SharedQueries {
   /// reads take turns.
   void request_last_read(QueryId id, ListenerId listener);
   void leave(QueryId id, ListenerId listener);
-  void wake_all();
 
   /// Delivers answers.
   void begin_turn(base::Time now);
@@ -113,6 +112,7 @@ class SharedQueries {
 
   void receive(const cluster::Notice& notice);
   void poll_later(const Query& query);
+  void wake_all();
   void wake(Query& query);
   void schedule(Query& query);
   base::Time next_last_read() const;
