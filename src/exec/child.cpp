@@ -6,9 +6,7 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <map>
-#include <optional>
 #include <sstream>
 #include <system_error>
 #include <utility>
@@ -21,8 +19,8 @@
 
 #include "core/base/words.hpp"
 #include "os/child_process.hpp"
+#include "os/executables.hpp"
 #include "os/parent_death.hpp"
-#include "os/source_files.hpp"
 
 namespace ovid::exec {
 namespace {
@@ -32,7 +30,6 @@ constexpr std::size_t kBufferedMibMax = 64;  ///< of each stream
 constexpr std::size_t kBufferedLinesMax = 100'000;
 constexpr long kMemoryMibMax = 1024;  ///< resident, so a race detector's reservations are free
 constexpr int kRaceExitStatus = 66;
-constexpr std::string_view kElfMagic = "\177ELF";
 
 [[noreturn]] void throw_start_error() {
   throw ProgramError(fmt::format("cannot start: {}", std::strerror(errno)));
@@ -65,17 +62,6 @@ std::vector<int> open_descriptors() {
   return all;
 }
 
-/// Returns the start of a file's first line, or nothing if the file cannot be read.
-std::optional<std::string> first_line_of(const std::string& path) {
-  std::error_code ignored;
-  if (!std::filesystem::is_regular_file(path, ignored)) return std::nullopt;
-  std::ifstream file(path);
-  if (!file) return std::nullopt;
-  std::array<char, 256> start{};
-  file.get(start.data(), start.size());
-  return std::string(start.data(), static_cast<std::size_t>(file.gcount()));
-}
-
 const char* scratch_root = nullptr;
 
 /// This signal handler runs rm by a raw clone, because neither walking a directory nor the C
@@ -92,46 +78,6 @@ void remove_scratch_root(int signal) {
 }
 
 }  // namespace
-
-std::string resolve_program(const std::string& path) {
-  std::error_code error;
-  const std::string absolute = std::filesystem::absolute(path);
-  const std::string canonical = std::filesystem::weakly_canonical(absolute, error);
-  return error || first_line_of(absolute).value_or("").starts_with(kElfMagic) ? absolute
-                                                                              : canonical;
-}
-
-bool needs_shell(const std::string& path) {
-  const auto line = first_line_of(path);
-  return line && !line->starts_with(kElfMagic) && !line->starts_with("#!");
-}
-
-std::string obstacle_to_running(const std::string& path) {
-  std::error_code error;
-  if (std::filesystem::is_directory(path, error))
-    return "is a directory; name a compiled program, or the main script";
-  if (!std::filesystem::is_regular_file(path, error))
-    return error ? "cannot be opened: " + error.message() : "is not a file";
-  if (access(path.c_str(), X_OK) != 0) {
-    if (app::is_compiled_source(path) && needs_shell(path))
-      return "is source code; compile it, and name the result";
-    if (app::is_source_file(path) && needs_shell(path))
-      return "is not executable; name its interpreter in a #! line, and run chmod +x on it";
-    return "is not executable; run chmod +x on it";
-  }
-  const std::string line = first_line_of(path).value_or("");
-  if (line.starts_with(kElfMagic)) return {};
-  if (line.find('\0') != std::string::npos)
-    return "is neither a Linux executable nor a script; was it built for another system?";
-  if (!line.starts_with("#!")) return {};
-  if (line.ends_with('\r'))
-    return "has Windows line ends (CR LF) in its first line; save it with LF, or run dos2unix on "
-           "it";
-  std::string interpreter;
-  std::istringstream(line.substr(2)) >> interpreter;
-  return access(interpreter.c_str(), X_OK) == 0 ? ""
-                                                : "needs the missing interpreter " + interpreter;
-}
 
 std::string proc_file(int pid, const std::string& name) {
   const int file = open(fmt::format("/proc/{}/{}", pid, name).c_str(), O_RDONLY | O_CLOEXEC);
@@ -186,7 +132,7 @@ Child::Child(const Program& program, const std::string& directory,
   std::vector<std::string> variables = program_environment(program, prepare != nullptr);
   const std::vector<char*> arguments = app::exec_array(words);
   const std::vector<char*> environment = app::exec_array(variables);
-  const bool is_script = !first_line_of(program.path).value_or("").starts_with(kElfMagic);
+  const bool is_script = !app::is_elf_file(program.path);
   const std::vector<int> inherited = open_descriptors();
   for (const int each : {input.writer, output.reader, errors.reader})
     fcntl(each, F_SETFL, O_NONBLOCK);

@@ -32,15 +32,6 @@ inline ProgramError limit_error(const std::string& text) {
   return ProgramError(text, true);
 }
 
-/// Returns the absolute path by which to start a program. As in Maelstrom, symbolic links are
-/// resolved, so that a script finds the files beside it. A link to a binary keeps its name, by
-/// which Python, for example, finds its virtual environment.
-std::string resolve_program(const std::string& path);
-/// Returns whether the kernel cannot execute this file, so that /bin/sh runs it, as in Maelstrom.
-bool needs_shell(const std::string& path);
-/// Returns why the file cannot be executed, such as "is not a file", or an empty string if no
-/// reason is known.
-std::string obstacle_to_running(const std::string& path);
 /// Throws ProgramError if the process or one of its descendants exceeds the memory limit.
 void check_memory(int pid);
 /// Returns up to 4 KiB of /proc/PID/NAME, or an empty string if the file cannot be read.

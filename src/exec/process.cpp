@@ -9,6 +9,7 @@
 #include "core/base/words.hpp"
 #ifdef __x86_64__
 #include "exec/scheduler.hpp"
+#include "os/executables.hpp"
 #endif
 
 namespace ovid::exec {
@@ -99,7 +100,7 @@ std::string Process::refusals() const {
 
 std::string Process::possible_causes() const {
   std::string text = refusals().empty() ? "" : "  It " + refusals() + ".\n";
-  if (!has_written_ && needs_shell(program_.path))
+  if (!has_written_ && app::needs_shell(program_.path))
     text +=
         "  /bin/sh ran it, because it lacks a first line such as #!/usr/bin/env python3, or has a "
         "byte order mark before that.\n";

@@ -9,6 +9,7 @@
 #include "core/base/words.hpp"
 #include "exec/process.hpp"
 #include "maelstrom/workload.hpp"
+#include "os/executables.hpp"
 #include "ovid/agent/describe.hpp"
 #include "ovid/agent/peers.hpp"
 
@@ -131,7 +132,7 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
 
   /// Starts the program, and returns its init request.
   std::string spawn() {
-    if (const std::string why = exec::obstacle_to_running(options_.program.path); !why.empty())
+    if (const std::string why = app::obstacle_to_running(options_.program.path); !why.empty())
       throw exec::ProgramError(why);
     process_.emplace(options_.program, directory_ ? *directory_ : scratch_.emplace().path(),
                      directory_ ? std::nullopt : std::optional(init_id_));

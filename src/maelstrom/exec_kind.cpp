@@ -10,6 +10,7 @@
 #include "exec/process.hpp"
 #include "maelstrom/exec_agent.hpp"
 #include "maelstrom/workload.hpp"
+#include "os/executables.hpp"
 #include "os/releases.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "ovid/agent/peers.hpp"
@@ -199,7 +200,7 @@ class ExecLoader final : public app::KindLoader {
     const std::filesystem::path program = base::halves_of(type, ':').second;
     const std::string directory = directory_of(program);
     const std::string path = (directory / program).lexically_normal();
-    if (const std::string why = exec::obstacle_to_running(path); !why.empty())
+    if (const std::string why = app::obstacle_to_running(path); !why.empty())
       throw base::CannotStart(path + " " + why);
     app::AgentKind kind{.type = exec_type(type), .restless = true, .calls = simulated_calls};
     kind.make = [this, path, directory](const config::Attributes& attributes) {

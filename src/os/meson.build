@@ -2,6 +2,7 @@ os_files = files(
   'child_process.cpp',
   'clocks.cpp',
   'environment.cpp',
+  'executables.cpp',
   'files.cpp',
   'growing_memory.cpp',
   'host_address.cpp',

@@ -17,7 +17,7 @@
 #include "core/base/shown.hpp"
 #include "drivers/net/now.hpp"
 #include "entities/kind.hpp"
-#include "exec/child.hpp"
+#include "os/executables.hpp"
 #include "os/files.hpp"
 #include "os/source_files.hpp"
 #include "workers/direct_worker.hpp"
@@ -94,9 +94,9 @@ std::vector<std::string> worker_command_for(const std::string& name,
     refuse(
         fmt::format("is missing: there is no {}{}", path.string(), missing_program_advice(path)));
   if (!is_script || is_directory(path, error)) {
-    if (app::is_source_file(path.native()) && exec::needs_shell(path))
+    if (app::is_source_file(path.native()) && app::needs_shell(path))
       refuse("is source code, not an executable");
-    if (const std::string why = exec::obstacle_to_running(path); !why.empty()) refuse(why);
+    if (const std::string why = app::obstacle_to_running(path); !why.empty()) refuse(why);
     return {path};
   }
   const std::string node = app::program_in_path("node");

@@ -91,7 +91,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
                     "config", "kvs", "labs/paxos"},
     "kinds": _LIBRARIES - {"kinds"},
-    "workers": {*_KIND, *_DRIVERS, "cluster/layout", "config", "entities", "exec", "os",
+    "workers": {*_KIND, *_DRIVERS, "cluster/layout", "config", "entities", "os",
                 "workers/supervision"},
     **_SERVER,
     "harness": {*_LIBRARIES, *_SIM},

@@ -13,6 +13,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "maelstrom/results.hpp"
+#include "os/executables.hpp"
 #include "os/resources.hpp"
 
 namespace ovid::app {
@@ -243,7 +244,7 @@ int run_tests(MaelstromOptions& options, RunReport& report) try {
     setrlimit(RLIMIT_NOFILE, &files);
   }
   const std::string& path = options.test.program.path;
-  if (const std::string why = exec::obstacle_to_running(path); !why.empty())
+  if (const std::string why = obstacle_to_running(path); !why.empty())
     throw std::runtime_error(fmt::format("seed {}: {} cannot start: {} {}", options.seeds.first,
                                          options.test.nodes[0], path, why));
   const exec::ScratchRoot scratch;

@@ -12,6 +12,7 @@
 #include "core/base/words.hpp"
 #include "maelstrom/services.hpp"
 #include "maelstrom/workload.hpp"
+#include "os/executables.hpp"
 
 namespace ovid::app {
 namespace {
@@ -180,8 +181,7 @@ std::variant<MaelstromOptions, std::string> maelstrom_options_of(const RawMaelst
     return "there is nothing to serve; open store/latest/report.html";
   if (raw.words.empty() || raw.words[0] != "test") return "expected the command test";
   if (test.program.path.empty()) return "--bin is required";
-  test.program = {exec::resolve_program(test.program.path),
-                  {raw.words.begin() + 1, raw.words.end()}};
+  test.program = {resolve_program(test.program.path), {raw.words.begin() + 1, raw.words.end()}};
   for (const std::string& word : raw.words)
     if (const std::string mistake = dash_mistake(word); !mistake.empty())
       options.warnings.push_back(base::warning(
