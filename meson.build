@@ -54,7 +54,7 @@ zmq = [
 includes = include_directories('include', 'src')
 
 subdir('src')
-subdir('src/python')
+subdir('src/sdk/python')
 if get_option('wheel')
   subdir_done()
 endif

@@ -20,18 +20,18 @@ subdir('app/commands/operate')
 subdir('app/commands/sim')
 subdir('app/launch')
 subdir('bench')
-subdir('cli')
-subdir('cluster/box')
-subdir('cluster/layout')
-subdir('cluster/machine')
-subdir('cluster/replica')
-subdir('compat/json')
-subdir('compat/json/box')
-subdir('compat/json/config')
-subdir('compat/json/kvs')
-subdir('compat/json/replication')
-subdir('config')
-subdir('config/service')
+subdir('platform/cli')
+subdir('replication/cluster/box')
+subdir('replication/cluster/layout')
+subdir('replication/cluster/machine')
+subdir('replication/cluster/replica')
+subdir('agents/compat/json')
+subdir('agents/compat/json/box')
+subdir('agents/compat/json/config')
+subdir('agents/compat/json/kvs')
+subdir('agents/compat/json/replication')
+subdir('replication/config')
+subdir('replication/config/service')
 subdir('core/agent')
 subdir('core/config')
 subdir('core/link')
@@ -41,42 +41,42 @@ subdir('core/record')
 subdir('core/store')
 subdir('core/table')
 subdir('core/wire')
-subdir('drivers/disk')
-subdir('drivers/net')
-subdir('entities')
-subdir('exec')
-subdir('explore')
-subdir('gateways')
-subdir('gateways/http')
-subdir('gateways/protocol')
-subdir('harness')
-subdir('harness/checkers')
-subdir('harness/clients')
-subdir('harness/faults')
-subdir('kinds')
-subdir('kinds/agents')
-subdir('kinds/examples')
-subdir('kvs')
+subdir('platform/disk')
+subdir('platform/net')
+subdir('agents/entities')
+subdir('verify/exec')
+subdir('verify/explore')
+subdir('runtime/gateways')
+subdir('runtime/gateways/http')
+subdir('runtime/gateways/protocol')
+subdir('verify/harness')
+subdir('verify/harness/checkers')
+subdir('verify/harness/clients')
+subdir('verify/harness/faults')
+subdir('agents/kinds')
+subdir('agents/kinds/agents')
+subdir('agents/kinds/examples')
+subdir('agents/kvs')
 subdir('labs/chatroom')
 subdir('labs/paxos')
 subdir('labs/three_phase_commit')
-subdir('maelstrom')
-subdir('maelstrom/workloads')
-subdir('operator')
-subdir('operator/salvage')
-subdir('os')
-subdir('paxos')
-subdir('server/log')
-subdir('server/node')
-subdir('server/options')
-subdir('server/security')
-subdir('server/service')
-subdir('server/terminal')
-subdir('sim')
-subdir('sim/checkers')
-subdir('sim/faults')
-subdir('sim/network')
-subdir('workers')
+subdir('verify/maelstrom')
+subdir('verify/maelstrom/workloads')
+subdir('runtime/operator')
+subdir('runtime/operator/salvage')
+subdir('platform/os')
+subdir('replication/paxos')
+subdir('runtime/server/log')
+subdir('runtime/server/node')
+subdir('runtime/server/options')
+subdir('runtime/server/security')
+subdir('runtime/server/service')
+subdir('runtime/server/terminal')
+subdir('verify/sim')
+subdir('verify/sim/checkers')
+subdir('verify/sim/faults')
+subdir('verify/sim/network')
+subdir('runtime/workers')
 
 threads = dependency('threads')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
@@ -196,7 +196,7 @@ http_args = has_beast ? ['-DOVID_HAS_BEAST'] : []
 http = static_library('ovid_http', gateways_http_files, cpp_args: http_args,
   override_options: warm, dependencies: [core_dep, nlohmann_json])
 
-ovid_version = static_library('ovid_version', 'os/version.cpp', include_directories: includes,
+ovid_version = static_library('ovid_version', 'platform/os/version.cpp', include_directories: includes,
   cpp_args: '-DOVID_VERSION="@0@"'.format(meson.project_version()))
 
 # Compresses the pages of `ovid draw`.
@@ -220,7 +220,7 @@ labs_libraries = [core, drivers, paxos, three_phase_commit, node, feed, launch, 
 server = static_library('ovid_server', compat_json_box_files, compat_json_kvs_files,
   server_options_files, server_service_files, dependencies: [net_dep, nlohmann_json])
 workers = static_library('ovid_workers', workers_files, dependencies: [net_dep, nlohmann_json])
-# The rest of compat/json is here, because it provides kinds of agents too.
+# The rest of agents/compat/json is here, because it provides kinds of agents too.
 kinds = static_library('ovid_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
   compat_json_files,
   override_options: warm, dependencies: [net_dep, nlohmann_json])
@@ -253,16 +253,16 @@ search = static_library('ovid_search', analysis_history_files, explore_files,
 # The web server and the pages of `ovid explore --serve` and `ovid status --serve`.
 httplib = dependency('cpp-httplib', method: 'pkg-config', include_type: 'system',
   required: false)
-stepper_page = custom_target(input: 'explore/stepper/page/stepper.html',
+stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
-  depend_files: ['analysis/view/page/sequence.js', 'explore/stepper/page/stepper.css',
-    'explore/stepper/page/stepper.js'],
-  command: [join_page, 'explore/stepper/server.hpp', 'ovid::stepper::kPage'])
+  depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
+    'verify/explore/stepper/page/stepper.js'],
+  command: [join_page, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 status_page = custom_target(input: 'app/commands/operate/page/status.html',
   output: 'status_html.cpp', depend_files: status_page_files,
   command: [join_page, 'app/commands/operate/status_page.hpp', 'ovid::app::kStatusPage'])
-web = static_library('ovid_web', stepper_page, status_page, 'explore/stepper/server.cpp',
-  'web/page_server.cpp',
+web = static_library('ovid_web', stepper_page, status_page, 'verify/explore/stepper/server.cpp',
+  'platform/web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
   override_options: cold, dependencies: [view_dep, httplib, nlohmann_json, threads])
 # timer_create is in librt before glibc 2.34.
@@ -291,3 +291,7 @@ bench = static_library('ovid_bench',
   cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : []],
   dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite])
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)
+
+# The manual names build/src/python for PYTHONPATH. In an older build, that is a directory.
+python_link = custom_target(output: 'python.stamp', capture: true, build_by_default: true,
+  command: ['sh', '-c', 'rm -rf "$0/python" && ln -s sdk/python "$0/python"', '@OUTDIR@'])

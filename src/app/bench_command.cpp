@@ -1,7 +1,7 @@
 #include "app/bench_command.hpp"
 
 #include "core/base/cannot_start.hpp"
-#include "os/child_process.hpp"
+#include "platform/os/child_process.hpp"
 
 namespace ovid::app {
 

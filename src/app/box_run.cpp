@@ -5,15 +5,15 @@
 #include <utility>
 #include <vector>
 
+#include "agents/compat/json/interface.hpp"
 #include "app/launch/exit_status.hpp"
 #include "app/launch/node_run.hpp"
-#include "compat/json/interface.hpp"
-#include "server/node/box_directory.hpp"
-#include "server/options/box_options.hpp"
-#include "server/service/agent_recording.hpp"
-#include "server/service/service_box.hpp"
-#include "server/terminal/terminal_thread.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "runtime/server/node/box_directory.hpp"
+#include "runtime/server/options/box_options.hpp"
+#include "runtime/server/service/agent_recording.hpp"
+#include "runtime/server/service/service_box.hpp"
+#include "runtime/server/terminal/terminal_thread.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::app {
 namespace {

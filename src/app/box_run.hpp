@@ -2,7 +2,7 @@
 
 // Runs the box of a service file or of a JSON configuration in a real process.
 
-#include "server/options/node_options.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {
 

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include "config/kind_loader.hpp"
-#include "drivers/net/curve.hpp"
-#include "gateways/http/parser.hpp"
-#include "gateways/tls.hpp"
-#include "kvs/script.hpp"
-#include "web/page_server.hpp"
+#include "agents/kvs/script.hpp"
+#include "platform/net/curve.hpp"
+#include "platform/web/page_server.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "runtime/gateways/http/parser.hpp"
+#include "runtime/gateways/tls.hpp"
 
 namespace ovid::app {
 namespace {

@@ -12,7 +12,7 @@
 #include "app/commands/monitor/feed_file.hpp"
 #include "app/features_command.hpp"
 #include "app/launch/lab_commands.hpp"
-#include "cli/commands.hpp"
+#include "platform/cli/commands.hpp"
 
 namespace ovid::app {
 namespace {

@@ -27,10 +27,10 @@
 #include "app/commands/sim/replay_command.hpp"
 #include "app/commands/sim/sim_command.hpp"
 #include "app/python_command.hpp"
-#include "cli/answer.hpp"
-#include "cli/surroundings.hpp"
-#include "server/options/box_options.hpp"
-#include "server/options/node_options.hpp"
+#include "platform/cli/answer.hpp"
+#include "platform/cli/surroundings.hpp"
+#include "runtime/server/options/box_options.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {
 

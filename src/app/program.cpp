@@ -9,12 +9,12 @@
 #include "app/launch/exit_status.hpp"
 #include "app/launch/node_run.hpp"
 #include "app/options.hpp"
-#include "cli/results.hpp"
-#include "config/kind_loader.hpp"
-#include "explore/application/worker_checks.hpp"
-#include "maelstrom/exec_kind.hpp"
-#include "os/invocation.hpp"
-#include "workers/worker_application.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "runtime/workers/worker_application.hpp"
+#include "verify/explore/application/worker_checks.hpp"
+#include "verify/maelstrom/exec_kind.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,7 +1,7 @@
 #include "app/python_command.hpp"
 
-#include "config/kind_loader.hpp"
 #include "core/base/cannot_start.hpp"
+#include "replication/config/kind_loader.hpp"
 
 namespace ovid::app {
 

@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "config/kind_loader.hpp"
 #include "core/base/cannot_start.hpp"
-#include "os/child_process.hpp"
+#include "platform/os/child_process.hpp"
+#include "replication/config/kind_loader.hpp"
 
 namespace ovid::app {
 namespace {

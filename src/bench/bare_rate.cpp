@@ -8,9 +8,9 @@
 #include "bench/bare_socket.hpp"
 #include "bench/team.hpp"
 #include "core/base/check.hpp"
-#include "drivers/net/zmq.hpp"
 #include "labs/chatroom/chat_log.hpp"
-#include "os/growing_memory.hpp"
+#include "platform/net/zmq.hpp"
+#include "platform/os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

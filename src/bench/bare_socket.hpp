@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
-#include "drivers/net/zmq.hpp"
+#include "platform/net/zmq.hpp"
 
 namespace ovid::bench {
 

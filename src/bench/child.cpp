@@ -18,7 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::bench {
 namespace {

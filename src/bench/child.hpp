@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "drivers/disk/descriptor.hpp"
-#include "os/child_process.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/os/child_process.hpp"
 
 namespace ovid::bench {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "os/temporary.hpp"
+#include "platform/os/temporary.hpp"
 
 namespace ovid::bench {
 

@@ -18,7 +18,7 @@
 #include "bench/restate_cluster.hpp"
 #include "bench/service_grid.hpp"
 #include "core/base/text_hash.hpp"
-#include "os/files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "bench/child.hpp"
 #include "bench/sqlite_keeper.hpp"
-#include "drivers/disk/durable_log.hpp"
+#include "platform/disk/durable_log.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -14,8 +14,8 @@
 #include "bench/http_clients.hpp"
 #include "bench/http_figures.hpp"
 #include "bench/service_grid.hpp"
-#include "os/files.hpp"
-#include "os/resources.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/resources.hpp"
 
 namespace ovid::bench {
 namespace {

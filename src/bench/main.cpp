@@ -6,8 +6,8 @@
 
 #include "bench/child.hpp"
 #include "bench/options.hpp"
-#include "cli/results.hpp"
-#include "server/options/node_options.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace {
 

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "drivers/net/loop.hpp"
 #include "ovid/agent/agent.hpp"
+#include "platform/net/loop.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/help.hpp"
-#include "os/version.hpp"
 #include "ovid/base/ids.hpp"
+#include "platform/cli/help.hpp"
+#include "platform/os/version.hpp"
 
 namespace ovid::bench {
 namespace {

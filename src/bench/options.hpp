@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "bench/measure.hpp"
-#include "cli/answer.hpp"
+#include "platform/cli/answer.hpp"
 
 namespace ovid::bench {
 

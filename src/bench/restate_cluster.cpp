@@ -8,7 +8,7 @@
 
 #include "bench/http_clients.hpp"
 #include "bench/loopback.hpp"
-#include "os/files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::bench {
 namespace {

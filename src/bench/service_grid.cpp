@@ -11,7 +11,7 @@
 #include "bench/boxes.hpp"
 #include "bench/loopback.hpp"
 #include "bench/slow_disk.hpp"
-#include "os/files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::bench {
 

@@ -9,8 +9,8 @@
 
 #include "bench/folder.hpp"
 #include "bench/keepers.hpp"
-#include "drivers/disk/durable_log.hpp"
-#include "os/resources.hpp"
+#include "platform/disk/durable_log.hpp"
+#include "platform/os/resources.hpp"
 
 namespace ovid::bench {
 namespace {

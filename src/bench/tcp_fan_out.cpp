@@ -14,7 +14,7 @@
 #include "bench/loopback.hpp"
 #include "bench/team.hpp"
 #include "labs/chatroom/chat_log.hpp"
-#include "os/growing_memory.hpp"
+#include "platform/os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

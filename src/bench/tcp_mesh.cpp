@@ -19,7 +19,7 @@
 #include "bench/inbox.hpp"
 #include "bench/loopback.hpp"
 #include "labs/chatroom/chat_log.hpp"
-#include "os/growing_memory.hpp"
+#include "platform/os/growing_memory.hpp"
 
 namespace ovid::bench {
 namespace {

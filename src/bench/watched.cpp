@@ -14,8 +14,8 @@
 #include "analysis/feed/topics.hpp"
 #include "bench/grid_rate.hpp"
 #include "core/observe/event.hpp"
-#include "drivers/net/feed_listener.hpp"
-#include "server/options/feed_places.hpp"
+#include "platform/net/feed_listener.hpp"
+#include "runtime/server/options/feed_places.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -86,9 +86,14 @@ def python_package():
                 yield from parameters(path, member)
 
 
+def sdk_of(checkout):
+    """The directory that has `go` and `js`. Up to release 0.6.0, that is `src` itself."""
+    return checkout / "src/sdk" if (checkout / "src/sdk").is_dir() else checkout / "src"
+
+
 def go_library(checkout):
     """The exported functions, types and methods, and the fields of the structs."""
-    text = "".join(path.read_text() for path in checkout.glob("src/go/ovid/*.go")
+    text = "".join(path.read_text() for path in sdk_of(checkout).glob("go/ovid/*.go")
                    if not path.name.endswith("_test.go"))
     for owner, name in re.findall(r"^(?:func|type|var) (?:\(\w+ \*?([A-Z]\w*)\S*\) )?([A-Z]\w*)",
                                   text, re.MULTILINE):
@@ -107,7 +112,7 @@ def javascript_library(checkout):
           for (const member of Object.getOwnPropertyNames(value.prototype ?? {}))
             if (!/^(_|constructor$)/.test(member)) console.log(`javascript ${name}.${member}`);
         }"""
-    library = (checkout / "src/js/ovid.mjs").resolve().as_uri()
+    library = (sdk_of(checkout) / "js/ovid.mjs").resolve().as_uri()
     return subprocess.check_output(["node", "--input-type=module", "-e", script, library],
                                    text=True).splitlines()
 

@@ -93,7 +93,7 @@ class GoProject:
 
     def renew_library(self):
         shutil.rmtree(self.service.directory / "ovid")
-        shutil.copytree(ROOT / "src/go/ovid", self.service.directory / "ovid")
+        shutil.copytree(ROOT / "src/sdk/go/ovid", self.service.directory / "ovid")
         self.build()
 
 
@@ -102,4 +102,4 @@ class JavaScriptProject:
     language = "js"
 
     def renew_library(self):
-        shutil.copytree(ROOT / "src/js", self.service.directory, dirs_exist_ok=True)
+        shutil.copytree(ROOT / "src/sdk/js", self.service.directory, dirs_exist_ok=True)

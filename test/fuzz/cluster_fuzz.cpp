@@ -1,6 +1,6 @@
 // Fuzzes what boxes send to each other. An input is one message, as text
-// (cluster/layout/codec.hpp). It goes to each decoder of that format, and to the boxes of a running
-// grid.
+// (replication/cluster/layout/codec.hpp). It goes to each decoder of that format, and to the boxes
+// of a running grid.
 //
 // The protocol trusts its members, so a well-formed message that claims a vote, a result or a
 // layout arrives only from a box that is connected but has not been admitted. All others arrive
@@ -11,12 +11,12 @@
 #include <string_view>
 #include <variant>
 
-#include "../unit/cluster/test_grid.hpp"
+#include "../unit/replication/cluster/test_grid.hpp"
 #include "input.hpp"
 
-#include "cluster/machine/entry.hpp"
-#include "cluster/replica/message.hpp"
-#include "paxos/message.hpp"
+#include "replication/cluster/machine/entry.hpp"
+#include "replication/cluster/replica/message.hpp"
+#include "replication/paxos/message.hpp"
 
 namespace ovid::fuzz {
 namespace {

@@ -15,10 +15,10 @@
 
 #include "input.hpp"
 
+#include "agents/kvs/command.hpp"
+#include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/script.hpp"
 #include "core/base/words.hpp"
-#include "kvs/command.hpp"
-#include "kvs/redis_commands.hpp"
-#include "kvs/script.hpp"
 #include "ovid/agent/recorder.hpp"
 
 namespace ovid::fuzz {

@@ -15,10 +15,10 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
-#include "compat/json/config/picture.hpp"
-#include "compat/json/config/reader.hpp"
-#include "config/json.hpp"
-#include "config/table.hpp"
+#include "agents/compat/json/config/picture.hpp"
+#include "agents/compat/json/config/reader.hpp"
+#include "replication/config/json.hpp"
+#include "replication/config/table.hpp"
 
 namespace ovid::fuzz {
 namespace {

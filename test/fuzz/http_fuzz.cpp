@@ -11,7 +11,7 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
-#include "gateways/http/server.hpp"
+#include "runtime/gateways/http/server.hpp"
 
 namespace ovid::fuzz {
 namespace {

@@ -6,8 +6,8 @@
 #include <array>
 #include <optional>
 
-#include "sim/network/network.hpp"
-#include "sim/network/processes.hpp"
+#include "verify/sim/network/network.hpp"
+#include "verify/sim/network/processes.hpp"
 
 namespace ovid::fuzz {
 

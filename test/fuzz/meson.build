@@ -42,7 +42,7 @@ if meson.get_compiler('cpp').get_id() == 'clang'
   # The simulated network and disk are compiled without coverage instrumentation: the fuzzers
   # explore the links and the store, not their surroundings.
   fuzz_sim = static_library('fuzz_sim', sim_network_files,
-    meson.project_source_root() / 'src/sim/folder.cpp',
+    meson.project_source_root() / 'src/verify/sim/folder.cpp',
     include_directories: includes, dependencies: fmt, build_by_default: false)
   foreach target, sources : fuzz_targets
     executable('fuzz_' + target, sources, cpp_args: fuzz_args, link_args: '-fsanitize=fuzzer',

@@ -8,10 +8,10 @@
 
 #include "input.hpp"
 
-#include "gateways/protocol/resp_session.hpp"
-#include "kvs/redis_commands.hpp"
-#include "kvs/script.hpp"
+#include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/script.hpp"
 #include "ovid/agent/recorder.hpp"
+#include "runtime/gateways/protocol/resp_session.hpp"
 
 namespace ovid::fuzz {
 namespace {

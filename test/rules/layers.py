@@ -13,7 +13,7 @@ from findings import Finding
 
 _NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
 _AGENT = {"core/agent", "core/wire"}
-_CLUSTER = {"core/agent", "core/config", "core/observe", "core/table", "paxos"}
+_CLUSTER = {"core/agent", "core/config", "core/observe", "core/table", "replication/paxos"}
 _KIND = {*_AGENT, "core/config"}
 
 # The layers that a layer may include, besides itself and core/base.
@@ -32,84 +32,84 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/history": set(),
     "analysis/transactions": {"analysis/history"},
     "analysis/view": {"core/observe", "core/record"},
-    "paxos": _AGENT,
-    "kvs": {*_KIND, "analysis/history", "core/table"},
-    "cluster/layout": _CLUSTER,
-    "cluster/machine": {*_CLUSTER, "core/node", "cluster/layout"},
-    "cluster/replica": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine"},
-    "cluster/box": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine", "cluster/replica"},
-    "entities": {*_KIND, "core/observe", "core/table", "cluster/layout"},
-    "entities/check": {*_AGENT, "cluster/layout", "entities"},
-    "workers/supervision": {"core/agent", "entities"},
-    "config": {"core/config"},
-    "operator": {*_CLUSTER, "core/store", "cluster/layout", "cluster/box", "config", "entities",
-                 "kvs"},
-    "operator/salvage": {*_CLUSTER, "core/store", "cluster/layout", "cluster/machine",
-                         "cluster/replica", "cluster/box", "kvs", "operator"},
-    "config/service": {*_KIND, "cluster/layout", "config"},
-    "gateways/protocol": {*_AGENT, "cluster/layout", "kvs"},
-    "gateways/http": {*_AGENT, "cluster/layout", "entities", "gateways/protocol"},
+    "replication/paxos": _AGENT,
+    "agents/kvs": {*_KIND, "analysis/history", "core/table"},
+    "replication/cluster/layout": _CLUSTER,
+    "replication/cluster/machine": {*_CLUSTER, "core/node", "replication/cluster/layout"},
+    "replication/cluster/replica": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine"},
+    "replication/cluster/box": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine", "replication/cluster/replica"},
+    "agents/entities": {*_KIND, "core/observe", "core/table", "replication/cluster/layout"},
+    "agents/entities/check": {*_AGENT, "replication/cluster/layout", "agents/entities"},
+    "runtime/workers/supervision": {"core/agent", "agents/entities"},
+    "replication/config": {"core/config"},
+    "runtime/operator": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/box", "replication/config", "agents/entities",
+                 "agents/kvs"},
+    "runtime/operator/salvage": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine",
+                         "replication/cluster/replica", "replication/cluster/box", "agents/kvs", "runtime/operator"},
+    "replication/config/service": {*_KIND, "replication/cluster/layout", "replication/config"},
+    "runtime/gateways/protocol": {*_AGENT, "replication/cluster/layout", "agents/kvs"},
+    "runtime/gateways/http": {*_AGENT, "replication/cluster/layout", "agents/entities", "runtime/gateways/protocol"},
     "labs/chatroom": _AGENT,
-    "labs/paxos": {*_AGENT, "paxos"},
+    "labs/paxos": {*_AGENT, "replication/paxos"},
     "labs/three_phase_commit": _AGENT,
-    "compat/json/config": {"core/config", "config"},
-    "compat/json/replication": {*_AGENT, "paxos"},
-    "compat/json/kvs": {*_KIND, "analysis/history", "compat/json/replication", "config", "kvs"},
-    "kinds/agents": _AGENT,
-    "kinds/examples": _KIND,
+    "agents/compat/json/config": {"core/config", "replication/config"},
+    "agents/compat/json/replication": {*_AGENT, "replication/paxos"},
+    "agents/compat/json/kvs": {*_KIND, "analysis/history", "agents/compat/json/replication", "replication/config", "agents/kvs"},
+    "agents/kinds/agents": _AGENT,
+    "agents/kinds/examples": _KIND,
 }
-_DRIVERS = {"drivers/disk", "drivers/net"}
-_SIM = {"sim", "sim/network"}
-_COMPAT = {layer for layer in _PURE if layer.startswith("compat/")}
-_LIBRARIES = {*_PURE, "kinds"} - _COMPAT
-_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "cli", "gateways", "os", "workers"}
-_SERVER = {"server/log": _BELOW_SERVER, "server/terminal": _BELOW_SERVER}
-_SERVER["server"] = {*_BELOW_SERVER, *_SERVER}  # a node and its options
-_SERVER["server/security"] = {*_BELOW_SERVER, *_SERVER}
-_SERVER["server/service"] = {*_BELOW_SERVER, *_SERVER}
+_DRIVERS = {"platform/disk", "platform/net"}
+_SIM = {"verify/sim", "verify/sim/network"}
+_COMPAT = {layer for layer in _PURE if layer.startswith("agents/compat/")}
+_LIBRARIES = {*_PURE, "agents/kinds"} - _COMPAT
+_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "runtime/gateways", "platform/os", "runtime/workers"}
+_SERVER = {"runtime/server/log": _BELOW_SERVER, "runtime/server/terminal": _BELOW_SERVER}
+_SERVER["runtime/server"] = {*_BELOW_SERVER, *_SERVER}  # a node and its options
+_SERVER["runtime/server/security"] = {*_BELOW_SERVER, *_SERVER}
+_SERVER["runtime/server/service"] = {*_BELOW_SERVER, *_SERVER}
 _BELOW_COMMANDS = {*_BELOW_SERVER, *_SERVER}
 _COMMANDS = {
     **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
-        "chat", "config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new")},
-    "app/commands/operate": {*_BELOW_COMMANDS, "web"},
+        "chat", "replication/config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new")},
+    "app/commands/operate": {*_BELOW_COMMANDS, "platform/web"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
-    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "explore",
-                             "explore/stepper", "maelstrom"},
-    "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "maelstrom"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "explore", "harness",
-                         "maelstrom"},
+    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "verify/explore",
+                             "verify/explore/stepper", "verify/maelstrom"},
+    "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "verify/maelstrom"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "verify/explore", "verify/harness",
+                         "verify/maelstrom"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,
-    "sim/network": {"core/link", "core/wire"},
-    "sim": {*_NODE, "core/record", "sim/network"},  # with its checkers and faults
-    "drivers/disk": {"core/record", "core/store"},
-    "drivers/net": {*_NODE, "analysis/feed", "drivers/disk"},
-    "gateways": {*_KIND, *_DRIVERS, "cluster/layout", "gateways/http", "gateways/protocol"},
-    "os": {"core/observe", *_DRIVERS},
-    "cli": {"core/config", "core/wire", "os"},
-    "compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
-                    "config", "kvs", "labs/paxos"},
-    "kinds": _LIBRARIES - {"kinds"},
-    "workers": {*_KIND, *_DRIVERS, "cluster/layout", "config", "entities", "os",
-                "workers/supervision"},
+    "verify/sim/network": {"core/link", "core/wire"},
+    "verify/sim": {*_NODE, "core/record", "verify/sim/network"},  # with its checkers and faults
+    "platform/disk": {"core/record", "core/store"},
+    "platform/net": {*_NODE, "analysis/feed", "platform/disk"},
+    "runtime/gateways": {*_KIND, *_DRIVERS, "replication/cluster/layout", "runtime/gateways/http", "runtime/gateways/protocol"},
+    "platform/os": {"core/observe", *_DRIVERS},
+    "platform/cli": {"core/config", "core/wire", "platform/os"},
+    "agents/compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
+                    "replication/config", "agents/kvs", "labs/paxos"},
+    "agents/kinds": _LIBRARIES - {"agents/kinds"},
+    "runtime/workers": {*_KIND, *_DRIVERS, "replication/cluster/layout", "replication/config", "agents/entities", "platform/os",
+                "runtime/workers/supervision"},
     **_SERVER,
-    "harness": {*_LIBRARIES, *_SIM},
-    "exec": {"os", "sim/network"},
-    "maelstrom": {*_LIBRARIES, *_SIM, "exec", "os"},
-    "explore": {*_LIBRARIES, *_SIM, "harness", "workers"},  # with explore/application
-    "explore/stepper": {"analysis/view", "core/agent", "core/observe", "explore", "web"},
-    "web": set(),
+    "verify/harness": {*_LIBRARIES, *_SIM},
+    "verify/exec": {"platform/os", "verify/sim/network"},
+    "verify/maelstrom": {*_LIBRARIES, *_SIM, "verify/exec", "platform/os"},
+    "verify/explore": {*_LIBRARIES, *_SIM, "verify/harness", "runtime/workers"},  # with explore/application
+    "verify/explore/stepper": {"analysis/view", "core/agent", "core/observe", "verify/explore", "platform/web"},
+    "platform/web": set(),
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "explore", "explore/stepper", "maelstrom", "web"},
-    "python": {*_BELOW_COMMANDS, "app", "app/commands/explore", "app/commands/sim", "explore",
-               "maelstrom"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "verify/explore", "verify/explore/stepper", "verify/maelstrom", "platform/web"},
+    "sdk/python": {*_BELOW_COMMANDS, "app", "app/commands/explore", "app/commands/sim", "verify/explore",
+               "verify/maelstrom"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 
 # The only way into compat, open to the layers above it.
-SEAM = "compat/json/interface.hpp"
-_ABOVE_COMPAT = ("app", "harness", "kinds", "server")
+SEAM = "agents/compat/json/interface.hpp"
+_ABOVE_COMPAT = ("app", "verify/harness", "agents/kinds", "runtime/server")
 
 # Installed headers keep their paths. This is where they belong under src.
 _PUBLIC = {"ovid/agent/peers": "core/config/peers",
@@ -138,23 +138,23 @@ _IMPURE_NAMES = re.compile(
 # Keeps a trap for each thread, so that a failed check ends one seed of a parallel campaign.
 _CHECKS = "src/core/base/check.hpp"
 # Uses the parser of Boost.Beast, which performs no I/O.
-_HTTP_PARSER = "src/gateways/http/parser.cpp"
+_HTTP_PARSER = "src/runtime/gateways/http/parser.cpp"
 # Uses C libraries, and keeps an interpreter for each thread, but stays deterministic.
-_SCRIPTING = "src/kvs/lua/"
+_SCRIPTING = "src/agents/kvs/lua/"
 
 # Where these may be included; everywhere else they are out of place.
-_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "drivers/net",
+_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "platform/net",
             re.compile(r"xxh[a-z0-9]+\.h$"): "core/store"}
 
 _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
-         "src/python/module.cpp")
-# These implement the seam, an installed header, the families of kvs/command.hpp, or half a class.
-_NO_HEADER = re.compile(r"src/compat/json/\w+\.cpp|src/kinds/agent_kinds\.cpp"
-                        r"|src/kvs/\w+_commands\.cpp|src/gateways/protocol/resp_dispatch\.cpp"
-                        r"|src/cluster/box/operator_requests\.cpp")
+         "src/sdk/python/module.cpp")
+# These implement the seam, an installed header, the families of agents/kvs/command.hpp, or half a class.
+_NO_HEADER = re.compile(r"src/agents/compat/json/\w+\.cpp|src/agents/kinds/agent_kinds\.cpp"
+                        r"|src/agents/kvs/\w+_commands\.cpp|src/runtime/gateways/protocol/resp_dispatch\.cpp"
+                        r"|src/replication/cluster/box/operator_requests\.cpp")
 
 
 def check(root: pathlib.Path) -> List[Finding]:
@@ -177,7 +177,7 @@ def check(root: pathlib.Path) -> List[Finding]:
             code = cpp_text.code(source)
             found += (Finding(name, cpp_text.line_of(code, hit.start()),
                               f"`{hit.group().rstrip('(:{; ')}` in {layer}, which is below the "
-                              "drivers") for hit in _IMPURE_NAMES.finditer(code))
+                              "platform") for hit in _IMPURE_NAMES.finditer(code))
     return found + [Finding(cycle[0], 1, "includes itself: " + " -> ".join(cycle))
                     for cycle in _cycles(graph)]
 

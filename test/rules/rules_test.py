@@ -28,16 +28,18 @@ TIDY = {
     "src/core/wire/line.cpp": '#include "core/wire/line.hpp"\n\n// No system_clock, sleep() here.\n',
     "src/core/link/link.hpp": '#pragma once\n#include "core/wire/line.hpp"\n',
     "include/ovid/agent/agent.hpp": '#pragma once\n#include "ovid/base/ids.hpp"\n',
-    "src/kinds/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
+    "src/agents/kinds/agents/chat.hpp": '#pragma once\n#include "ovid/agent/agent.hpp"\n',
     "src/core/node/node.hpp":
         '#pragma once\n#include <chrono>\n#include "core/link/link.hpp"\n'
         '#include "ovid/agent/agent.hpp"\n',
-    "src/drivers/net/loop.hpp":
+    "src/platform/net/loop.hpp":
         '#pragma once\n#include <zmq.hpp>\n#include <chrono>\n#include "core/node/node.hpp"\n',
-    "src/drivers/net/loop.cpp":
-        '#include "drivers/net/loop.hpp"\nauto now() { return std::chrono::steady_clock::now(); }\n',
+    "src/platform/net/loop.cpp":
+        '#include "platform/net/loop.hpp"\n'
+        'auto now() { return std::chrono::steady_clock::now(); }\n',
     "src/app/main.cpp":
-        '#include <fstream>\n#include "drivers/net/loop.hpp"\n#include "kinds/agents/chat.hpp"\n',
+        '#include <fstream>\n#include "platform/net/loop.hpp"\n'
+        '#include "agents/kinds/agents/chat.hpp"\n',
     "README.md": "# Tidy\n\n[fstream](src/app/main.cpp#L1), [web](https://a.b/c), "
                  "`[no](link)`\n\n```\n[no](link/either)\n```\n",
     "python/tool.py": "print(1)\n",
@@ -79,13 +81,13 @@ class LayersTest(RuleTest):
             if upper != lower:
                 folders.add(upper, lower)
         order = list(folders.static_order())
-        self.assertEqual((order[0], order.count("compat")), ("core", 1))
+        self.assertEqual((order[0], order.count("agents")), ("core", 1))
 
     def test_compat_is_reached_only_from_above_and_through_its_seam(self) -> None:
         for name, header, found in (("src/app/main.cpp", layers.SEAM, False),
-                                    ("src/app/main.cpp", "compat/json/box/wired.hpp", True),
-                                    ("src/kvs/table.hpp", layers.SEAM, True),
-                                    ("src/cluster/box/box.hpp", layers.SEAM, True)):
+                                    ("src/app/main.cpp", "agents/compat/json/box/wired.hpp", True),
+                                    ("src/agents/kvs/table.hpp", layers.SEAM, True),
+                                    ("src/replication/cluster/box/box.hpp", layers.SEAM, True)):
             with self.subTest(name=name, header=header):
                 self.assertEqual(self.found_with(layers.check, {name: f'#include "{header}"\n'}),
                                  [f"{name}:1"] if found else [])
@@ -105,11 +107,11 @@ class LayersTest(RuleTest):
                                      [] if allowed else [f"{header}:3"])
 
     def test_drivers_may_not_use_the_agents_that_app_wires(self) -> None:
-        planted = {"src/drivers/net/loop.cpp": '#include "kinds/agents/chat.hpp"\n'}
-        self.assertEqual(self.found_with(layers.check, planted), ["src/drivers/net/loop.cpp:1"])
+        planted = {"src/platform/net/loop.cpp": '#include "agents/kinds/agents/chat.hpp"\n'}
+        self.assertEqual(self.found_with(layers.check, planted), ["src/platform/net/loop.cpp:1"])
 
     def test_zmq_is_found_outside_net(self) -> None:
-        for layer in ("core/base", "core/link", "core/node", "sim", "app"):
+        for layer in ("core/base", "core/link", "core/node", "verify/sim", "app"):
             for spelled in ("<zmq.hpp>", "<zmq.h>", '"zmq.hpp"', "<zmq_addon.hpp>"):
                 header = f"src/{layer}/planted.hpp"
                 with self.subTest(layer=layer, spelled=spelled):
@@ -118,7 +120,8 @@ class LayersTest(RuleTest):
                         [f"{header}:1"])
 
     def test_the_hash_function_is_found_outside_store(self) -> None:
-        for layer, home in (("core/base", False), ("core/node", False), ("drivers/net", False), ("core/store", True)):
+        for layer, home in (("core/base", False), ("core/node", False), ("platform/net", False),
+                            ("core/store", True)):
             header = f"src/{layer}/planted.hpp"
             with self.subTest(layer=layer):
                 self.assertEqual(
@@ -133,7 +136,8 @@ class LayersTest(RuleTest):
                   "void f() { std::this_thread::sleep_for(second); }", "int a = rand();",
                   "long a = getrandom(&b, 1, 0);", "auto* f = fopen(name, mode);",
                   "thread_local int a;", "std::mutex m;"]
-        for layer in ("core/base", "core/wire", "core/link", "core/agent", "kinds/agents", "core/node"):
+        for layer in ("core/base", "core/wire", "core/link", "core/agent", "agents/kinds/agents",
+                      "core/node"):
             for line in impure:
                 header = f"src/{layer}/planted.hpp"
                 with self.subTest(layer=layer, line=line):
@@ -234,7 +238,7 @@ class FormattingTest(RuleTest):
         self.write(".clang-format", "BasedOnStyle: Google\nSortIncludes: Never\n")
 
     def test_formatted_files_are_no_finding(self) -> None:
-        planted = {"src/drivers/net/loop.cpp": "int f() { return 1; }\n"}
+        planted = {"src/platform/net/loop.cpp": "int f() { return 1; }\n"}
         self.assertEqual(self.found_with(formatting.check, planted), [])
 
     def test_unformatted_files_are_found(self) -> None:
@@ -261,10 +265,10 @@ class HeadersTest(RuleTest):
                                  ["include/ovid/base/a.hpp:1"])
 
     def test_private_headers_are_compiled_on_request(self) -> None:
-        self.write("src/drivers/net/loop.hpp", "#pragma once\nId f();\n")
+        self.write("src/platform/net/loop.hpp", "#pragma once\nId f();\n")
         self.assertEqual(headers.check(self.root), [])
         self.assertEqual([found.path for found in headers.check(self.root, private=True)],
-                         ["src/drivers/net/loop.hpp"])
+                         ["src/platform/net/loop.hpp"])
 
 
 class ScriptsTest(RuleTest):

@@ -18,7 +18,7 @@ A script has one or more parts. Each part says what is done, and what must happe
     what it must print from the first of these commands on
 
 Commands are the lines between ---- and the last empty line before it, and all other lines that
-begin with t=; src/sim/faults/action.hpp describes them. The first part gives the size of the
+begin with t=; src/verify/sim/faults/action.hpp describes them. The first part gives the size of the
 grid. An empty line ends the expected output. All commands of a file belong to one run. --accept
 replaces the expected output by the actual output: read what it changed.
 """

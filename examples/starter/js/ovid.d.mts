@@ -1,1 +1,1 @@
-../../../src/js/ovid.d.mts
+../../../src/sdk/js/ovid.d.mts

@@ -7,7 +7,7 @@
 #include <sysexits.h>
 
 #include "core/base/shown.hpp"
-#include "os/signals.hpp"
+#include "platform/os/signals.hpp"
 
 namespace ovid::app {
 

@@ -6,8 +6,8 @@
 #include <system_error>
 
 #include "core/base/cannot_start.hpp"
-#include "os/resources.hpp"
-#include "server/node/node_feed.hpp"
+#include "platform/os/resources.hpp"
+#include "runtime/server/node/node_feed.hpp"
 
 namespace ovid::app {
 

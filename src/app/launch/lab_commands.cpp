@@ -1,7 +1,7 @@
 #include "app/launch/lab_commands.hpp"
 
 #include "app/commands/monitor/watch_command.hpp"
-#include "server/options/node_options.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {
 

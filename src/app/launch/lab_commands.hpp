@@ -3,7 +3,7 @@
 // The commands that both `ovid` and `ovid-labs` have. Each borrows the surroundings.
 
 #include "app/commands/monitor/feed_choice.hpp"
-#include "cli/commands.hpp"
+#include "platform/cli/commands.hpp"
 
 namespace ovid::app {
 

@@ -10,8 +10,8 @@
 #include "app/launch/exit_status.hpp"
 #include "app/launch/lab_commands.hpp"
 #include "app/launch/node_run.hpp"
-#include "cli/results.hpp"
-#include "os/invocation.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "agents/kinds/node_kinds.hpp"
 #include "app/commands/chat/chat.hpp"
 #include "app/launch/exit_status.hpp"
-#include "kinds/node_kinds.hpp"
 #include "labs/chatroom/chat_log.hpp"
-#include "os/clocks.hpp"
-#include "os/resources.hpp"
-#include "server/node/node_feed.hpp"
-#include "server/security/node_keys.hpp"
+#include "platform/os/clocks.hpp"
+#include "platform/os/resources.hpp"
+#include "runtime/server/node/node_feed.hpp"
+#include "runtime/server/security/node_keys.hpp"
 
 namespace ovid::app {
 namespace {

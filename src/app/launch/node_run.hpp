@@ -10,13 +10,13 @@
 
 #include "core/observe/chronicle.hpp"
 #include "core/observe/stream.hpp"
-#include "drivers/net/loop.hpp"
-#include "os/growing_memory.hpp"
-#include "os/signals.hpp"
-#include "server/log/log.hpp"
-#include "server/node/node_recording.hpp"
-#include "server/node/node_store.hpp"
-#include "server/options/node_options.hpp"
+#include "platform/net/loop.hpp"
+#include "platform/os/growing_memory.hpp"
+#include "platform/os/signals.hpp"
+#include "runtime/server/log/log.hpp"
+#include "runtime/server/node/node_recording.hpp"
+#include "runtime/server/node/node_store.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {
 

@@ -54,7 +54,7 @@ struct AttemptLimits {
 /// it at all.
 enum class Report : std::uint8_t { Connected, Disconnected, Refused, Unreachable, Writable };
 
-/// One suite tests the promises of both drivers (test/unit/drivers/transport). The drivers differ
+/// One suite tests the promises of both drivers (test/unit/platform/transport). The drivers differ
 /// in how many messages a connection takes: with sockets it depends on the bytes in the kernel's
 /// buffers, in the simulator it is a number of messages. And only sockets have addresses and look
 /// for faults of their own.

@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "paxos/message.hpp"
-#include "paxos/values.hpp"
+#include "replication/paxos/message.hpp"
+#include "replication/paxos/values.hpp"
 
 namespace ovid::paxos {
 

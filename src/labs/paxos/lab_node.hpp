@@ -14,7 +14,7 @@
 
 #include "labs/paxos/lab_command.hpp"
 #include "ovid/agent/agent.hpp"
-#include "paxos/member.hpp"
+#include "replication/paxos/member.hpp"
 
 namespace ovid::paxos {
 

@@ -14,10 +14,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "entities/call.hpp"
-#include "entities/kind.hpp"
-#include "entities/workflow_text.hpp"
-#include "harness/checkers/group_checker.hpp"
+#include "agents/entities/call.hpp"
+#include "agents/entities/kind.hpp"
+#include "agents/entities/workflow_text.hpp"
+#include "verify/harness/checkers/group_checker.hpp"
 
 namespace ovid::test::auction {
 

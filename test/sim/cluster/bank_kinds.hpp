@@ -20,12 +20,12 @@
 
 #include <fmt/format.h>
 
-#include "entities/kind.hpp"
-#include "entities/limits.hpp"
-#include "entities/observation.hpp"
-#include "entities/table_messages.hpp"
-#include "harness/checkers/group_checker.hpp"
+#include "agents/entities/kind.hpp"
+#include "agents/entities/limits.hpp"
+#include "agents/entities/observation.hpp"
+#include "agents/entities/table_messages.hpp"
 #include "ovid/agent/liveness.hpp"
+#include "verify/harness/checkers/group_checker.hpp"
 
 namespace ovid::test::bank {
 

@@ -14,8 +14,8 @@
 #include <string_view>
 
 #include "../../support/planted/bugs.hpp"
-#include "../../unit/cluster/scenarios.hpp"
-#include "../../unit/cluster/version_kinds.hpp"
+#include "../../unit/replication/cluster/scenarios.hpp"
+#include "../../unit/replication/cluster/version_kinds.hpp"
 #include "auction_kinds.hpp"
 #include "bank_kinds.hpp"
 #include "stream_kinds.hpp"

@@ -15,8 +15,8 @@
 
 #include "core/base/fields.hpp"
 #include "core/base/words.hpp"
-#include "harness/checkers/group_checker.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "verify/harness/checkers/group_checker.hpp"
 
 namespace ovid::test::stream {
 

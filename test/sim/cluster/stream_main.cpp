@@ -1,6 +1,6 @@
 // `ovid` with the kinds of agents that only the campaigns use.
 
-#include "../../unit/cluster/version_kinds.hpp"
+#include "../../unit/replication/cluster/version_kinds.hpp"
 #include "auction_kinds.hpp"
 #include "bank_kinds.hpp"
 #include "stream_kinds.hpp"

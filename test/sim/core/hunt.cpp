@@ -12,7 +12,7 @@
 
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::test {
 namespace {

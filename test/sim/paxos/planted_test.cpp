@@ -20,7 +20,7 @@
 #include "labs/paxos/chat_history.hpp"
 #include "labs/paxos/lab_node.hpp"
 #include "ovid/agent/recorder.hpp"
-#include "sim/faults/schedule.hpp"
+#include "verify/sim/faults/schedule.hpp"
 
 namespace ovid::paxos {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "app/commands/sim/lab_simulation.hpp"
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::test {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "bugs.hpp"
 
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::test {
 

@@ -7,11 +7,11 @@
 #include <string_view>
 #include <vector>
 
-#include "../../unit/sim/small_world.hpp"
+#include "../../unit/verify/sim/small_world.hpp"
 
 #include "core/observe/chronicle.hpp"
-#include "drivers/net/feed.hpp"
 #include "labs/chatroom/chatroom.hpp"
+#include "platform/net/feed.hpp"
 
 namespace ovid::bench_test {
 namespace {

@@ -13,8 +13,8 @@ SERVE = '''import * as ovid from "%s/ovid.mjs";
 class A extends ovid.Entity {}
 ovid.serve(import.meta.url, { entities: { A } });
 '''
-LIBRARY = {str(path.relative_to(ROOT / "src/js")): path.read_text()
-           for path in (ROOT / "src/js").rglob("*.mjs")}
+LIBRARY = {str(path.relative_to(ROOT / "src/sdk/js")): path.read_text()
+           for path in (ROOT / "src/sdk/js").rglob("*.mjs")}
 LIBRARY_THAT_LISTS_NOTHING = {name: text.replace("files, packages: [...this.#packages] ", "")
                               for name, text in LIBRARY.items()}
 

@@ -74,7 +74,7 @@ class Releases(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("node"), "node is not installed")
     def test_a_running_box_keeps_its_release_while_others_are_pruned(self):
-        shutil.copytree(ROOT / "src/js", self.home, dirs_exist_ok=True)
+        shutil.copytree(ROOT / "src/sdk/js", self.home, dirs_exist_ok=True)
         for number in range(6):
             self.write({"app.mjs": SCRIPT % number, "data": f"data{number}"})
             self.deploy(kind="worker:app.mjs", include=["data"])

@@ -1,6 +1,6 @@
 // The ovid program with the agents of two-phase commit, for measure.py.
 
-#include "../../unit/explore/two_phase.hpp"
+#include "../../unit/verify/explore/two_phase.hpp"
 
 #include "ovid/app/program.hpp"
 

@@ -1,6 +1,6 @@
 // Charges a card. The variable BUG selects a wrong idempotency key.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 export class FakeBank extends ovid.Fake {
   keys = {};

@@ -9,7 +9,7 @@ import https from "node:https";
 import test from "node:test";
 import { inspect } from "node:util";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 import { CASES, Mirror, Reminder } from "./mirror.mjs";
 
 const [address, ...files] = process.argv.slice(2);

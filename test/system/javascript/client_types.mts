@@ -1,6 +1,6 @@
 // The linter tsc compiles this file, and fails if it accepts a line that is marked as an error.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 type Same<A, B> = [A, B] extends [B, A] ? (0 extends 1 & A ? false : true) : false;
 /** `is<T>()(value, true)` compiles only if the value has exactly that type. */

@@ -1,6 +1,6 @@
 // The program that workflows.test.mjs runs as a worker.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 const IS_LATER = process.env.VARIANT === "later";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 function raise(value) {
   throw value;

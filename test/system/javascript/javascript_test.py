@@ -55,9 +55,10 @@ def test_the_trip_keeps_its_seats_and_charges_exact(tmp_path):
 
 
 def test_a_new_project_passes_its_tests(project):
-    for name in (path.relative_to(ROOT / "src/js") for path in (ROOT / "src/js").rglob("*.m?s")):
+    library = ROOT / "src/sdk/js"
+    for name in (path.relative_to(library) for path in library.rglob("*.m?s")):
         assert not (project / name).is_symlink()
-        assert (project / name).read_text() == (ROOT / "src/js" / name).read_text()
+        assert (project / name).read_text() == (library / name).read_text()
     assert "crashes and partitions" in run(project, "node", "--test")
 
 

@@ -1,4 +1,4 @@
-// Tests src/js/ovid.mjs without Ovid: through its sandbox, and in the role of a box.
+// Tests src/sdk/js/ovid.mjs without Ovid: through its sandbox, and in the role of a box.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -9,13 +9,13 @@ import { join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 import { THROWN, UNSTORABLE } from "./hostile.mjs";
 import { start } from "./worker.mjs";
 
 const PROGRAM = fileURLToPath(new URL("program.mjs", import.meta.url));
 const HOSTILE = fileURLToPath(new URL("hostile.mjs", import.meta.url));
-const LIBRARY = new URL("../../../src/js/ovid.mjs", import.meta.url);
+const LIBRARY = new URL("../../../src/sdk/js/ovid.mjs", import.meta.url);
 
 const cart = { entity_type: "Basket", entity_key: "a", state: null, state_version: 2 };
 

@@ -1,6 +1,6 @@
 // The application that client.test.mjs imports and calls. It returns its arguments.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 const { array, date, integer, nullable, optional, string, withDefault } = ovid;
 

@@ -9,7 +9,7 @@ import { createRequire } from "node:module";
 import { connect, createServer } from "node:net";
 import { promisify } from "node:util";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 const { spawnSync } = createRequire(import.meta.url)("node:child_process");
 const earlyFetch = fetch;

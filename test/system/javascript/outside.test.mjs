@@ -1,4 +1,4 @@
-// Tests what src/js/ovid.mjs gives a search: outside services and their fakes, and constants.
+// Tests what src/sdk/js/ovid.mjs gives a search: outside services and their fakes, and constants.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -9,12 +9,12 @@ import { join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 import { charge, Customer, FakeBank } from "./billing.mjs";
 import { start } from "./worker.mjs";
 
 const PROGRAM = fileURLToPath(new URL("outside.mjs", import.meta.url));
-const LIBRARY = fileURLToPath(new URL("../../../src/js", import.meta.url));
+const LIBRARY = fileURLToPath(new URL("../../../src/sdk/js", import.meta.url));
 
 const request = (type, body, port = 0) => ({
   type,

@@ -3,7 +3,7 @@
 import { EventEmitter } from "node:events";
 import { PassThrough } from "node:stream";
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 const echo = ovid.task({
   async run(attempt, mode) {

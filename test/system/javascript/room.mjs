@@ -1,6 +1,6 @@
 // The application that tables.test.mjs talks to.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 export class Room extends ovid.Entity {
   static api = {

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import * as ovid from "../../../src/js/ovid.mjs";
-import { OpenTable, TableSession } from "../../../src/js/ovid-library/table.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
+import { OpenTable, TableSession } from "../../../src/sdk/js/ovid-library/table.mjs";
 import { seeded } from "./seeded.mjs";
 import { start } from "./worker.mjs";
 

@@ -1,6 +1,6 @@
 // The linter tsc compiles this file, and fails if it accepts a line that is marked as an error.
 
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 const charge = ovid.task({
   run: async (attempt, order: string, cents: number) => attempt.key === order && cents > 0,

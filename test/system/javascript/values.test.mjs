@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { inspect } from "node:util";
 
-import { decodeOrdinary, encode } from "../../../src/js/ovid-library/values.mjs";
-import * as ovid from "../../../src/js/ovid.mjs";
+import { decodeOrdinary, encode } from "../../../src/sdk/js/ovid-library/values.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 import { seeded } from "./seeded.mjs";
 
 const TEXTS = ["", "<table>", "$ovid", "$date", "$map", "$set", "__proto__", "7", "жук🐝\n\0"];

@@ -10,7 +10,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 import * as trips from "../../../examples/trip/js/trip.mjs";
-import * as ovid from "../../../src/js/ovid.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 import { start } from "./worker.mjs";
 
 const FILE = fileURLToPath(import.meta.url);

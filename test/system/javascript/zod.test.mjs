@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { z } from "../../../build-tools/npm/node_modules/zod/index.js";
-import { Application } from "../../../src/js/ovid-library/application.mjs";
-import * as ovid from "../../../src/js/ovid.mjs";
+import { Application } from "../../../src/sdk/js/ovid-library/application.mjs";
+import * as ovid from "../../../src/sdk/js/ovid.mjs";
 
 /** Returns the description of a method that returns its argument, and a client of that method. */
 function echoOf(schema, result = undefined) {

@@ -222,7 +222,7 @@ class OpenTask:
 
 
 class Worker(contextlib.ExitStack):
-    """Plays the box. It stores effects by the rules of src/entities, but its time is virtual."""
+    """Plays the box. It stores effects by the rules of agents/entities, but its time is virtual."""
 
     def __init__(self, library: Library) -> None:
         super().__init__()

@@ -1,5 +1,5 @@
 """Standard error is a pipe that is not read, a stopped terminal, a file that must not grow, or
-closed. The node continues to work, and ends when asked to. test/unit/server/log_writer_test.cpp
+closed. The node continues to work, and ends when asked to. test/unit/runtime/server/log_writer_test.cpp
 tests how lost lines are counted."""
 import fcntl
 import os

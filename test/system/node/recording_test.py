@@ -91,7 +91,7 @@ class Recording(grid.SystemTest):
         self.assertIn("has no node inputs", replay.stderr)
 
     def test_what_happens_to_real_nodes_is_recorded(self) -> None:
-        """The others: test/system/faults. Simulated nodes: test/unit/sim/told_test.cpp."""
+        """The others: test/system/faults. Simulated nodes: test/unit/verify/sim/told_test.cpp."""
         self.record_in_folder()
         g = self.grid(3, "--unacked-mib-max", "1", start=[0, 1])
         with socket.create_server((HOST, g.ports.mesh(2)), backlog=0) as full:

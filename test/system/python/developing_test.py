@@ -181,7 +181,7 @@ class Counter extends ovid.Entity {
 ovid.serve(import.meta.url, { entities: { Counter } });
 """
     with Project("worker:app.mjs") as project:
-        shutil.copytree(ROOT / "src/js", project.directory, dirs_exist_ok=True)
+        shutil.copytree(ROOT / "src/sdk/js", project.directory, dirs_exist_ok=True)
         project.save_as("src/app.ts", source)
         project.reload(project.launch, "--watch", "--build",
                        "! grep -n wrong src/app.ts && cp src/app.ts app.mjs")

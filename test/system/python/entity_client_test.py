@@ -241,7 +241,7 @@ def test_mypy_passes_the_example_and_rejects_each_mistake(tmp_path):
     result = subprocess.run(
         ["mypy", "--strict", "--follow-imports=silent", "--no-error-summary", "--cache-dir",
          os.devnull, "uses.py", SHOP / "shop.py"], cwd=tmp_path, capture_output=True, text=True,
-        env={**os.environ, "MYPYPATH": f"{ROOT}/src/python:{SHOP}", "PYTHONPATH": ""})
+        env={**os.environ, "MYPYPATH": f"{ROOT}/src/sdk/python:{SHOP}", "PYTHONPATH": ""})
     places = {line.partition(": error:")[0] for line in result.stdout.splitlines()
               if ": error:" in line}
     first = CORRECT.count("\n") + 1

@@ -78,7 +78,7 @@ def test_code_reads_a_secret_that_no_log_status_or_backup_shows(application, pro
     if program == "worker:it.mjs" and not shutil.which("node"):
         pytest.skip("node is not installed")
     (application.directory / "it.mjs").write_text(JAVASCRIPT)
-    shutil.copytree(ROOT / "src/js", application.directory, dirs_exist_ok=True)
+    shutil.copytree(ROOT / "src/sdk/js", application.directory, dirs_exist_ok=True)
     application.configure(FILE.format(greeting="héllo", type=program))
     application.start_all()
     application.call("it", "It/1/start")

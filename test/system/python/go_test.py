@@ -86,11 +86,11 @@ def project(tmp_path):
 
 
 def test_the_unit_tests_of_the_library():
-    assert check(ROOT / "src/go", "go", "test", "-trimpath", "./ovid").startswith("ok")
+    assert check(ROOT / "src/sdk/go", "go", "test", "-trimpath", "./ovid").startswith("ok")
 
 
 def test_a_new_project_passes_its_tests(project):
-    library = ROOT / "src/go/ovid"
+    library = ROOT / "src/sdk/go/ovid"
     assert {each.name: each.read_text() for each in (project / "ovid").iterdir()} == {
         each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
     assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 4

@@ -1,4 +1,4 @@
-# The Python package, as built in src/python.
+# The Python package, as built in src/sdk/python.
 if python_package.length() > 0
   package_env = {
     'OVID_BUILD': meson.project_build_root(),

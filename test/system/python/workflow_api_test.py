@@ -617,7 +617,7 @@ def test_mypy_knows_each_await_and_rejects_each_mistake(tmp_path):
     result = subprocess.run(
         ["mypy", "--strict", "--follow-imports=silent", "--cache-dir", os.devnull, "uses.py"],
         cwd=tmp_path, capture_output=True, text=True,
-        env={**os.environ, "MYPYPATH": f"{ROOT}/src/python", "PYTHONPATH": ""})
+        env={**os.environ, "MYPYPATH": f"{ROOT}/src/sdk/python", "PYTHONPATH": ""})
     lines = set(map(int, re.findall(r"^uses.py:(\d+): error:", result.stdout, re.MULTILINE)))
     first = TYPED.count("\n") + 1
     assert lines == set(range(first, first + len(MISTYPED))), result.stdout

@@ -30,7 +30,7 @@ def source_of(*patterns):
 
 
 SOURCE = source_of("**/*.[ch]pp")
-LIBRARIES = source_of("python/ovid/*.py", "go/ovid/*.go", "js/ovid-library/*.mjs")
+LIBRARIES = source_of("sdk/python/ovid/**/*.py", "sdk/go/ovid/*.go", "sdk/js/ovid-library/*.mjs")
 LITERAL = r'"(?:[^"\\\n]|\\.)*"'
 
 # The functions that word the lines of `ovid status`, and the errors of steps and tasks.
@@ -44,12 +44,14 @@ REPORTERS = ["box_status(", "replica_status(", "print_status(", "Survey::obstacl
              "TableReader::charge(", "Validity::warning("]
 # The files whose sentences about applications reach an operator, mostly through a box's log.
 REPORTING_FILES = [
-    "app/commands/operate/entit*.cpp", "entities/attempts.cpp", "entities/host.cpp",
-    "entities/shard_step.cpp", "entities/task_*.cpp", "entities/workflow_steps.cpp",
-    "gateways/gateways.cpp", "gateways/tcp_gateway.cpp", "operator/applications.cpp",
-    "operator/capacities.cpp", "operator/method_health.cpp", "server/security/password_file.cpp",
-    "workers/box_workers.cpp", "workers/code_monitor.cpp", "workers/supervision/*.cpp",
-    "workers/task_worker.cpp", "workers/worker_process.cpp"]
+    "app/commands/operate/entit*.cpp", "agents/entities/attempts.cpp", "agents/entities/host.cpp",
+    "agents/entities/shard_step.cpp", "agents/entities/task_*.cpp",
+    "agents/entities/workflow_steps.cpp", "runtime/gateways/gateways.cpp",
+    "runtime/gateways/tcp_gateway.cpp", "runtime/operator/applications.cpp",
+    "runtime/operator/capacities.cpp", "runtime/operator/method_health.cpp",
+    "runtime/server/security/password_file.cpp", "runtime/workers/box_workers.cpp",
+    "runtime/workers/code_monitor.cpp", "runtime/workers/supervision/*.cpp",
+    "runtime/workers/task_worker.cpp", "runtime/workers/worker_process.cpp"]
 # Their other sentences: remedies, headings, fragments of messages that have a key, usage errors,
 # and what no operator sees.
 NOT_KEYS = ["`ovid restore`", "Start the missing boxes", "time synchronization",

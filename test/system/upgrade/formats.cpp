@@ -18,23 +18,23 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/observation.hpp"
+#include "agents/entities/requests.hpp"
+#include "agents/kvs/command.hpp"
+#include "agents/kvs/key_value_store.hpp"
+#include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/script.hpp"
 #include "app/commands/operate/backup_file.hpp"
-#include "cluster/box/box_store.hpp"
-#include "cluster/replica/applier.hpp"
-#include "cluster/replica/slot_move.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/store/codec.hpp"
 #include "core/wire/envelope.hpp"
-#include "entities/observation.hpp"
-#include "entities/requests.hpp"
-#include "kvs/command.hpp"
-#include "kvs/key_value_store.hpp"
-#include "kvs/redis_commands.hpp"
-#include "kvs/script.hpp"
-#include "operator/image_chunks.hpp"
-#include "operator/requests.hpp"
 #include "ovid/agent/effect.hpp"
-#include "paxos/message.hpp"
+#include "replication/cluster/box/box_store.hpp"
+#include "replication/cluster/replica/applier.hpp"
+#include "replication/cluster/replica/slot_move.hpp"
+#include "replication/paxos/message.hpp"
+#include "runtime/operator/image_chunks.hpp"
+#include "runtime/operator/requests.hpp"
 
 namespace ovid::test {
 namespace {

@@ -11,7 +11,7 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-DIRECTORIES = ["cluster", "operator", "app/commands/operate"]
+DIRECTORIES = ["replication/cluster", "runtime/operator", "app/commands/operate"]
 HEADER = "# The formats of level {}, which Ovid {} introduces. Written by formats_test.py.\n"
 # A build that cannot run scripts prints none of these.
 OF_SCRIPTS = re.compile(r"(script|command eval\w*) at level ")

@@ -1,9 +1,9 @@
 # The pretended next release. Only `cluster`, `kvs` and `operator` are compiled again, so the headers
 # that it changes must not declare anything whose layout another library depends on.
 next_headers = files(
-  '../../../src/cluster/machine/entry.hpp',
-  '../../../src/cluster/machine/machine.hpp',
-  '../../../src/cluster/replica/applier.hpp',
+  '../../../src/replication/cluster/machine/entry.hpp',
+  '../../../src/replication/cluster/machine/machine.hpp',
+  '../../../src/replication/cluster/replica/applier.hpp',
 )
 next_sources = custom_target('next_sources', input: 'next_release.txt',
   output: ['next_cluster.cpp', 'next_kvs.cpp', 'next_operator.cpp'], depend_files: plant,

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "../operator/metered_grid.hpp"
+#include "../runtime/operator/metered_grid.hpp"
 #include <gtest/gtest.h>
 
 namespace ovid::app {

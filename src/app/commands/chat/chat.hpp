@@ -7,8 +7,8 @@
 #include "app/commands/chat/conversation.hpp"
 #include "core/observe/stream.hpp"
 #include "ovid/agent/agent.hpp"
-#include "server/options/node_options.hpp"
-#include "server/terminal/person_thread.hpp"
+#include "runtime/server/options/node_options.hpp"
+#include "runtime/server/terminal/person_thread.hpp"
 
 namespace ovid::app {
 

@@ -8,7 +8,7 @@
 
 #include "ovid/base/end_cause.hpp"
 #include "ovid/base/ids.hpp"
-#include "server/terminal/mailbox.hpp"
+#include "runtime/server/terminal/mailbox.hpp"
 
 namespace ovid::app {
 

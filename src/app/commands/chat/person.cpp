@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/editing_console.hpp"
+#include "platform/cli/editing_console.hpp"
 
 namespace ovid::app {
 namespace {

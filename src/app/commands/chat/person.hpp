@@ -9,8 +9,8 @@
 
 #include "app/commands/chat/chat_news.hpp"
 #include "app/commands/chat/chat_view.hpp"
-#include "cli/console.hpp"
-#include "drivers/net/connection.hpp"
+#include "platform/cli/console.hpp"
+#include "platform/net/connection.hpp"
 
 namespace ovid::app {
 

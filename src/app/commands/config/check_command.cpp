@@ -4,13 +4,13 @@
 
 #include <fmt/format.h>
 
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
+#include "agents/kinds/service_spec.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "kinds/service_spec.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/security/secrets.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/security/secrets.hpp"
 
 namespace ovid::app {
 

@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
-#include "drivers/disk/folder.hpp"
-#include "os/child_process.hpp"
+#include "platform/disk/folder.hpp"
+#include "platform/os/child_process.hpp"
 
 namespace ovid::app {
 

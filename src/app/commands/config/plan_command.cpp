@@ -4,16 +4,16 @@
 
 #include <fmt/format.h>
 
+#include "agents/compat/json/interface.hpp"
+#include "agents/kinds/service_spec.hpp"
 #include "app/commands/config/graphviz.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
-#include "cluster/layout/planner.hpp"
-#include "compat/json/interface.hpp"
-#include "config/service/plan.hpp"
 #include "core/base/shown.hpp"
-#include "kinds/service_spec.hpp"
-#include "os/files.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "replication/cluster/layout/planner.hpp"
+#include "replication/config/service/plan.hpp"
+#include "runtime/server/options/configuration_file.hpp"
 
 namespace ovid::app {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

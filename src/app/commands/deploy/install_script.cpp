@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "os/invocation.hpp"
-#include "os/releases.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/releases.hpp"
 
 namespace ovid::app {
 namespace {

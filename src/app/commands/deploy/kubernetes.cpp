@@ -16,9 +16,9 @@
 #include "core/base/base64.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/text_hash.hpp"
-#include "drivers/net/resolver.hpp"
 #include "ovid/agent/state.hpp"
-#include "server/security/password_file.hpp"
+#include "platform/net/resolver.hpp"
+#include "runtime/server/security/password_file.hpp"
 
 namespace ovid::app {
 namespace {

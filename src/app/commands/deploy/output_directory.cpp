@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "app/commands/deploy/project_files.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
-#include "server/security/certificate.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "runtime/server/security/certificate.hpp"
 
 namespace ovid::app {
 namespace {

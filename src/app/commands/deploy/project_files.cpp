@@ -14,13 +14,13 @@
 #include <unistd.h>
 
 #include "app/commands/deploy/kubernetes.hpp"
-#include "config/kind_loader.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
-#include "os/files.hpp"
-#include "os/releases.hpp"
-#include "os/source_files.hpp"
-#include "workers/worker_application.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/releases.hpp"
+#include "platform/os/source_files.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "app/commands/deploy/install_script.hpp"
 #include "core/base/text_hash.hpp"
-#include "os/invocation.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {

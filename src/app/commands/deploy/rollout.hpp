@@ -1,7 +1,7 @@
 #pragma once
 
 // Generates rollout.sh, which takes a release to the boxes one at a time. The script only acts:
-// `ovid status --rollout` makes its decisions (operator/rollout.hpp).
+// `ovid status --rollout` makes its decisions (runtime/operator/rollout.hpp).
 
 #include <string>
 

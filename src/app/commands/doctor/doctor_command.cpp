@@ -13,16 +13,16 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/results.hpp"
-#include "compat/json/interface.hpp"
+#include "agents/compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "os/invocation.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/security/credentials.hpp"
-#include "server/security/membership.hpp"
-#include "server/security/node_keys.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/security/credentials.hpp"
+#include "runtime/server/security/membership.hpp"
+#include "runtime/server/security/node_keys.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "app/commands/doctor/diagnosis.hpp"
 #include "app/commands/doctor/remote_diagnosis.hpp"
-#include "server/options/node_options.hpp"
+#include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {
 

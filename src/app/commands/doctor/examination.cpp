@@ -21,10 +21,10 @@
 #include "app/options.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/envelope.hpp"
-#include "drivers/net/question.hpp"
-#include "os/host_address.hpp"
-#include "os/invocation.hpp"
-#include "os/tcp_table.hpp"
+#include "platform/net/question.hpp"
+#include "platform/os/host_address.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/tcp_table.hpp"
 
 namespace ovid::app {
 namespace {

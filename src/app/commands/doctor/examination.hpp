@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/surroundings.hpp"
-#include "drivers/net/greeting.hpp"
-#include "drivers/net/mesh.hpp"
-#include "os/processes.hpp"
+#include "platform/cli/surroundings.hpp"
+#include "platform/net/greeting.hpp"
+#include "platform/net/mesh.hpp"
+#include "platform/os/processes.hpp"
 
 namespace ovid::app {
 

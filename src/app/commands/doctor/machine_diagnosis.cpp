@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "os/resources.hpp"
+#include "platform/os/resources.hpp"
 
 namespace ovid::app {
 namespace {

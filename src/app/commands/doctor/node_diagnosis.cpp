@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "os/invocation.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {

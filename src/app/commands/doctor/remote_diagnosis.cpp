@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "core/wire/envelope.hpp"
-#include "operator/method_health.hpp"
-#include "os/invocation.hpp"
-#include "os/version.hpp"
-#include "server/security/credentials.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/version.hpp"
+#include "runtime/operator/method_health.hpp"
+#include "runtime/server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

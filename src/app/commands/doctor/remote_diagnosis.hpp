@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "app/commands/doctor/finding.hpp"
-#include "cluster/layout/report.hpp"
-#include "drivers/net/operator_client.hpp"
-#include "operator/session.hpp"
 #include "ovid/config/configuration.hpp"
+#include "platform/net/operator_client.hpp"
+#include "replication/cluster/layout/report.hpp"
+#include "runtime/operator/session.hpp"
 
 namespace ovid::app {
 

@@ -8,10 +8,10 @@
 
 #include <fmt/format.h>
 
+#include "agents/compat/json/interface.hpp"
 #include "analysis/feed/told.hpp"
-#include "compat/json/interface.hpp"
-#include "drivers/net/feed_listener.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/net/feed_listener.hpp"
+#include "runtime/server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

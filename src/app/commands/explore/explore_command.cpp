@@ -11,27 +11,27 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/workload.hpp"
 #include "app/commands/explore/explore_report.hpp"
 #include "app/commands/explore/explore_serve.hpp"
 #include "app/commands/explore/findings.hpp"
 #include "app/commands/explore/previous_release.hpp"
 #include "app/commands/sim/seed_runs.hpp"
-#include "cli/results.hpp"
-#include "cluster/layout/codec.hpp"
-#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/format.hpp"
-#include "entities/workload.hpp"
-#include "explore/search.hpp"
-#include "explore/shrink.hpp"
-#include "maelstrom/exec_kind.hpp"
-#include "os/files.hpp"
-#include "os/interruption.hpp"
-#include "os/invocation.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/interruption.hpp"
+#include "platform/os/invocation.hpp"
+#include "replication/cluster/layout/codec.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "verify/explore/search.hpp"
+#include "verify/explore/shrink.hpp"
+#include "verify/maelstrom/exec_kind.hpp"
 
 namespace ovid::app {
 namespace {

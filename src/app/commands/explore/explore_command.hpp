@@ -1,12 +1,12 @@
 #pragma once
 
-// `ovid explore`: searches the schedules of a service's agents (src/explore).
+// `ovid explore`: searches the schedules of a service's agents (src/verify/explore).
 
 #include <string>
 
 #include "app/commands/sim/workers.hpp"
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

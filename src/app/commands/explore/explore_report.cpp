@@ -13,21 +13,21 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/workload.hpp"
 #include "app/commands/sim/sim_recording.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/agent_events.hpp"
-#include "drivers/disk/recordings.hpp"
-#include "entities/workload.hpp"
-#include "explore/application/settling.hpp"
-#include "explore/search.hpp"
-#include "explore/shrink.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "os/temporary.hpp"
 #include "ovid/agent/liveness.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/recordings.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/temporary.hpp"
+#include "verify/explore/application/settling.hpp"
+#include "verify/explore/search.hpp"
+#include "verify/explore/shrink.hpp"
 
 namespace ovid::app {
 namespace {

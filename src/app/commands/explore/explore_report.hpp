@@ -8,7 +8,7 @@
 
 #include "app/commands/explore/explore_command.hpp"
 #include "app/commands/sim/report.hpp"
-#include "explore/walk.hpp"
+#include "verify/explore/walk.hpp"
 
 namespace ovid::app {
 

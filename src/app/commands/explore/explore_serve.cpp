@@ -16,17 +16,17 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/table_messages.hpp"
+#include "agents/entities/trace.hpp"
+#include "agents/entities/workflow_text.hpp"
 #include "app/commands/explore/explore_report.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "entities/table_messages.hpp"
-#include "entities/trace.hpp"
-#include "entities/workflow_text.hpp"
-#include "explore/search.hpp"
-#include "explore/shrink.hpp"
-#include "explore/stepper/server.hpp"
-#include "os/interruption.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/interruption.hpp"
+#include "verify/explore/search.hpp"
+#include "verify/explore/shrink.hpp"
+#include "verify/explore/stepper/server.hpp"
 
 namespace ovid::app {
 namespace {

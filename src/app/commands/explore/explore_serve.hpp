@@ -1,9 +1,9 @@
 #pragma once
 
-// `ovid explore --serve`: the explorer behind the page of src/explore/stepper.
+// `ovid explore --serve`: the explorer behind the page of src/verify/explore/stepper.
 
 #include "app/commands/explore/explore_command.hpp"
-#include "explore/schedule.hpp"
+#include "verify/explore/schedule.hpp"
 
 namespace ovid::app {
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "app/commands/sim/report.hpp"
-#include "cluster/layout/codec.hpp"
-#include "explore/deepening.hpp"
+#include "replication/cluster/layout/codec.hpp"
+#include "verify/explore/deepening.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,7 +9,7 @@
 #include <tuple>
 
 #include "app/commands/explore/explore_command.hpp"
-#include "explore/guide.hpp"
+#include "verify/explore/guide.hpp"
 
 namespace ovid::app {
 

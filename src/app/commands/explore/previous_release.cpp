@@ -17,19 +17,19 @@
 
 #include "app/commands/sim/report.hpp"
 #include "app/commands/sim/workers.hpp"
-#include "cli/results.hpp"
-#include "config/kind_loader.hpp"
-#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
-#include "drivers/disk/descriptor.hpp"
-#include "explore/application/application_checks.hpp"
-#include "explore/application/worker_checks.hpp"
-#include "os/environment.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "os/releases.hpp"
-#include "server/options/configuration_file.hpp"
-#include "workers/worker_application.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/os/environment.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/releases.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/workers/worker_application.hpp"
+#include "verify/explore/application/application_checks.hpp"
+#include "verify/explore/application/worker_checks.hpp"
 
 namespace ovid::app {
 namespace {
@@ -104,7 +104,7 @@ disk::Descriptor executable_copy(const std::filesystem::path& program) {
 }
 
 /// Continues a workload of Python's worker, which has one generator for each caller and seed. It
-/// takes from the context just what python/simulation.cpp does for the new code.
+/// takes from the context just what sdk/python/simulation.cpp does for the new code.
 TerminalWorkload previous_python_workload(const std::shared_ptr<workers::WorkerApplication>& code,
                                           const WorkloadContext& context) {
   const auto request = std::make_shared<nlohmann::json>(

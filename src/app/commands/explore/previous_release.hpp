@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "explore/model.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "verify/explore/model.hpp"
 
 namespace ovid::app {
 

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 
-#include "drivers/disk/folder.hpp"
+#include "platform/disk/folder.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,10 +9,10 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "cli/editing_console.hpp"
-#include "cli/results.hpp"
 #include "core/base/words.hpp"
-#include "drivers/disk/folder.hpp"
+#include "platform/cli/editing_console.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/folder.hpp"
 
 namespace ovid::app {
 namespace {

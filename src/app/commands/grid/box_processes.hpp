@@ -14,10 +14,10 @@
 
 #include "app/commands/grid/box_process.hpp"
 #include "app/commands/grid/watched_grid.hpp"
-#include "cli/console.hpp"
 #include "core/observe/stream.hpp"
-#include "drivers/net/epoll.hpp"
-#include "os/signals.hpp"
+#include "platform/cli/console.hpp"
+#include "platform/net/epoll.hpp"
+#include "platform/os/signals.hpp"
 
 namespace ovid::app {
 

@@ -8,11 +8,11 @@
 
 #include "core/base/cannot_start.hpp"
 #include "core/store/mark.hpp"
-#include "drivers/disk/folder.hpp"
-#include "drivers/disk/loaded_store.hpp"
-#include "server/node/box_directory.hpp"
-#include "server/options/box_options.hpp"
-#include "server/service/service_files.hpp"
+#include "platform/disk/folder.hpp"
+#include "platform/disk/loaded_store.hpp"
+#include "runtime/server/node/box_directory.hpp"
+#include "runtime/server/options/box_options.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -8,18 +8,18 @@
 
 #include <fmt/format.h>
 
+#include "agents/kinds/drain_time.hpp"
+#include "agents/kinds/service_spec.hpp"
 #include "app/commands/grid/grid_data.hpp"
-#include "cli/results.hpp"
-#include "cluster/layout/planner.hpp"
-#include "config/box_reader.hpp"
-#include "config/registry.hpp"
-#include "kinds/drain_time.hpp"
-#include "kinds/service_spec.hpp"
-#include "os/files.hpp"
-#include "server/node/box_directory.hpp"
-#include "server/options/box_options.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/service/gateway_settings.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "replication/cluster/layout/planner.hpp"
+#include "replication/config/box_reader.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/server/node/box_directory.hpp"
+#include "runtime/server/options/box_options.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/service/gateway_settings.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 #include <poll.h>
 
-#include "cli/results.hpp"
-#include "drivers/net/now.hpp"
-#include "drivers/net/resolver.hpp"
-#include "os/local_addresses.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "platform/net/resolver.hpp"
+#include "platform/os/local_addresses.hpp"
 
 namespace ovid::app {
 namespace {

@@ -14,12 +14,12 @@
 #include <nlohmann/json.hpp>
 #include <sys/mman.h>
 
-#include "cli/results.hpp"
-#include "drivers/disk/descriptor.hpp"
-#include "os/child_process.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "os/temporary.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/os/child_process.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/temporary.hpp"
 
 namespace ovid::app {
 namespace {

@@ -12,9 +12,9 @@
 #include <fcntl.h>
 
 #include "core/base/text_hash.hpp"
-#include "drivers/disk/descriptor.hpp"
-#include "os/files.hpp"
-#include "os/source_files.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/source_files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "os/file_stamp.hpp"
+#include "platform/os/file_stamp.hpp"
 
 namespace ovid::app {
 

@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
-#include "drivers/disk/folder.hpp"
+#include "platform/disk/folder.hpp"
 
 namespace ovid::app {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "app/commands/grid/source_changes.hpp"
-#include "drivers/disk/descriptor.hpp"
-#include "os/child_process.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/os/child_process.hpp"
 
 namespace ovid::app {
 

@@ -18,13 +18,13 @@
 #include "app/commands/grid/restart_review.hpp"
 #include "app/commands/grid/source_changes.hpp"
 #include "app/commands/grid/watched_grid.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
-#include "os/files.hpp"
-#include "os/releases.hpp"
-#include "os/signals.hpp"
-#include "server/service/service_files.hpp"
-#include "workers/worker_application.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/releases.hpp"
+#include "platform/os/signals.hpp"
+#include "runtime/server/service/service_files.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {

@@ -12,21 +12,21 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
-#include "cluster/box/supervisor.hpp"
-#include "compat/json/interface.hpp"
+#include "agents/compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "core/store/recovery.hpp"
-#include "drivers/disk/durable_log.hpp"
-#include "drivers/disk/folder.hpp"
-#include "drivers/disk/loaded_store.hpp"
-#include "drivers/disk/writer.hpp"
-#include "drivers/net/loop.hpp"
-#include "server/node/box_directory.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/durable_log.hpp"
+#include "platform/disk/folder.hpp"
+#include "platform/disk/loaded_store.hpp"
+#include "platform/disk/writer.hpp"
+#include "platform/net/loop.hpp"
+#include "replication/cluster/box/supervisor.hpp"
+#include "runtime/server/node/box_directory.hpp"
 
 namespace ovid::app {
 namespace {

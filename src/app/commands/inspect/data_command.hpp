@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "cli/arguments.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -16,14 +16,14 @@
 #include "analysis/view/sequence.hpp"
 #include "app/commands/inspect/deflated.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/agent_events.hpp"
-#include "os/files.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {

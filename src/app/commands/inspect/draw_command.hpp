@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "analysis/view/window.hpp"
-#include "cli/arguments.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -16,19 +16,19 @@
 
 #include <fmt/format.h>
 
+#include "agents/compat/json/interface.hpp"
 #include "analysis/history/checker.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"
 #include "app/commands/inspect/recorded_calls.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
-#include "compat/json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "runtime/server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "analysis/history/reading.hpp"
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -12,13 +12,13 @@
 #include "analysis/feed/told.hpp"
 #include "analysis/feed/topics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/writer.hpp"
-#include "drivers/disk/recordings.hpp"
-#include "drivers/net/feed_listener.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/recordings.hpp"
+#include "platform/net/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,13 +10,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/resp.hpp"
+#include "agents/kvs/store_operation.hpp"
 #include "analysis/history/recorder.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
 #include "core/record/codec.hpp"
-#include "kvs/redis_commands.hpp"
-#include "kvs/resp.hpp"
-#include "kvs/store_operation.hpp"
 
 namespace ovid::app {
 namespace {

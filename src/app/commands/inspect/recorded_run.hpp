@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/record/reader.hpp"
-#include "drivers/disk/recordings.hpp"
+#include "platform/disk/recordings.hpp"
 
 namespace ovid::app {
 

@@ -10,10 +10,10 @@
 #include <fmt/format.h>
 
 #include "app/commands/inspect/recorded_run.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/shown.hpp"
 #include "core/record/reader.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
 
 namespace ovid::app {
 namespace {

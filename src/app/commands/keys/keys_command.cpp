@@ -14,17 +14,17 @@
 #include <sys/stat.h>
 
 #include "app/commands/keys/toml_editor.hpp"
-#include "cli/results.hpp"
 #include "core/base/shown.hpp"
 #include "core/wire/hello.hpp"
-#include "drivers/net/curve.hpp"
-#include "drivers/net/loop.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/security/certificate.hpp"
-#include "server/security/credentials.hpp"
-#include "server/security/gateway_files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/curve.hpp"
+#include "platform/net/loop.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/security/certificate.hpp"
+#include "runtime/server/security/credentials.hpp"
+#include "runtime/server/security/gateway_files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <variant>
 
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

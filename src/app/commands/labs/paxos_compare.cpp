@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/arguments.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/words.hpp"
-#include "os/files.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {

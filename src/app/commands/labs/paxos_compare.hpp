@@ -5,8 +5,8 @@
 #include <variant>
 #include <vector>
 
-#include "cli/answer.hpp"
-#include "cli/arguments.hpp"
+#include "platform/cli/answer.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/arguments.hpp"
 #include "labs/paxos/controller.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 namespace {

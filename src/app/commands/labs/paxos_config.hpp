@@ -4,8 +4,8 @@
 #include <string>
 #include <variant>
 
-#include "cli/answer.hpp"
-#include "cli/arguments.hpp"
+#include "platform/cli/answer.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

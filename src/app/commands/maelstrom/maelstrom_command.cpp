@@ -8,13 +8,13 @@
 
 #include "app/commands/maelstrom/store.hpp"
 #include "app/commands/sim/report.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
-#include "maelstrom/results.hpp"
-#include "os/executables.hpp"
-#include "os/resources.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/executables.hpp"
+#include "platform/os/resources.hpp"
+#include "verify/maelstrom/results.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,12 +7,12 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/sim/sim_options.hpp"
-#include "cli/suggestion.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
-#include "maelstrom/services.hpp"
-#include "maelstrom/workload.hpp"
-#include "os/executables.hpp"
+#include "platform/cli/suggestion.hpp"
+#include "platform/os/executables.hpp"
+#include "verify/maelstrom/services.hpp"
+#include "verify/maelstrom/workload.hpp"
 
 namespace ovid::app {
 namespace {

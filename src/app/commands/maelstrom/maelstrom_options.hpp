@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "app/commands/sim/seed_runs.hpp"
-#include "cli/arguments.hpp"
-#include "maelstrom/options.hpp"
+#include "platform/cli/arguments.hpp"
+#include "verify/maelstrom/options.hpp"
 
 namespace ovid::app {
 

@@ -7,7 +7,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
-#include "os/files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 
 #include "analysis/history/parse_error.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 

@@ -10,9 +10,9 @@
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
 
-#include "drivers/net/now.hpp"
-#include "operator/method_health.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/net/now.hpp"
+#include "runtime/operator/method_health.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

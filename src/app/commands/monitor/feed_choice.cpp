@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/arguments.hpp"
 #include "core/base/numbers.hpp"
-#include "server/options/node_options.hpp"
-#include "server/security/credentials.hpp"
+#include "platform/cli/arguments.hpp"
+#include "runtime/server/options/node_options.hpp"
+#include "runtime/server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/arguments.hpp"
-#include "cli/surroundings.hpp"
-#include "drivers/net/feed_poller.hpp"
 #include "ovid/base/ids.hpp"
-#include "server/options/feed_places.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/surroundings.hpp"
+#include "platform/net/feed_poller.hpp"
+#include "runtime/server/options/feed_places.hpp"
 
 namespace ovid::app {
 

@@ -3,12 +3,12 @@
 #include <set>
 #include <variant>
 
-#include "compat/json/interface.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/security/credentials.hpp"
-#include "server/security/membership.hpp"
-#include "server/service/grid_client.hpp"
-#include "server/service/service_files.hpp"
+#include "agents/compat/json/interface.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/security/credentials.hpp"
+#include "runtime/server/security/membership.hpp"
+#include "runtime/server/service/grid_client.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

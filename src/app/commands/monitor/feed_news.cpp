@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/results.hpp"
-#include "server/security/credentials.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/server/security/credentials.hpp"
 
 namespace ovid::app {
 

@@ -10,8 +10,8 @@
 
 #include "analysis/feed/told.hpp"
 #include "app/commands/monitor/feed_choice.hpp"
-#include "drivers/net/feed_listener.hpp"
 #include "ovid/base/ids.hpp"
+#include "platform/net/feed_listener.hpp"
 
 namespace ovid::app {
 

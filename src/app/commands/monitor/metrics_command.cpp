@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/arguments.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
-#include "server/options/address_options.hpp"
+#include "platform/cli/arguments.hpp"
+#include "runtime/server/options/address_options.hpp"
 
 #ifdef OVID_HAS_PROMETHEUS
 #include <chrono>
@@ -22,10 +22,10 @@
 #include "analysis/feed/metrics.hpp"
 #include "app/commands/monitor/call_metrics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
-#include "cli/results.hpp"
-#include "config/box_reader.hpp"
-#include "drivers/net/feed_listener.hpp"
-#include "drivers/net/resolver.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/feed_listener.hpp"
+#include "platform/net/resolver.hpp"
+#include "replication/config/box_reader.hpp"
 #endif
 
 namespace ovid::app {

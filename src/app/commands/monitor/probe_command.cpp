@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/shown.hpp"
-#include "server/service/probe_socket.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/server/service/probe_socket.hpp"
 
 namespace ovid::app {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/arguments.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -11,10 +11,10 @@
 #include "analysis/feed/overview.hpp"
 #include "app/commands/monitor/feed_news.hpp"
 #include "app/commands/monitor/top_screen.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
-#include "drivers/net/feed_listener.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

@@ -13,11 +13,11 @@
 #include "analysis/feed/gaps.hpp"
 #include "analysis/feed/topics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/observe/budget.hpp"
 #include "core/observe/text.hpp"
-#include "drivers/net/feed_listener.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,4 +1,4 @@
-"""Usage: embed.py OUTPUT ROOT FILE...; turns files below ROOT/examples and ROOT/src into C++."""
+"""Usage: embed.py OUTPUT ROOT FILE...; turns files below ROOT/examples and ROOT/src/sdk into C++."""
 import keyword
 import sys
 from pathlib import Path
@@ -11,7 +11,8 @@ output, root, *files = map(Path, sys.argv[1:])
 
 def rows_of(file: Path) -> list[str]:
     """A library's file is copied into the examples that link to it in the repository."""
-    top, language, *rest = file.resolve().relative_to(root.resolve()).parts
+    top, *below = file.resolve().relative_to(root.resolve()).parts
+    language, *rest = below if top == "examples" else below[1:]
     projects = [language] if top == "examples" else PROJECTS_OF_LIBRARY[language]
     text = file.read_text(encoding="utf-8")
     return [f'{{"{Path(project, *rest)}", R"template({text})template", '

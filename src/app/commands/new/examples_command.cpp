@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/arguments.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -11,12 +11,12 @@
 #include <fmt/format.h>
 
 #include "app/commands/new/examples_command.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
-#include "os/files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {

@@ -160,7 +160,7 @@ foreach name : [
   'js/ovid.d.mts',
   'js/ovid.mjs',
 ]
-  example_files += files('../../..' / name)
+  example_files += files('../../../sdk' / name)
 endforeach
 app_commands_new_files = [
   files('examples_command.cpp', 'library_copy.cpp', 'new_command.cpp'),

@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 
 #include "app/commands/new/library_copy.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {

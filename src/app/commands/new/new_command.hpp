@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "app/commands/new/examples_command.hpp"
-#include "cli/arguments.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

@@ -8,11 +8,11 @@
 
 #include "app/commands/operate/backup_file.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "operator/backup.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/operator/backup.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 

@@ -13,11 +13,11 @@
 #include <sys/stat.h>
 
 #include "app/commands/operate/progress.hpp"
-#include "cluster/layout/codec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/store/codec.hpp"
-#include "drivers/disk/folder.hpp"
-#include "operator/image_chunks.hpp"
+#include "platform/disk/folder.hpp"
+#include "replication/cluster/layout/codec.hpp"
+#include "runtime/operator/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

@@ -16,9 +16,9 @@
 #include <tuple>
 #include <vector>
 
-#include "cluster/layout/settings.hpp"
-#include "drivers/disk/descriptor.hpp"
-#include "operator/salvage/report.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "replication/cluster/layout/settings.hpp"
+#include "runtime/operator/salvage/report.hpp"
 
 namespace ovid::app {
 

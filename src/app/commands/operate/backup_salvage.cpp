@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/layout/codec.hpp"
-#include "cluster/layout/level.hpp"
-#include "drivers/disk/folder.hpp"
-#include "operator/image_chunks.hpp"
+#include "platform/disk/folder.hpp"
+#include "replication/cluster/layout/codec.hpp"
+#include "replication/cluster/layout/level.hpp"
+#include "runtime/operator/image_chunks.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "app/commands/operate/backup_file.hpp"
-#include "operator/salvage/backup_images.hpp"
+#include "runtime/operator/salvage/backup_images.hpp"
 
 namespace ovid::app {
 

@@ -8,14 +8,14 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "agents/entities/call.hpp"
+#include "agents/entities/json_numbers.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "cli/results.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
-#include "entities/call.hpp"
-#include "entities/json_numbers.hpp"
-#include "server/service/call_client.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "runtime/server/service/call_client.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

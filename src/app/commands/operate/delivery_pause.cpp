@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/entity_pages.hpp"
-#include "drivers/net/now.hpp"
-#include "entities/requests.hpp"
+#include "platform/net/now.hpp"
 
 namespace ovid::app {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "entities/requests.hpp"
-#include "server/service/call_client.hpp"
+#include "agents/entities/requests.hpp"
+#include "runtime/server/service/call_client.hpp"
 
 namespace ovid::app {
 

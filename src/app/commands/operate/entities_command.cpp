@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/delivery_pause.hpp"
 #include "app/commands/operate/entity_items.hpp"
 #include "app/commands/operate/entity_pages.hpp"
@@ -21,16 +22,15 @@
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/workflow_actions.hpp"
 #include "app/commands/operate/workflow_report.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
-#include "drivers/net/now.hpp"
-#include "entities/requests.hpp"
-#include "operator/applications.hpp"
-#include "server/service/call_client.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "runtime/operator/applications.hpp"
+#include "runtime/server/service/call_client.hpp"
 
 namespace ovid::app {
 namespace {

@@ -6,9 +6,9 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "platform/cli/results.hpp"
 
 namespace ovid::app {
 namespace {

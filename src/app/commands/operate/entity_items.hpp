@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "entities/requests.hpp"
+#include "agents/entities/requests.hpp"
 
 namespace ovid::app {
 

@@ -7,9 +7,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/entity_pages.hpp"
-#include "entities/requests.hpp"
-#include "server/service/call_client.hpp"
+#include "runtime/server/service/call_client.hpp"
 
 namespace ovid::app {
 namespace {

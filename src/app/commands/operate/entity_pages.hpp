@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "cluster/layout/calls.hpp"
-#include "entities/requests.hpp"
+#include "agents/entities/requests.hpp"
+#include "replication/cluster/layout/calls.hpp"
 
 namespace ovid::app {
 

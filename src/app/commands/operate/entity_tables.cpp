@@ -8,12 +8,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/json_parts.hpp"
+#include "agents/entities/table_messages.hpp"
 #include "app/commands/operate/entity_items.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "entities/json_parts.hpp"
-#include "entities/table_messages.hpp"
-#include "os/invocation.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/operator_commands.hpp"
-#include "entities/requests.hpp"
 
 namespace ovid::app {
 

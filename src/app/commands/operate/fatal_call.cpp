@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#include "cluster/machine/quarantine.hpp"
+#include "replication/cluster/machine/quarantine.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,7 +7,7 @@
 #include <map>
 #include <memory>
 
-#include "cluster/layout/settings.hpp"
+#include "replication/cluster/layout/settings.hpp"
 
 namespace ovid::app {
 

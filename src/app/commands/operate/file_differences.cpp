@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "config/box_reader.hpp"
-#include "server/security/credentials.hpp"
-#include "server/security/gateway_files.hpp"
-#include "server/service/service_files.hpp"
+#include "replication/config/box_reader.hpp"
+#include "runtime/server/security/credentials.hpp"
+#include "runtime/server/security/gateway_files.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

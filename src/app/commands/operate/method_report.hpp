@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "app/commands/operate/status_report.hpp"
-#include "operator/method_health.hpp"
+#include "runtime/operator/method_health.hpp"
 
 namespace ovid::app {
 

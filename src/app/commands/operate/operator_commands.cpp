@@ -19,8 +19,8 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
-#include "os/invocation.hpp"
-#include "server/security/credentials.hpp"
+#include "platform/os/invocation.hpp"
+#include "runtime/server/security/credentials.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "cli/arguments.hpp"
 #include "ovid/app/agent_kinds.hpp"
+#include "platform/cli/arguments.hpp"
 
 namespace ovid::app {
 

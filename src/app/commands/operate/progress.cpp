@@ -5,10 +5,10 @@
 
 #include <unistd.h>
 
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
 
 namespace ovid::app {
 

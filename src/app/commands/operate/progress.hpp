@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "operator/sizes.hpp"
 #include "ovid/base/time.hpp"
+#include "runtime/operator/sizes.hpp"
 
 namespace ovid::app {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "operator/session.hpp"
+#include "runtime/operator/session.hpp"
 
 namespace ovid::app {
 

@@ -7,20 +7,20 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/images.hpp"
+#include "agents/entities/replies.hpp"
+#include "agents/kinds/service_spec.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/restore_source.hpp"
-#include "cli/results.hpp"
-#include "cluster/box/supervisor.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "entities/images.hpp"
-#include "entities/replies.hpp"
-#include "kinds/service_spec.hpp"
-#include "operator/changes.hpp"
-#include "operator/restore.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "replication/cluster/box/supervisor.hpp"
+#include "runtime/operator/changes.hpp"
+#include "runtime/operator/restore.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

@@ -11,23 +11,23 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/compat/json/interface.hpp"
+#include "agents/entities/images.hpp"
+#include "agents/kinds/service_spec.hpp"
 #include "app/commands/operate/backup_salvage.hpp"
 #include "app/commands/operate/fatal_call.hpp"
-#include "cli/results.hpp"
-#include "compat/json/interface.hpp"
-#include "config/kind_loader.hpp"
-#include "config/registry.hpp"
-#include "config/topology.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/disk/durable_log.hpp"
-#include "drivers/disk/loaded_store.hpp"
-#include "entities/images.hpp"
-#include "kinds/service_spec.hpp"
-#include "operator/health.hpp"
-#include "operator/salvage/sources.hpp"
-#include "server/node/box_directory.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/disk/durable_log.hpp"
+#include "platform/disk/loaded_store.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "replication/config/registry.hpp"
+#include "replication/config/topology.hpp"
+#include "runtime/operator/health.hpp"
+#include "runtime/operator/salvage/sources.hpp"
+#include "runtime/server/node/box_directory.hpp"
+#include "runtime/server/options/configuration_file.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,22 +10,22 @@
 
 #include <fmt/format.h>
 
+#include "agents/kinds/service_spec.hpp"
 #include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "cli/results.hpp"
-#include "cluster/layout/planner.hpp"
-#include "config/registry.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
-#include "kinds/service_spec.hpp"
-#include "operator/applications.hpp"
-#include "operator/changes.hpp"
-#include "os/files.hpp"
-#include "server/options/configuration_file.hpp"
-#include "server/service/gateway_settings.hpp"
-#include "server/service/service_files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "platform/os/files.hpp"
+#include "replication/cluster/layout/planner.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/operator/applications.hpp"
+#include "runtime/operator/changes.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "runtime/server/service/gateway_settings.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {

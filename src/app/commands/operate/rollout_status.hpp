@@ -1,11 +1,12 @@
 #pragma once
 
-// `ovid status --baseline` and `--rollout`: reads and prints what operator/rollout.hpp decides.
+// `ovid status --baseline` and `--rollout`: reads and prints what runtime/operator/rollout.hpp
+// decides.
 
 #include <string>
 
 #include "app/commands/operate/status_report.hpp"
-#include "operator/rollout.hpp"
+#include "runtime/operator/rollout.hpp"
 
 namespace ovid::app {
 

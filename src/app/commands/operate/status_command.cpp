@@ -11,10 +11,10 @@
 #include "app/commands/operate/rollout_status.hpp"
 #include "app/commands/operate/status_page.hpp"
 #include "app/commands/operate/status_report.hpp"
-#include "cli/results.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

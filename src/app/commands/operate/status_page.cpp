@@ -21,14 +21,14 @@
 #include "app/commands/operate/method_report.hpp"
 #include "app/commands/operate/request_rates.hpp"
 #include "app/commands/operate/status_report.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
-#include "drivers/net/now.hpp"
-#include "operator/applications.hpp"
-#include "os/interruption.hpp"
-#include "web/page_server.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/net/now.hpp"
+#include "platform/os/interruption.hpp"
+#include "platform/web/page_server.hpp"
+#include "runtime/operator/applications.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,15 +10,15 @@
 
 #include "app/commands/operate/method_report.hpp"
 #include "app/commands/operate/rollout_status.hpp"
-#include "cluster/layout/agent_versions.hpp"
-#include "cluster/layout/controller.hpp"
-#include "cluster/layout/upgrade.hpp"
-#include "config/box_reader.hpp"
-#include "config/topology.hpp"
 #include "core/base/shown.hpp"
-#include "operator/applications.hpp"
-#include "operator/capacities.hpp"
-#include "os/invocation.hpp"
+#include "platform/os/invocation.hpp"
+#include "replication/cluster/layout/agent_versions.hpp"
+#include "replication/cluster/layout/controller.hpp"
+#include "replication/cluster/layout/upgrade.hpp"
+#include "replication/config/box_reader.hpp"
+#include "replication/config/topology.hpp"
+#include "runtime/operator/applications.hpp"
+#include "runtime/operator/capacities.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "app/commands/operate/operator_commands.hpp"
-#include "operator/problems.hpp"
-#include "server/service/grid_client.hpp"
+#include "runtime/operator/problems.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 

@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
-#include "operator/changes.hpp"
-#include "server/service/grid_client.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/operator/changes.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {

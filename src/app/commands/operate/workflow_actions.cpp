@@ -9,10 +9,10 @@
 
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/workflow_report.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "platform/cli/results.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,9 +7,9 @@
 #include <functional>
 #include <vector>
 
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/entity_pages.hpp"
 #include "app/commands/operate/operator_commands.hpp"
-#include "entities/requests.hpp"
 
 namespace ovid::app {
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/json_parts.hpp"
 #include "core/base/shown.hpp"
-#include "entities/json_parts.hpp"
 
 namespace ovid::app {
 namespace {

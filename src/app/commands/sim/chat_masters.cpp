@@ -8,11 +8,11 @@
 
 #include <fmt/format.h>
 
-#include "harness/clients/scripted.hpp"
-#include "harness/judged.hpp"
 #include "labs/paxos/chat_history.hpp"
 #include "labs/paxos/lab_node.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "verify/harness/clients/scripted.hpp"
+#include "verify/harness/judged.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::app {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::app {
 

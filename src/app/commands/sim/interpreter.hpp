@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "config/kind_loader.hpp"
+#include "replication/config/kind_loader.hpp"
 
 namespace ovid::app {
 

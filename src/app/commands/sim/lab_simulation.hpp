@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::app {
 

@@ -7,11 +7,11 @@
 
 #include <fmt/format.h>
 
-#include "harness/clients/scripted.hpp"
-#include "harness/judged.hpp"
 #include "labs/three_phase_commit/agreement.hpp"
 #include "labs/three_phase_commit/process.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "verify/harness/clients/scripted.hpp"
+#include "verify/harness/judged.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::app {
 namespace {

@@ -14,14 +14,14 @@
 
 #include "app/commands/inspect/recorded_run.hpp"
 #include "app/commands/sim/sim_setting.hpp"
-#include "cli/arguments.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
 #include "core/node/replay.hpp"
 #include "core/record/codec.hpp"
-#include "os/invocation.hpp"
-#include "sim/past_life.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
+#include "verify/sim/past_life.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "app/commands/sim/workers.hpp"
-#include "cli/results.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {

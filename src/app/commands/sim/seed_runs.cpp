@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "cluster/layout/codec.hpp"
 #include "core/base/numbers.hpp"
+#include "replication/cluster/layout/codec.hpp"
 
 namespace ovid::app {
 namespace {

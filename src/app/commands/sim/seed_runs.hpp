@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "agents/entities/check/handler_coverage.hpp"
 #include "app/commands/sim/workers.hpp"
-#include "entities/check/handler_coverage.hpp"
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::app {
 

@@ -12,14 +12,14 @@
 #include "app/commands/sim/report.hpp"
 #include "app/commands/sim/sim_recording.hpp"
 #include "app/commands/sim/sim_setting.hpp"
-#include "cli/results.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "os/resources.hpp"
-#include "os/temporary.hpp"
-#include "sim/shrinker.hpp"
+#include "platform/cli/results.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "platform/os/resources.hpp"
+#include "platform/os/temporary.hpp"
+#include "verify/sim/shrinker.hpp"
 
 namespace ovid::app {
 namespace {

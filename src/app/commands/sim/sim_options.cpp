@@ -10,22 +10,22 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/arguments.hpp"
-#include "config/registry.hpp"
+#include "agents/entities/check/settle.hpp"
+#include "agents/kinds/agents/echo.hpp"
+#include "agents/kinds/agents/echo_promises.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
-#include "entities/check/settle.hpp"
-#include "explore/application/application_checks.hpp"
-#include "harness/campaign.hpp"
-#include "kinds/agents/echo.hpp"
-#include "kinds/agents/echo_promises.hpp"
 #include "labs/chatroom/chatroom.hpp"
 #include "labs/chatroom/chatroom_promises.hpp"
-#include "maelstrom/exec_kind.hpp"
-#include "os/files.hpp"
-#include "os/invocation.hpp"
-#include "server/options/configuration_file.hpp"
+#include "platform/cli/arguments.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/invocation.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/server/options/configuration_file.hpp"
+#include "verify/explore/application/application_checks.hpp"
+#include "verify/harness/campaign.hpp"
+#include "verify/maelstrom/exec_kind.hpp"
 
 namespace ovid::app {
 namespace {

@@ -10,7 +10,7 @@
 #include "app/commands/sim/lab_simulation.hpp"
 #include "app/commands/sim/seed_runs.hpp"
 #include "ovid/app/agent_kinds.hpp"
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace CLI {
 class App;

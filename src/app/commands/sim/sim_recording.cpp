@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "app/commands/sim/report.hpp"
-#include "os/invocation.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 

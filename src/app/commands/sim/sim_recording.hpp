@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "core/record/writer.hpp"
-#include "drivers/disk/recordings.hpp"
+#include "platform/disk/recordings.hpp"
 
 namespace ovid::app {
 

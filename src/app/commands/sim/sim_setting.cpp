@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/arguments.hpp"
-#include "sim/faults/script.hpp"
+#include "platform/cli/arguments.hpp"
+#include "verify/sim/faults/script.hpp"
 
 namespace ovid::app {
 namespace {

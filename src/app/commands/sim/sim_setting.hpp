@@ -7,7 +7,7 @@
 #include "app/commands/sim/sim_command.hpp"
 #include "core/record/entry.hpp"
 #include "ovid/base/time.hpp"
-#include "sim/campaign.hpp"
+#include "verify/sim/campaign.hpp"
 
 namespace ovid::app {
 

@@ -20,8 +20,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "os/child_process.hpp"
-#include "os/files.hpp"
+#include "platform/os/child_process.hpp"
+#include "platform/os/files.hpp"
 
 /// Null without LeakSanitizer.
 extern "C" [[gnu::weak]] void __lsan_do_leak_check();  // NOLINT(*-reserved-identifier,*-naming)

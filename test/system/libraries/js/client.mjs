@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline";
 
-import * as ovid from "../../../../src/js/ovid.mjs";
+import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 
 class Counter extends ovid.Entity {
   static api = {

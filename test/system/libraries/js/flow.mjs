@@ -3,7 +3,7 @@
 import { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 
-import * as ovid from "../../../../src/js/ovid.mjs";
+import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 
 export const flowTasks = {}; // subject.mjs adds its tasks.
 const IS_LATER = process.env.VARIANT === "later";

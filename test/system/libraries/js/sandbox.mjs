@@ -3,7 +3,7 @@
 import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 
-import * as ovid from "../../../../src/js/ovid.mjs";
+import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 import { Flow } from "./flow.mjs";
 import { traps } from "./traps.mjs";
 import { FakeLedger, Shelf, Subject, tasks } from "./subject.mjs";

@@ -3,7 +3,7 @@
 import assert from "node:assert";
 import { setTimeout } from "node:timers/promises";
 
-import * as ovid from "../../../../src/js/ovid.mjs";
+import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 import { Desk, Flow, flowTasks } from "./flow.mjs";
 import { traps } from "./traps.mjs";
 

@@ -1,6 +1,6 @@
 // The workflows of the command `trap`. ../python/traps.py has the same.
 
-import * as ovid from "../../../../src/js/ovid.mjs";
+import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 
 const shape = () => ({ type: "object" });
 const validate = (plan) => ({ value: { ...plan, price: plan.price * 100 } });

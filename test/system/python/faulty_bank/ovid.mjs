@@ -1,1 +1,1 @@
-../../../../src/js/ovid.mjs
+../../../../src/sdk/js/ovid.mjs

@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 #include <rapidcheck/gtest.h>
 
+#include "agents/compat/json/config/picture.hpp"
 #include "analysis/feed/json.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"
@@ -23,12 +24,11 @@
 #include "app/commands/chat/chat_view.hpp"
 #include "app/commands/doctor/doctor_command.hpp"
 #include "app/commands/inspect/recorded_run.hpp"
-#include "cli/results.hpp"
-#include "compat/json/config/picture.hpp"
 #include "core/base/shown.hpp"
 #include "core/observe/text.hpp"
 #include "ovid/agent/effect.hpp"
-#include "server/log/log_line.hpp"
+#include "platform/cli/results.hpp"
+#include "runtime/server/log/log_line.hpp"
 
 namespace ovid {
 namespace {

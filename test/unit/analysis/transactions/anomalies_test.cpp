@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "analysis/history/parse_error.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::transactions {
 namespace {

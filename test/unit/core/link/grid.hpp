@@ -12,7 +12,7 @@
 
 #include "process.hpp"
 
-#include "sim/network/processes.hpp"
+#include "verify/sim/network/processes.hpp"
 
 namespace ovid::test {
 

@@ -14,7 +14,7 @@
 #include "words.hpp"
 
 #include "core/link/link_manager.hpp"
-#include "sim/network/network.hpp"
+#include "verify/sim/network/network.hpp"
 
 namespace ovid::test {
 

@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/network/seeded_random.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::link {
 namespace {

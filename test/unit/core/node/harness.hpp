@@ -19,7 +19,7 @@
 #include "core/link/receiver.hpp"
 #include "core/node/node.hpp"
 #include "core/node/sources.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::test {
 

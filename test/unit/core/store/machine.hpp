@@ -11,8 +11,8 @@
 #include "core/base/check.hpp"
 #include "core/store/log.hpp"
 #include "core/store/recovery.hpp"
-#include "sim/folder.hpp"
-#include "sim/network/seeded_random.hpp"
+#include "verify/sim/folder.hpp"
+#include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::store_test {
 

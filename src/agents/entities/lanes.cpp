@@ -1,0 +1,143 @@
+#include "agents/entities/lanes.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+
+#include "core/base/check.hpp"
+#include "core/base/numbers.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr std::size_t kOfferedMessagesMin = 4;
+/// Only a delivery of a single message is larger.
+constexpr std::size_t kDeliveryBytesMax = std::size_t{128} << 10;
+constexpr std::size_t kAcknowledgementsMax = 4096;
+/// Nothing waits for an acknowledgement, so they are collected for this long.
+constexpr base::Duration kAcknowledgementDelay = std::chrono::milliseconds(100);
+
+}  // namespace
+
+bool Lanes::Requester::schedule(bool is_only_entry) {
+  if (state != State::Idle) return false;
+  base::check(is_only_entry, "a queue with entries has a timer or an open request");
+  state = State::Scheduled;
+  return true;
+}
+
+bool Lanes::Requester::close(bool has_succeeded, bool has_entries) {
+  base::check(state == State::Open, "a reply belongs to the one open request of its queue");
+  failures = has_succeeded ? 0 : failures + 1;
+  state = has_entries ? State::Scheduled : State::Idle;
+  return has_entries;
+}
+
+void Lanes::add(OutboxId message, Partition receiver) {
+  base::check(message.sequence > last_added_[message.partition],
+              "the messages of a partition are added once, in the order of their sequence numbers");
+  last_added_[message.partition] = message.sequence;
+  Undelivered& queue = undelivered_[receiver];
+  const bool was_empty = queue.lanes.empty();
+  queue.lanes[message.partition].push_back(message.sequence);
+  if (queue.requester.schedule(was_empty)) deliveries_.set(receiver, box_.now());
+}
+
+void Lanes::forget(Partition sender) {
+  last_added_[sender] = 0;
+  for (Undelivered& queue : undelivered_) queue.lanes.erase(sender);
+}
+
+void Lanes::work(const table::Table& committed) {
+  while (const auto receiver = deliveries_.pop_due(box_.now())) deliver(*receiver, committed);
+  while (const auto sender = acknowledgements_.pop_due(box_.now())) acknowledge(*sender);
+}
+
+std::vector<OutboxId> Lanes::offer(Undelivered& queue, const table::Table& committed,
+                                   Deliver& request) {
+  std::vector<OutboxId> offered;
+  std::size_t bytes = 0;
+  auto lane = queue.lanes.lower_bound(queue.next_sender);
+  for (std::size_t left = queue.lanes.size(); left > 0 && offered.size() < queue.offered_max;
+       --left) {
+    if (lane == queue.lanes.end()) lane = queue.lanes.begin();
+    auto& [sender, sequences] = *lane;
+    const std::size_t end = offered.size() + (queue.offered_max - offered.size() + left - 1) / left;
+    for (auto each = sequences.begin(); each != sequences.end() && offered.size() < end;) {
+      auto message = committed.find(outbox_key(sender, *each));
+      if (!message) message = committed.find(tombstone_key(sender, *each));
+      if (!message) {  // Another relay has acknowledged it.
+        each = sequences.erase(each);
+        continue;
+      }
+      bytes += message->size();
+      if (bytes > kDeliveryBytesMax && !offered.empty()) return offered;
+      request.messages.push_back(*message);
+      offered.push_back({sender, *each++});
+    }
+    lane = sequences.empty() ? queue.lanes.erase(lane) : std::next(lane);
+  }
+  return offered;
+}
+
+void Lanes::deliver(Partition receiver, const table::Table& committed) {
+  Undelivered& queue = undelivered_[receiver];
+  base::check(queue.requester.state == State::Scheduled, "only a scheduled delivery has a timer");
+  Deliver request{receiver};
+  const std::vector<OutboxId> offered = offer(queue, committed, request);
+  base::check(offered.empty() == queue.lanes.empty(), "each lane has a message to offer");
+  queue.requester.state = offered.empty() ? State::Idle : State::Open;
+  if (offered.empty()) return;
+  calls_.call(request, [this, receiver, offered](const std::optional<std::string>& reply) {
+    const std::size_t accepted = reply ? base::numbers::whole<std::size_t>(*reply).value_or(0) : 0;
+    delivered(receiver, offered, std::min(accepted, offered.size()));
+  });
+}
+
+void Lanes::delivered(Partition receiver, const std::vector<OutboxId>& offered,
+                      std::size_t accepted) {
+  Undelivered& queue = undelivered_[receiver];
+  for (std::size_t i = 0; i < accepted; ++i) {
+    const auto [sender, sequence] = offered[i];
+    const auto lane = queue.lanes.find(sender);
+    // The shard may have lost the sender's partition since the request.
+    if (lane == queue.lanes.end() || lane->second.front() != sequence) continue;
+    lane->second.pop_front();
+    if (lane->second.empty()) queue.lanes.erase(lane);
+    Unacknowledged& done = unacknowledged_[sender];
+    done.sequences.push_back(sequence);
+    if (done.requester.schedule(done.sequences.size() == 1))
+      acknowledgements_.set(sender, box_.now() + kAcknowledgementDelay);
+  }
+  // A lane has had its turn if it got a message accepted, or if it was first and got none.
+  queue.next_sender =
+      static_cast<Partition>(offered[accepted > 0 ? accepted - 1 : 0].partition + 1);
+  queue.offered_max = std::clamp(2 * (accepted < offered.size() ? accepted : queue.offered_max),
+                                 kOfferedMessagesMin, kDeliveryMessagesMax);
+  if (queue.requester.close(accepted > 0, !queue.lanes.empty()))
+    deliveries_.set(
+        receiver,
+        box_.now() + (accepted > 0 ? base::Duration() : request_backoff(queue.requester.failures)));
+}
+
+/// An acknowledgement stays true if its partition moves, and the router finds the new shard.
+void Lanes::acknowledge(Partition sender) {
+  Unacknowledged& queue = unacknowledged_[sender];
+  std::deque<std::uint64_t>& sequences = queue.sequences;
+  base::check(queue.requester.state == State::Scheduled,
+              "only a scheduled acknowledgement has a timer");
+  base::check(!sequences.empty(), "an acknowledgement is scheduled for some message");
+  queue.requester.state = State::Open;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(sequences.size(), kAcknowledgementsMax));
+  const Acknowledge request{sender, {sequences.begin(), sequences.begin() + count}};
+  calls_.call(request, [this, sender, count, &queue](const std::optional<std::string>& reply) {
+    base::check(count <= std::ssize(queue.sequences), "only its reply ends an acknowledgement");
+    if (reply) queue.sequences.erase(queue.sequences.begin(), queue.sequences.begin() + count);
+    if (queue.requester.close(reply.has_value(), !queue.sequences.empty()))
+      acknowledgements_.set(
+          sender,
+          box_.now() + (reply ? kAcknowledgementDelay : request_backoff(queue.requester.failures)));
+  });
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,80 @@
+#pragma once
+
+// Carries the messages in a shard's outbox to their partitions, and acknowledges those that were
+// accepted. Every request may be lost or repeated, also by a former leader: the numbers of the
+// lanes make each message take effect once.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "agents/entities/partition_calls.hpp"
+#include "core/base/timers.hpp"
+#include "replication/cluster/layout/relay.hpp"
+
+namespace ovid::entities {
+
+/// Borrows its arguments.
+class Lanes {
+ public:
+  Lanes(const cluster::Relay::Parts& box, PartitionCalls& calls) : box_(box), calls_(calls) {}
+
+  /// The messages of each partition must be added in the order of their sequence numbers.
+  void add(OutboxId message, Partition receiver);
+  /// Forgets the messages of a partition that the shard no longer serves.
+  void forget(Partition sender);
+  void work(const table::Table& committed);
+  base::Time deadline() const { return std::min(deliveries_.next(), acknowledgements_.next()); }
+
+ private:
+  static constexpr std::size_t kDeliveryMessagesMax = 128;
+
+  /// A partition has at most one request of each kind, which is either scheduled or open.
+  enum class State : std::uint8_t {
+    Idle,       // The queue is empty.
+    Scheduled,  // The queue has a timer.
+    Open,       // The queue waits for a reply.
+  };
+  struct Requester {
+    /// An entry has been appended. Returns whether the caller has to set the timer.
+    bool schedule(bool is_only_entry);
+    /// Ends the open request, and returns whether the caller has to set the timer.
+    bool close(bool has_succeeded, bool has_entries);
+
+    State state = State::Idle;
+    std::uint32_t failures = 0;
+  };
+  /// The messages for one receiver. Its lanes take turns, so that a long or blocked one stops no
+  /// other.
+  struct Undelivered {
+    std::map<Partition, std::deque<std::uint64_t>> lanes{};  // by sender; none is empty
+    Partition next_sender = 0;
+    /// The log holds the whole request, so it should not be much more than the receiver accepts.
+    std::size_t offered_max = kDeliveryMessagesMax;
+    Requester requester{};
+  };
+  struct Unacknowledged {
+    std::deque<std::uint64_t> sequences{};
+    Requester requester{};
+  };
+
+  /// Fills the request, and returns the ids of its messages.
+  static std::vector<OutboxId> offer(Undelivered& queue, const table::Table& committed,
+                                     Deliver& request);
+  void deliver(Partition receiver, const table::Table& committed);
+  void delivered(Partition receiver, const std::vector<OutboxId>& offered, std::size_t accepted);
+  void acknowledge(Partition sender);
+
+  const cluster::Relay::Parts& box_;
+  PartitionCalls& calls_;
+  std::array<Undelivered, kPartitions> undelivered_;        // by receiver
+  std::array<Unacknowledged, kPartitions> unacknowledged_;  // by sender
+  std::array<std::uint64_t, kPartitions> last_added_{};     // the sequence number, by sender
+  base::Timers<Partition> deliveries_;
+  base::Timers<Partition> acknowledgements_;
+};
+
+}  // namespace ovid::entities

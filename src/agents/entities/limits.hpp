@@ -1,0 +1,100 @@
+#pragma once
+
+// The attributes of an application. Most limit what one shard holds.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agents/entities/records.hpp"
+#include "ovid/config/agent_type.hpp"
+#include "replication/cluster/layout/planner.hpp"
+#include "replication/cluster/layout/relay.hpp"
+
+namespace ovid::entities {
+
+struct Limits {
+  static constexpr const char* kCapacity = "capacity";
+  static constexpr const char* kBacklog = "backlog_capacity";
+  static constexpr const char* kParked = "parked_capacity";
+  static constexpr const char* kReplies = "idempotency_capacity";
+  static constexpr const char* kReplyLifetime = "idempotency_seconds";
+  static constexpr const char* kHandlerTime = cluster::kHandlerTimeAttribute;
+
+  /// The results of tasks and the work of open workflows may exceed the capacity by this much.
+  /// Without a bound, a result that starts the next task could fill the memory.
+  static constexpr std::size_t kMarginBytes = std::size_t{64} << 20;
+
+  static std::vector<config::AttributeRule> rules() {
+    std::vector<config::AttributeRule> all;
+    for (const char* name : {kCapacity, kBacklog, kParked, kReplies, kReplyLifetime})
+      all.push_back({.name = name,
+                     .kind = config::AttributeKind::Number,
+                     .required = false,
+                     .min = 1,
+                     .max = std::int64_t{1} << 40});
+    all.back().max = std::int64_t{86400} * 365;
+    all.push_back(all.back());
+    all.back().name = kHandlerTime;
+    all.back().max = 3600;
+    all.push_back(all.back());
+    all.back().name = cluster::kDrainTimeAttribute;
+    all.back().min = 0;
+    return all;
+  }
+
+  explicit Limits(const config::Attributes& attributes) {
+    const auto read = [&](const char* name, std::size_t& bytes) {
+      if (attributes.has(name)) bytes = static_cast<std::size_t>(attributes.number(name));
+    };
+    read(kCapacity, capacity);
+    read(kBacklog, backlog);
+    read(kParked, parked);
+    read(kReplies, replies);
+    if (attributes.has(kReplyLifetime))
+      reply_lifetime = std::chrono::seconds(attributes.number(kReplyLifetime));
+    if (attributes.has(kHandlerTime))
+      handler_deadline = std::chrono::seconds(attributes.number(kHandlerTime));
+  }
+
+  static std::size_t reply_bytes(const table::Table& table) {
+    return usage_of(table, Space::Reply).bytes + usage_of(table, Space::ReplyIndex).bytes +
+           usage_of(table, Space::CompactReply).bytes +
+           usage_of(table, Space::ReplyGeneration).bytes;
+  }
+  /// Recorded replies have a limit of their own. The counters of partitions and lanes are bounded
+  /// by their number, and never shrink, so they do not count either.
+  static std::size_t used_bytes(const table::Table& table) {
+    return table.bytes() - reply_bytes(table) - usage_of(table, Space::Header).bytes -
+           usage_of(table, Space::Sent).bytes - usage_of(table, Space::Received).bytes;
+  }
+
+  bool is_full(const table::Table& table) const { return used_bytes(table) >= capacity; }
+  bool has_margin(const table::Table& table) const {
+    return used_bytes(table) < capacity + kMarginBytes;
+  }
+  bool is_backlogged(const table::Table& table) const {
+    return usage_of(table, Space::Outbox).bytes >= backlog;
+  }
+  bool may_park(const table::Table& table) const {
+    return usage_of(table, Space::Parked).bytes < parked;
+  }
+  bool may_record_reply(const table::Table& table) const { return reply_bytes(table) < replies; }
+
+  std::size_t capacity = std::size_t{1} << 30;
+  std::size_t backlog = std::size_t{64} << 20;
+  std::size_t parked = std::size_t{16} << 20;
+  std::size_t replies = std::size_t{256} << 20;
+  base::Duration reply_lifetime = std::chrono::hours(1);
+  std::optional<base::Duration> handler_deadline;  ///< The default depends on the language.
+};
+
+inline Reply limit_reached(std::string_view what, std::string_view attribute) {
+  return {Status::Unavailable, std::string(what) + "; see the attribute " + std::string(attribute)};
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,473 @@
+#include "agents/entities/shard_step.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agents/entities/task_steps.hpp"
+#include "agents/entities/timeout_order.hpp"
+#include "agents/entities/waiting_signals.hpp"
+#include "agents/entities/workflow_runs.hpp"
+#include "agents/entities/workflow_steps.hpp"
+#include "agents/entities/workflow_text.hpp"
+#include "core/agent/callers.hpp"
+#include "core/base/check.hpp"
+#include "core/base/shown.hpp"
+
+namespace ovid::entities {
+namespace {
+
+constexpr int kHandlersPerStepMax = 128;
+constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kLogLineBytesMax = 16384;
+constexpr std::size_t kWaitBytesMax = 400;
+constexpr base::Duration kCapacityWarningInterval = std::chrono::minutes(10);
+
+std::string error_of(const Outcome& failure) {
+  return failure.end == Outcome::End::Refused ? std::string(Parked::kRefusalPrefix) + failure.text
+                                              : failure.text;
+}
+
+}  // namespace
+
+class ShardStep::StepEnvironment final : public Environment {
+ public:
+  StepEnvironment(ShardStep& step, Partition partition) : step_(step), partition_(partition) {}
+
+  base::Duration now() override {
+    step_.has_read_time_ = true;
+    return step_.asked_time_.emplace(step_.records.now(partition_));
+  }
+  base::Duration unix_time() override {
+    step_.has_read_time_ = true;
+    return step_.records.unix_time();
+  }
+  std::uint32_t choose(std::uint32_t count) override {
+    step_.has_read_time_ = true;
+    return step_.effects.choose(count);
+  }
+  agent::StepTime peek_time() override {
+    agent::StepTime time = step_.access.peek_time();
+    const auto header = step_.records.get<PartitionHeader>(prefix_of(Space::Header, partition_));
+    if (header) time.elapsed += header->clock_offset;
+    return time;
+  }
+  agent::Level level() override { return step_.access.level(); }
+
+ private:
+  ShardStep& step_;
+  const Partition partition_;
+};
+
+ShardStep::ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Effects& step_effects)
+    : host(host_state),
+      runs(handler_runs),
+      effects(step_effects),
+      access(dynamic_cast<table::Access&>(step_effects)),
+      records(step_effects, access),
+      wakes_at(host.wakes_at) {}
+
+std::optional<Outcome> ShardStep::run(const Message& message, std::uint64_t arrival) {
+  const Event& event = message.event;
+  const Partition partition = partition_of(event.entity.key);
+  base::check(serves(partition), "a handler runs only in the shard that serves its entity");
+  base::check(!is_interrupted(), "an interrupted step runs no further handler");
+  asked_time_.reset();
+  if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
+  if (const char* why = order_objection(*this, event, arrival)) {
+    effects.count_state(event.method == kTimeoutMethod ? "timeout held back by an earlier event"
+                                                       : "event held back by an earlier timeout");
+    is_suspended_ = true;
+    return Outcome{
+        .end = Outcome::End::Failed, .text = why, .obstacle = Outcome::Obstacle::Timeout};
+  }
+  HandlerResult handled = handle(message, arrival);
+  auto* const suspended = std::get_if<Suspended>(&handled);
+  is_suspended_ = suspended != nullptr;
+  if (suspended) handled = Outcome{Outcome::End::Failed, std::move(suspended->why)};
+  if (auto* outcome = std::get_if<Outcome>(&handled)) {
+    ++handlers_;
+    return std::move(*outcome);
+  }
+  if (handlers_ > 0) effects.count_state("step ended before a late handler");
+  interruption_ = std::move(handled);
+  return std::nullopt;
+}
+
+std::optional<StoredState> ShardStep::state_of(const EntityId& entity) const {
+  auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
+  if (state && state->revision != 0) state->tables = tables_of(records.table(), entity);
+  return state;
+}
+
+OpenWait ShardStep::wait_of(const EntityId& workflow) const {
+  return OpenWait(
+      records.get<StoredState>(prefix_of(Space::Entity, workflow)).value_or(StoredState{}).json);
+}
+
+HandlerResult ShardStep::handle(const Message& message, std::uint64_t arrival) {
+  const Event& event = message.event;
+  if (follows_waiting_signal(*this, event, arrival))
+    return full_queue_outcome(event, host.application->schema());
+  auto state = state_of(event.entity);
+  if (is_for_another_run(message, state)) {
+    effects.count_state("message for another run ignored");
+    return Outcome{.keeps_state = true};
+  }
+  if (asks_for_open_result(host.application->schema(), event, state))
+    return Outcome{Outcome::End::NotYet};
+  StepEnvironment environment(*this, partition_of(event.entity.key));
+  HandlerResult handled = runs.handle(event, std::move(state), environment, access.is_read());
+  if (const auto* outcome = std::get_if<Outcome>(&handled))
+    if (std::string why = level_objection(*outcome); !why.empty()) return Suspended{std::move(why)};
+  return handled;
+}
+
+std::string ShardStep::level_objection(const Outcome& outcome) const {
+  static_assert(kWorkflowLevel == kTablesLevel);
+  const auto needs = [this](const char* feature, agent::Level level) {
+    return fmt::format(
+        "{} need level {}, and the shard is at level {}; run `ovid upgrade` once every box has "
+        "this release",
+        feature, level, access.level());
+  };
+  if (access.level() < kRunsLevel && !outcome.deletes && outcome.state.size() > kJsonBytesMax)
+    return needs("workflows with a state of over 1 MiB", kRunsLevel);
+  if (access.level() >= kTablesLevel) return {};
+  const auto is_call = [](const Send& send) { return !send.context.empty(); };
+  if (outcome.awaited || std::ranges::any_of(outcome.sends, is_call))
+    return needs("workflows", kWorkflowLevel);
+  return outcome.table_changes.empty() ? "" : needs("tables", kTablesLevel);
+}
+
+bool ShardStep::has_room_for(const Message& message) {
+  if (!host.limits.is_full(records.table())) return true;
+  const base::Duration now = access.peek_time().elapsed;
+  if (!access.is_read() && now >= host.warns_of_capacity_at) {
+    host.warns_of_capacity_at = now + kCapacityWarningInterval;
+    effects.write_log(base::Severity::Warning,
+                      "the shard has reached its capacity, and refuses new work; `ovid status` "
+                      "says what fills it");
+  }
+  return host.limits.has_margin(records.table()) && continues_workflow(*this, message);
+}
+
+void ShardStep::run_ahead(Event event) {
+  auto state = state_of(event.entity);
+  if (asks_for_open_result(host.application->schema(), event, state)) return;
+  const agent::StepTime time = StepEnvironment(*this, partition_of(event.entity.key)).peek_time();
+  effects.count_state("handler started ahead of its step");
+  runs.run_ahead({std::move(event), std::move(state), time, access.level()});
+}
+
+void ShardStep::discard() {
+  access.discard_effects();
+  records = Transaction(effects, access);
+  wakes_at = host.wakes_at;
+}
+
+void ShardStep::commit() {
+  records.commit();
+  host.wakes_at = wakes_at;
+}
+
+bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,
+                      const std::string& idempotency_key) {
+  base::check(outcome.end == Outcome::End::Returned, "only a handler that returns has effects");
+  const Event& event = message.event;
+  std::optional<Transaction> before;
+  if (capacity == Capacity::Applies && !has_room_for(message)) before = records;
+  const std::uint64_t sequence = event.cause == Event::Cause::Query ? 0 : write(message, outcome);
+  if (before && Limits::used_bytes(records.table()) > Limits::used_bytes(before->table())) {
+    records = *std::move(before);
+    effects.count_state("full shard refused to grow");
+    return false;
+  }
+  write_log(event, outcome);
+  if (access.is_observed())
+    observe({Observation::Kind::Handled, message, outcome, idempotency_key, sequence, asked_time_});
+  return true;
+}
+
+std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
+  const EntityId& entity = message.event.entity;
+  const auto before = records.get<StoredState>(prefix_of(Space::Entity, entity));
+  const RunNames names(message, outcome, before ? before->wait : std::nullopt,
+                       [&] { return new_run_name(*this, entity); });
+  cancel_tasks(*this, entity, outcome.cancellations);
+  const std::size_t count = outcome.sends.size() + outcome.tasks.size();
+  const std::uint64_t first =
+      count > 0 ? records.take_sequences(partition_of(entity.key), count) : 0;
+  std::uint64_t sequence = first;
+  for (std::size_t i = 0; i < outcome.sends.size(); ++i)
+    write_send(entity, outcome.sends[i], sequence++, names.of_send(i));
+  for (const Task& task : outcome.tasks) write_task(entity, task, sequence++);
+  if (outcome.deletes) {
+    remove_entity(entity);
+    effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
+  } else {
+    for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
+    if (!outcome.keeps_state) write_state(entity, before, outcome, names);
+  }
+  if (!outcome.keeps_state) schedule_admission(*this, entity);
+  return first;
+}
+
+void ShardStep::write_state(const EntityId& entity, const std::optional<StoredState>& before,
+                            const Outcome& outcome, const RunNames& names) {
+  StoredState state{host.version, outcome.state, before ? before->revision : 0};
+  for (const TableChange& change : outcome.table_changes) write_entry(entity, change);
+  if (!outcome.table_changes.empty())
+    state.revision = records.take_sequences(partition_of(entity.key), 1);
+  const bool had_wait = before && before->wait;
+  if (!outcome.awaited && had_wait) {
+    // New code may have made a plain entity of a workflow.
+    const Schema::Type* const type = host.application->schema().stored_type(entity.type);
+    if (type && type->is_workflow) state.wait = before->wait;
+  }
+  if (outcome.awaited && !outcome.awaited->empty())
+    state.wait = Wait{base::truncated(*outcome.awaited, kWaitBytesMax), records.unix_time()};
+  if (state.wait) names.store_in(*state.wait);
+  if (before == state && !outcome.awaited) return;
+  records.put(prefix_of(Space::Entity, entity), state);
+  effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
+  if (state.wait && !had_wait) records.add(prefix_of(Space::OpenWorkflow, entity));
+  if ((outcome.awaited || had_wait) && !state.wait) {
+    records.erase(prefix_of(Space::OpenWorkflow, entity));
+    effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(entity))});
+  }
+  // A workflow has no tables, and its library warns of a long journal.
+  if (state.json.size() > kLargeStateBytes && !state.wait &&
+      host.large_types.insert(entity.type).second)
+    effects.write_log(base::Severity::Warning, text_of(host.application->schema().shown(entity)) +
+                                                   " " + large_state_warning(state.json.size()));
+}
+
+void ShardStep::write_entry(const EntityId& entity, const TableChange& change) {
+  std::string key = prefix_of(Space::Entry, entity) + entry_name(change.table, change.key);
+  if (change.key.empty())
+    records.erase_range(std::move(key));
+  else if (change.value)
+    records.put(std::move(key), StoredEntry{host.version, *change.value});
+  else
+    records.erase(std::move(key));
+}
+
+void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence,
+                           std::uint64_t run) {
+  const Partition own = partition_of(from.key);
+  std::string lane = lane_key(Space::Sent, own, partition_of(send.to.key));
+  const std::uint64_t number = records.get<std::uint64_t>(lane).value_or(0) + 1;
+  records.put(std::move(lane), number);
+  records.put(outbox_key(own, sequence),
+              Outgoing{Message{send.event(from), from, sequence, number, host.version, run}});
+}
+
+void ShardStep::write_task(const EntityId& entity, const Task& task, std::uint64_t sequence) {
+  const Partition own = partition_of(entity.key);
+  std::string id = fmt::format("{:016x}-{}-{}", host.incarnation, own, sequence);
+  records.put(outbox_key(own, sequence),
+              Outgoing{OpenTask{entity, task, std::move(id), records.unix_time()}});
+  records.put(task_key(entity, sequence), TaskProgress{.since = records.now(own)});
+}
+
+void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
+  const std::string key = timer_key(entity, timer.method, timer.arguments);
+  // A timer whose handler has failed has not taken effect, so it is replaced like a pending one.
+  records.erase_all(queue_of({.event = timer_in(key)}));
+  remove_timer(key);
+  if (timer.delay) set_timer(key, *timer.delay);
+}
+
+void ShardStep::set_timer(const std::string& key, base::Duration delay) {
+  base::check(delay >= base::Duration(), "a timer is not set in the past");
+  const base::Duration deadline = asked_time_.emplace(records.now(partition_in(key))) + delay;
+  put_timer(key, {deadline, records.unix_time() + delay});
+  wake_within(delay);
+}
+
+void ShardStep::put_timer(const std::string& key, const StoredTimer& timer) {
+  records.put(key, timer);
+  records.add(index_key(Space::TimerIndex, key, timer.deadline));
+}
+
+void ShardStep::remove_timer(const std::string& key) {
+  const auto timer = records.get<StoredTimer>(key);
+  if (!timer) return;
+  records.erase(index_key(Space::TimerIndex, key, timer->deadline));
+  records.erase(key);
+}
+
+void ShardStep::remove_entity(const EntityId& entity) {
+  const auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
+  records.erase_all(prefix_of(Space::Entity, entity));
+  if (state && state->wait) records.erase(prefix_of(Space::OpenWorkflow, entity));
+  while (const auto timer = records.table().first(prefix_of(Space::Timer, entity)))
+    remove_timer(std::string(timer->key));
+  records.erase_all(parked_prefix(entity, Event::Cause::Timer));
+  records.erase_all(parked_prefix(entity, Event::Cause::Result));
+  const table::Table before = records.table();
+  before.scan(prefix_of(Space::TaskIndex, entity), {}, [this](table::Table::Entry task) {
+    auto progress = cluster::decode_stored<TaskProgress>(task.value);
+    if (!std::exchange(progress.is_orphan, true)) records.put(std::string(task.key), progress);
+    return true;
+  });
+  // Empty tables are erased too, since a salvage may lose the step that has emptied them.
+  if (state && state->revision != 0) records.erase_range(prefix_of(Space::Entry, entity));
+}
+
+bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* task) {
+  base::check(!message.event.has_caller(), "a call is answered, and never parked");
+  const auto may_park = [&] {
+    return capacity == Capacity::Waived || host.limits.may_park(records.table());
+  };
+  if (records.first(queue_of(message))) {
+    if (!may_park()) return false;
+    effects.count_state("send queued behind a parked one");
+    park(message, nullptr, task);
+    return true;
+  }
+  const std::optional<Outcome> outcome = run(message);
+  if (!outcome) return false;
+  if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
+  if (waits_for_room(*outcome)) {
+    if (!has_room_for(message)) return false;
+    keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
+    return true;
+  }
+  if (!may_park()) return false;
+  report_failure(message, *outcome);
+  park(message, &*outcome, task);
+  return true;
+}
+
+void ShardStep::park(const Message& message, const Outcome* failure, const Task* task) {
+  const std::uint64_t sequence = records.take_sequences(partition_of(message.event.entity.key), 1);
+  Parked parked{.message = message, .unix_time = records.unix_time()};
+  if (failure) record_failure(parked, *failure);
+  if (task) parked.task = digest_of_task(task->name, task->arguments);
+  records.put(with_sequence(queue_of(message), sequence), parked);
+  wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
+}
+
+void ShardStep::defer(const Message& message, std::string why) {
+  is_suspended_ = true;
+  const Outcome failure{Outcome::End::Failed, std::move(why)};
+  park(message, &failure, nullptr);
+}
+
+bool ShardStep::waits_for_room(const Outcome& outcome) const {
+  return outcome.lacks_room() && access.level() >= kRunsLevel;
+}
+
+void ShardStep::keep_waiting(const Message& signal, std::uint64_t arrival) {
+  effects.count_state("signal waits for room");
+  records.put(waiting_signal_key(signal.event, arrival),
+              Parked{.message = signal, .unix_time = records.unix_time()});
+}
+
+void ShardStep::record_failure(Parked& parked, const Outcome& failure) {
+  parked.is_refused = failure.end == Outcome::End::Refused;
+  parked.code = is_suspended_ ? Parked::kNotRun : host.code;
+  parked.error = error_of(failure);
+  if (is_suspended_ && !host.reviews_at) host.reviews_at = effects.step_time().elapsed + kSleepMax;
+}
+
+bool ShardStep::retry(const std::string& key, Parked parked) {
+  const Message& message = parked.message;
+  const std::uint64_t arrival = sequence_in(key);
+  const std::string parked_key = with_sequence(queue_of(message), arrival);
+  const bool was_waiting = key != parked_key;
+  const auto keep_parked = [&] {
+    if (was_waiting) records.erase(key);
+    records.put(parked_key, parked);
+    wake_within(kSleepMax);
+  };
+  if (const auto first = records.first(queue_of(message)); first && first->key < parked_key) {
+    keep_parked();
+    return true;
+  }
+  std::optional<Outcome> outcome = run(message, arrival);
+  if (!outcome) return true;
+  if (waits_for_room(*outcome)) {
+    if (was_waiting) return false;
+    records.erase(key);
+    keep_waiting(message, arrival);
+    return true;
+  }
+  if (outcome->end == Outcome::End::Returned) {
+    records.erase(key);
+    // A workflow that loops would otherwise grow without a bound, by one timeout after the other.
+    if (apply(message, *outcome,
+              message.event.method == kTimeoutMethod ? Capacity::Applies : Capacity::Waived)) {
+      effects.count_state(was_waiting ? "waiting signal admitted" : "parked event succeeded");
+      return true;
+    }
+    records.put(key, parked);
+    is_suspended_ = true;
+    outcome = {Outcome::End::Failed, "the shard has no room for it"};
+  }
+  const bool is_news = !is_suspended_ || parked.code != Parked::kNotRun;
+  record_failure(parked, *outcome);
+  if (is_news) {
+    report_failure(message, *outcome);
+    keep_parked();
+  }
+  return was_waiting;
+}
+
+void ShardStep::wake_within(base::Duration delay) {
+  // The timer fires now if its deadline is unknown, so that no earlier deadline is missed. It also
+  // does after a postponed step, whose time lies in the past.
+  const bool is_known = wakes_at && !runs.is_repetition();
+  delay = is_known ? std::clamp(delay, base::Duration(), kSleepMax) : base::Duration();
+  const base::Duration at = effects.step_time().elapsed + delay;
+  if (wakes_at && *wakes_at <= at) return;
+  wakes_at = at;
+  effects.timer(kWakeTimer, delay, delay);
+}
+
+void ShardStep::review_parked() {
+  host.retry_from = prefix_of(Space::Parked);
+  wake_within({});
+}
+
+bool ShardStep::is_backlogged() const {
+  return access.is_backlogged() || host.limits.is_backlogged(records.table());
+}
+
+bool ShardStep::is_exhausted() const {
+  // After one late handler, the next is probably late too. It then runs only once if it is the
+  // first of its step, which keeps its time.
+  return is_interrupted() || handlers_ >= kHandlersPerStepMax ||
+         records.written_bytes() >= kStepBytesMax ||
+         (handlers_ > 0 && (runs.is_repetition() || access.is_overdue()));
+}
+
+void ShardStep::report_failure(const Message& message, const Outcome& outcome,
+                               const std::string& idempotency_key) {
+  const Event& event = message.event;
+  write_log(event, outcome);
+  if (!event.has_caller() || outcome.end == Outcome::End::Failed)
+    effects.write_log(base::Severity::Error,
+                      fmt::format("{} {}: {}", shown_handler(host.application->schema(), event),
+                                  event.has_caller() ? "failed" : "is parked", error_of(outcome)));
+  // An event that only has to wait for its turn has not been handled, unless a client is told so.
+  if (access.is_observed() &&
+      (event.has_caller() || outcome.obstacle != Outcome::Obstacle::Timeout))
+    observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
+}
+
+void ShardStep::write_log(const Event& event, const Outcome& outcome) {
+  for (const LogLine& line : outcome.log)
+    effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +
+                                         ": " + base::truncated(line.text, kLogLineBytesMax));
+}
+
+void ShardStep::observe(const Observation& observation) {
+  if (access.is_observed() && !access.is_read())
+    effects.reply(table::kObservers, {base::Bytes::of(cluster::encode(observation))});
+}
+
+}  // namespace ovid::entities

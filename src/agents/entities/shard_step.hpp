@@ -1,0 +1,132 @@
+#pragma once
+
+// One step of a host: it runs handlers, and turns their outcomes into records. A handler's state,
+// sends, timers and tasks all become changes to the table, and so commit together.
+//
+// A handler whose outcome is not at hand *interrupts* the step. If an earlier handler of the step
+// has finished, the step ends there, and leaves that event to a later one. Otherwise the step is
+// *stalled*, and the host postpones or discards all of it.
+
+#include <chrono>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "agents/entities/host.hpp"
+#include "agents/entities/observation.hpp"
+#include "agents/entities/transaction.hpp"
+#include "agents/entities/workflow_record.hpp"
+
+namespace ovid::entities {
+
+inline constexpr agent::TimerId kWakeTimer{1};
+/// The leader's clock alone runs the agent's timer, and a slow one must not delay it for long.
+inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
+
+/// This is the arrival (timeout_order.hpp) of an event that the shard has not kept.
+inline constexpr std::uint64_t kJustArrived = std::numeric_limits<std::uint64_t>::max();
+
+class RunNames;
+
+/// Borrows its arguments, and lives for one step.
+class ShardStep {
+ public:
+  ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Effects& step_effects);
+
+  /// Runs the handler of an event, and changes nothing. Returns nullopt if it interrupts the step.
+  std::optional<Outcome> run(const Message& message, std::uint64_t arrival = kJustArrived);
+  /// Starts the handler of an event that a later step is likely to run.
+  void run_ahead(Event event);
+  /// Returns whether a handler has read the time, or made a choice, which depends on the time.
+  bool has_read_time() const { return has_read_time_; }
+  bool is_interrupted() const { return interruption_.has_value(); }
+  /// Returns null unless the step is stalled for this reason, which is Pending or Unavailable.
+  template <typename Reason>
+  const Reason* stall() const {
+    return interruption_ && handlers_ == 0 ? std::get_if<Reason>(&*interruption_) : nullptr;
+  }
+  /// Undoes all that the step has done.
+  void discard();
+  /// Hands the changes to the group.
+  void commit();
+
+  enum class Capacity : std::uint8_t { Applies, Waived };
+  /// Performs the outcome of a handler that has returned. Returns false, and changes nothing, if
+  /// the shard would grow although it has no room for the event.
+  bool apply(const Message& message, const Outcome& outcome, Capacity capacity,
+             const std::string& idempotency_key = {});
+  /// Runs and applies an event that nobody waits for, or parks it if that fails or its queue is not
+  /// empty. A signal may instead wait for room. Returns false, and changes nothing, if a limit
+  /// forbids that, or if it interrupts the step. `task` is the one whose end has caused the event,
+  /// if any.
+  bool dispatch(const Message& message, Capacity capacity, const Task* task = nullptr);
+  /// Without a failure, the event may run as soon as it is first in its queue.
+  void park(const Message& message, const Outcome* failure, const Task* task);
+  /// Parks an event that has not run, and that every search for parked events tries.
+  void defer(const Message& message, std::string why);
+  /// Runs the parked event or the waiting signal with this key, which is the first of its queue.
+  /// Returns false if it stays where it is. Changes nothing if it interrupts the step.
+  bool retry(const std::string& key, Parked parked);
+  /// Removes the pending timer with this key, if there is one.
+  void remove_timer(const std::string& key);
+  void set_timer(const std::string& key, base::Duration delay);
+  void put_timer(const std::string& key, const StoredTimer& timer);
+  OpenWait wait_of(const EntityId& workflow) const;
+
+  /// Makes the host's timer fire after at most this time.
+  void wake_within(base::Duration delay);
+  /// Starts the search for parked events that can run from the beginning.
+  void review_parked();
+  bool serves(Partition partition) const { return access.serves(slot_of(partition)); }
+  bool is_backlogged() const;
+  /// Returns whether the step should leave further handlers to the next one.
+  bool is_exhausted() const;
+  /// Tells observers, and the log, of a handler that has not returned.
+  void report_failure(const Message& message, const Outcome& outcome,
+                      const std::string& idempotency_key = {});
+  void observe(const Observation& observation);
+
+  HostState& host;
+  HandlerRuns& runs;
+  agent::Effects& effects;
+  table::Access& access;
+  Transaction records;
+  std::optional<base::Duration> wakes_at;  ///< becomes that of `host` when the step commits
+
+ private:
+  class StepEnvironment;
+
+  /// Returns the entity's state with a copy of its tables.
+  std::optional<StoredState> state_of(const EntityId& entity) const;
+  /// Returns the handler's outcome, or the one that the host gives without running it.
+  HandlerResult handle(const Message& message, std::uint64_t arrival);
+  /// Returns why the outcome needs a later level; empty if the shard's level suffices.
+  std::string level_objection(const Outcome& outcome) const;
+  /// Returns whether the event may make the shard grow. It logs when the shard becomes full.
+  bool has_room_for(const Message& message);
+  bool waits_for_room(const Outcome& outcome) const;
+  void keep_waiting(const Message& signal, std::uint64_t arrival);
+  /// Returns the first sequence number that the sends and tasks have got.
+  std::uint64_t write(const Message& message, const Outcome& outcome);
+  void write_state(const EntityId& entity, const std::optional<StoredState>& before,
+                   const Outcome& outcome, const RunNames& names);
+  void write_entry(const EntityId& entity, const TableChange& change);
+  void write_send(const EntityId& from, const Send& send, std::uint64_t sequence,
+                  std::uint64_t run);
+  void write_task(const EntityId& entity, const Task& task, std::uint64_t sequence);
+  void write_timer(const EntityId& entity, const TimerChange& timer);
+  void remove_entity(const EntityId& entity);
+  void record_failure(Parked& parked, const Outcome& failure);
+  void write_log(const Event& event, const Outcome& outcome);
+
+  int handlers_ = 0;  // that have finished
+  // The current handler has failed for a reason that may end without a change of the code.
+  bool is_suspended_ = false;
+  bool has_read_time_ = false;
+  std::optional<HandlerResult> interruption_;
+  std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
+};
+
+}  // namespace ovid::entities

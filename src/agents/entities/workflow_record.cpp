@@ -1,0 +1,160 @@
+#include "agents/entities/workflow_record.hpp"
+
+#include <string_view>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "agents/entities/json_parts.hpp"
+#include "agents/entities/workflow_text.hpp"
+#include "core/base/numbers.hpp"
+
+namespace ovid::entities {
+namespace {
+
+/// Returns an empty text unless the member is a string.
+std::string string_member(const std::vector<JsonPart>& members, std::string_view name) {
+  const auto value = nlohmann::json::parse(json_member(members, name), nullptr, false);
+  return value.is_string() ? value.get<std::string>() : "";
+}
+
+JournalEntry journal_entry_of(std::string_view json) {
+  const std::vector<JsonPart> members = json_parts(json);
+  JournalEntry entry{.kind = string_member(members, "kind"),
+                     .receiver = {"", string_member(members, "key")},
+                     .name = string_member(members, "name"),
+                     .outcome = std::string(json_member(members, "outcome"))};
+  if (const std::size_t dot = entry.name.rfind('.');
+      !entry.receiver.key.empty() && dot != std::string::npos) {
+    entry.receiver.type = entry.name.substr(0, dot);
+    entry.name.erase(0, dot + 1);
+  }
+  return entry;
+}
+
+WorkflowRecord workflow_record_of(std::string_view json) {
+  const std::vector<JsonPart> members = json_parts(json);
+  WorkflowRecord record{
+      .arguments = std::string(json_member(members, "arguments")),
+      .version = base::numbers::whole<std::uint32_t>(json_member(members, "version")).value_or(0),
+      .is_cancelled = json_member(members, "cancelled") == "true",
+      .end = std::string(json_member(members, "end"))};
+  const std::vector<JsonPart> parent = json_parts(json_member(members, "parent"));
+  if (std::string context = string_member(parent, "context"); context.starts_with('['))
+    record.parent =
+        ReplyAddress{{string_member(parent, "entity_type"), string_member(parent, "entity_key")},
+                     std::move(context)};
+  for (const JsonPart& each : json_parts(json_member(members, "journal")))
+    record.journal.push_back(journal_entry_of(each.value));
+  for (const JsonPart& each : json_parts(json_member(members, "signals"))) {
+    const std::vector<JsonPart> queued = json_parts(each.value);
+    const std::string_view value = json_member(queued, "value");
+    record.signals.emplace_back(string_member(queued, "name"), value.empty() ? "null" : value);
+  }
+  for (const JsonPart& each : json_parts(json_member(members, "gather")))
+    if (const auto position = base::numbers::whole<std::size_t>(each.value);
+        position && *position < record.journal.size())
+      record.gather.push_back(*position);
+  return record;
+}
+
+std::optional<std::size_t> number_in(std::string_view array, std::size_t index) {
+  const std::vector<JsonPart> items = json_parts(array);
+  return index < items.size() ? base::numbers::whole<std::size_t>(items[index].value)
+                              : std::nullopt;
+}
+
+}  // namespace
+
+std::string JournalEntry::label() const {
+  return receiver.key.empty() ? name : fmt::format("{}/{}/{}", receiver.type, receiver.key, name);
+}
+
+std::string WorkflowRecord::current_wait_text(const std::string& first_text) const {
+  constexpr std::size_t kNamedMax = 4;
+  if (gather.empty()) return first_text;
+  std::vector<std::string> names;
+  for (const std::size_t position : gather) {
+    const JournalEntry& entry = journal[position];
+    if (names.size() < kNamedMax)
+      names.push_back((entry.kind == "task" ? "the task " : "") + entry.label());
+  }
+  if (gather.size() > kNamedMax) names.push_back(fmt::format("{} more", gather.size() - kNamedMax));
+  std::string text;
+  for (const std::string& name : names)
+    text += (text.empty() ? "" : &name == &names.back() ? " and " : ", ") + name;
+  const std::size_t place = first_text.rfind(" (");
+  return place == std::string::npos ? text : text + first_text.substr(place);
+}
+
+void WorkflowRecord::abridge() {
+  constexpr std::size_t kKeptBytesMax = 256;
+  const auto size_of = [](std::string_view json) {
+    return fmt::format(R"-("({} bytes)")-", json.size());
+  };
+  if (arguments.size() > kKeptBytesMax) arguments = "[" + size_of(arguments) + "]";
+  for (auto& [name, value] : signals)
+    if (value.size() > kKeptBytesMax) value = size_of(value);
+  for (JournalEntry& entry : journal)
+    for (const auto& [name, value] : json_parts(entry.outcome))
+      if (value.size() > kKeptBytesMax && name != "class") {
+        entry.outcome = fmt::format(R"({{"{}":{}}})", name, size_of(value));
+        break;
+      }
+}
+
+OpenWait::OpenWait(std::string_view state) {
+  const auto members = json_parts(json_member(json_parts(state), kWorkflowField));
+  has_ended_ = !json_member(members, "end").empty();
+  const std::vector<JsonPart> journal = json_parts(json_member(members, "journal"));
+  if (!journal.empty()) entry_ = journal_entry_of(journal.back().value);
+}
+
+bool OpenWait::may_end_with(const Event& event) const {
+  if (!entry_.outcome.empty()) return false;
+  if (entry_.kind == "first") {
+    const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt;
+    const std::string member = position                        ? std::to_string(*position)
+                               : is_cancellation(event.method) ? "@cancel"
+                                                               : "@" + event.method;
+    return ("," + entry_.name + ",").find("," + member + ",") != std::string::npos;
+  }
+  if (is_cancellation(event.method)) return entry_.kind == "sleep" || entry_.kind == "receive";
+  return entry_.kind == "receive" && entry_.name == event.method;
+}
+
+std::optional<std::size_t> position_in(std::string_view context) {
+  return number_in(context, 0);
+}
+
+std::optional<std::size_t> replied_position(const Event& reply) {
+  return number_in(reply.arguments, 1);
+}
+
+void WorkflowRecord::use_current_names(const Schema& schema, const std::string& type) {
+  if (parent) parent->entity = schema.shown(parent->entity);
+  for (auto& [name, value] : signals) name = schema.shown_method(type, name);
+  for (JournalEntry& entry : journal) {
+    entry.name =
+        entry.kind == "task"
+            ? schema.shown_task(entry.name)
+            : schema.shown_method(entry.kind == "receive" ? type : entry.receiver.type, entry.name);
+    entry.receiver = schema.shown(entry.receiver);
+  }
+}
+
+std::optional<WorkflowRecord> take_workflow_record(std::string& state) {
+  const std::string_view stored = json_member(json_parts(state), kWorkflowField);
+  if (stored.empty()) return std::nullopt;
+  WorkflowRecord record = workflow_record_of(stored);
+  state = without_record(state);
+  return record;
+}
+
+std::string refused_workflow_state(const std::string& fields, const std::string& reason) {
+  return fmt::format(R"({}{}"{}":{{"format":1,"end":{{"refusal":{}}}}}}})",
+                     fields.substr(0, fields.size() - 1), fields == "{}" ? "" : ",", kWorkflowField,
+                     reason);
+}
+
+}  // namespace ovid::entities

@@ -1,0 +1,80 @@
+#pragma once
+
+// The record that a library keeps in the state of a workflow (docs/internals/workflows.md), as far
+// as the host and operators need it. Values stay JSON text, because parsing them would round their
+// numbers.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "agents/entities/application.hpp"
+
+namespace ovid::entities {
+
+struct JournalEntry {
+  std::string kind{};
+  EntityId receiver{};  ///< of a call, a child or a send, whose `name` is then the method
+  std::string name{};
+  std::string outcome{};  ///< a JSON object; empty while there is none
+
+  bool may_still_reply() const { return (kind == "call" || kind == "child") && outcome.empty(); }
+  bool is_open_handle() const { return may_still_reply() || (kind == "task" && outcome.empty()); }
+  /// Returns a text such as "charge" or "Seats/LH1/reserve".
+  std::string label() const;
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.receiver, self.name, self.outcome);
+  }
+};
+
+struct WorkflowRecord {
+  std::string arguments{};  ///< empty unless the workflow is open
+  std::uint32_t version = 0;
+  std::optional<ReplyAddress> parent{};
+  std::vector<JournalEntry> journal{};
+  std::vector<std::pair<std::string, std::string>> signals{};  ///< names and values
+  bool is_cancelled = false;
+  std::string end{};                  ///< an outcome; empty unless the workflow has finished
+  std::vector<std::size_t> gather{};  ///< the positions for which an open `gather` still waits
+
+  /// Translates the stored names in the record of a workflow of this stored type.
+  void use_current_names(const Schema& schema, const std::string& type);
+  /// Returns the text of a Wait without the members of a `gather` that have ended since it began.
+  std::string current_wait_text(const std::string& first_text) const;
+  /// Replaces the long values by their sizes, for a state that does not fit into a reply.
+  void abridge();
+  static auto fields(auto& self) {
+    return std::tie(self.arguments, self.version, self.parent, self.journal, self.signals,
+                    self.is_cancelled, self.end);
+  }
+};
+
+/// The sleep, receive or first of a workflow that has not ended, if there is one.
+class OpenWait {
+ public:
+  /// Accepts any bytes.
+  explicit OpenWait(std::string_view state);
+
+  bool may_end_with(const Event& event) const;
+  /// Returns whether the whole workflow has finished.
+  bool has_ended() const { return has_ended_; }
+
+ private:
+  JournalEntry entry_{};
+  bool has_ended_ = false;
+};
+
+/// These return the position in the journal that the context of a call, or a `#reply`, refers to.
+std::optional<std::size_t> position_in(std::string_view context);
+std::optional<std::size_t> replied_position(const Event& reply);
+
+/// Removes the record from a state, which then has only the author's fields. Accepts any bytes.
+std::optional<WorkflowRecord> take_workflow_record(std::string& state);
+/// Returns the state of a workflow that has these fields, and has ended with this refusal as JSON.
+std::string refused_workflow_state(const std::string& fields, const std::string& reason);
+
+}  // namespace ovid::entities

@@ -1,0 +1,70 @@
+#pragma once
+
+// The workload of an application that defines none, for simulations and searches. Its calls are
+// drawn from the JSON Schemas of the public methods. Entities have few keys, and strings are those
+// keys, so that an argument often names another entity.
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agents/entities/call.hpp"
+#include "core/base/finding.hpp"
+#include "ovid/app/agent_kinds.hpp"
+
+namespace ovid::entities {
+
+/// Only the varied workload uses the last key.
+inline constexpr std::array<std::string_view, 3> kWorkloadKeys{"a", "b", "c"};
+
+/// Selects among Schema::comparisons.
+enum class Compared : std::uint8_t {
+  All,    ///< A value whose variable is no parameter goes to all, unless the code assigns it.
+  Named,  ///< A value goes only to the parameters that have the name of its variable.
+  None,
+};
+
+/// Draws a call of a public method that is not a query; nullopt if there is none. It has one of two
+/// keys, the numbers 0 to 2 and the compared values, so a search can enumerate all calls.
+std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random,
+                              Compared compared = Compared::None);
+
+/// An endless sequence of such calls, for the simulator. A workflow's key can be started only once,
+/// so after every few calls, "a" and "b" give way to "a2" and "b2", and so on.
+struct DefaultCalls {
+  std::shared_ptr<Application> application;
+  app::RandomBelow random;
+  /// If this is set, half of all other keys and strings are fresh too. That is for entities which
+  /// start workflows.
+  bool renews_entities = false;
+  std::uint64_t drawn = 0;
+
+  std::optional<std::string> operator()();
+};
+
+/// Returns a workload whose `next` is a DefaultCalls, and whose final lines are every query with
+/// the keys "a" and "b". kind_of() makes it the default of AgentKind::calls.
+app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
+                                       const app::RandomBelow& random);
+
+/// Returns the calls of one random walk. They also have a third key, -1, the constants of the code
+/// with their neighbours, and all compared strings.
+app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
+                                      const app::RandomBelow& random);
+/// Says which keys and numbers that workload draws, for a summary.
+std::string varied_values_text(const Schema& schema);
+/// Returns every query with each key that either workload draws, and one set of arguments.
+std::vector<Call> default_queries(const Schema& schema);
+
+/// Returns the largest magnitude of a number in the arguments of an invented call. A value that
+/// is only meant to get past a comparison with its own parameter asks for no work, and is left out.
+double largest_number_in(std::string_view request, const Schema& schema);
+
+/// The simulator and the search both warn if no call of a workload has taken effect.
+base::Finding refused_calls_warning();
+
+}  // namespace ovid::entities

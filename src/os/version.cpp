@@ -1,9 +1,0 @@
-#include "os/version.hpp"
-
-namespace ovid::app {
-
-const char* ovid_version() {
-  return OVID_VERSION;
-}
-
-}  // namespace ovid::app

@@ -1,0 +1,86 @@
+#include "platform/cli/commands.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include "core/base/shown.hpp"
+#include "platform/cli/suggestion.hpp"
+#include "platform/os/version.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// Names the option that the first unknown one resembles, if there is any.
+std::string option_suggestion(const CLI::App& command) {
+  std::vector<std::string> names;
+  for (const CLI::Option* option : command.get_options())
+    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
+  for (const std::string& extra : command.remaining())
+    if (extra.starts_with('-')) return suggestion_for(extra.substr(0, extra.find('=')), names);
+  return {};
+}
+
+Answer with_dash_notes(Answer answer, const std::vector<std::string>& words) {
+  if (answer.exit_code == 0) return answer;
+  for (const std::string& word : words)
+    if (const std::string mistake = dash_mistake(word); !mistake.empty())
+      answer.text += "note: " + base::on_one_line(mistake) + "\n";
+  return answer;
+}
+
+}  // namespace
+
+std::vector<std::string> command_words(int argc, const char* const* argv) {
+  std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
+  if (words.empty() || words[0] != "help") return words;
+  if (words.size() == 1 || words[1] == "help") return {"--help"};
+  return {words[1], "--help"};
+}
+
+std::any read_command(const std::vector<std::string>& words, const Help& program,
+                      const std::vector<CommandGroup>& groups, const Surroundings& surroundings) {
+  const std::string version = std::string("ovid ") + ovid_version();
+  const std::string word = words.empty() ? "" : words[0];
+  CLI::App app("", surroundings.program);
+  app.require_subcommand(1);
+  add_help(app, program, version);
+  std::map<std::string, const Command*> commands;
+  std::vector<std::string> names{"help", "--version"};
+  for (const CommandGroup& group : groups)
+    for (const Command& each : group.commands) {
+      CLI::App& parser = *app.add_subcommand(each.name)->group(group.heading);
+      // Declaring options is most of the work here, and only those of the named command count.
+      if (each.name == word || word.starts_with('-')) {
+        each.declare(parser);
+        add_help(parser, each.help, version);
+      }
+      commands[each.name] = &each;
+      names.push_back(each.name);
+    }
+  const bool is_known = commands.contains(word);
+  const std::string usage = fmt::format("{0}{2} {3} (more: {1}{2} --help)", surroundings.program,
+                                        surroundings.invocation, is_known ? " " + word : "",
+                                        (is_known ? commands.at(word)->help : program).arguments);
+  if (!is_known && !words.empty() && !word.starts_with('-'))
+    return usage_error("ovid", "unknown command: " + word + suggestion_for(word, names), usage);
+  try {
+    // The parser takes the last word first.
+    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
+    const CLI::App* parser = app.get_subcommands().front();
+    std::any options = commands.at(parser->get_name())->options(*parser, surroundings.kinds);
+    if (const auto* error = std::any_cast<std::string>(&options))
+      return with_dash_notes(usage_error("ovid", *error, usage), words);
+    return options;
+  } catch (const CLI::ExtrasError& extras) {
+    const CLI::App& parser = is_known ? *app.get_subcommand(word) : app;
+    return with_dash_notes(
+        usage_error(app.get_name(), extras.what() + option_suggestion(parser), usage), words);
+  } catch (const CLI::ParseError& stopped) {
+    return with_dash_notes(answer_to(app, stopped, usage), words);
+  }
+}
+
+}  // namespace ovid::app

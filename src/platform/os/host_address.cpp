@@ -1,0 +1,15 @@
+#include "platform/os/host_address.hpp"
+
+#include <chrono>
+
+#include "platform/net/resolver.hpp"
+
+namespace ovid::app {
+
+std::optional<std::string> address_of(const std::string& host) {
+  const net::Resolution result = net::resolve(host, std::chrono::seconds(6));
+  if (result.addresses.empty()) return std::nullopt;
+  return result.addresses.front();
+}
+
+}  // namespace ovid::app

@@ -1,0 +1,9 @@
+#include "platform/os/version.hpp"
+
+namespace ovid::app {
+
+const char* ovid_version() {
+  return OVID_VERSION;
+}
+
+}  // namespace ovid::app

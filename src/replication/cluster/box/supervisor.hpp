@@ -1,0 +1,98 @@
+#pragma once
+
+// The agent that runs one box of a service file. It founds the grid, follows its layout, hosts a
+// replica of each group that is placed here, and forwards calls from outside.
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/agent/platform.hpp"
+#include "replication/cluster/layout/calls.hpp"
+#include "replication/cluster/layout/fence.hpp"
+#include "replication/cluster/layout/settings.hpp"
+
+namespace ovid::cluster {
+
+class Term;
+
+/// Owned by its node, at the same place in every box, and used on the loop's thread inside a turn.
+/// Lines of agent::kTerminal go to the first interactive agent of the box.
+class Supervisor : public agent::Agent {
+ public:
+  bool needs_store() const final { return true; }
+  /// For node::Hosted::attach.
+  virtual void attach(agent::Platform& platform) = 0;
+
+  virtual Calls& calls() = 0;
+  /// Until the box has joined a grid, it has only the `spec` of the local file.
+  virtual const Layout& layout() const = 0;
+  /// With this box's own, once it has started. Their counters are up to 200 ms old.
+  virtual const Reports& reports() const = 0;
+  /// A copy in which this box's own counters are current.
+  virtual Reports refreshed_reports() = 0;
+  virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
+  /// For the simulator. Null unless the group's leader is here.
+  virtual Term* term(GroupId group) = 0;
+
+  /// Call it in each turn before shut_down(), until it returns true. Meanwhile the box starts no
+  /// task, lets others take over what it leads, and finishes its running tasks, for at most their
+  /// drain time (replication/cluster/layout/relay.hpp). It serves calls as usual.
+  virtual bool drain() = 0;
+  /// Begins a planned exit. Other boxes take over what this one leads, the log slots that it has
+  /// applied become durable, and open calls get their results. After kShutdownTimeout it stops
+  /// waiting, and the remaining calls fail. Callers should accept no more requests. `has_requests`
+  /// may be empty, and tells whether they still hold some.
+  virtual void shut_down(std::function<bool()> has_requests) = 0;
+  /// The shutdown is complete, and every call has its result.
+  virtual bool may_exit() const = 0;
+  static constexpr base::Duration kShutdownTimeout = std::chrono::milliseconds(700);
+
+  struct Capture {
+    Image image;
+    Coverage coverage;
+  };
+  /// On the group's leader: a linearizable image, or nullopt if this box does not lead.
+  virtual void backup(GroupId group, std::function<void(std::optional<Capture>)> done) = 0;
+
+  // Requests to the leader of the controller group. Each returns the reasons for a refusal. An
+  // empty result promises nothing: repeat the request, at the current leader, until the layout
+  // shows `token` (random, not 0) or `aborted`. If the controller is_lost(), send the request to
+  // the box with the lowest number, which rebuilds it.
+  using Refusal = std::vector<std::string>;
+  /// `seen` is the version that the operator has compared the file with.
+  virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
+                        std::uint64_t token) = 0;
+  virtual Refusal abort() = 0;
+  /// Lets a paused application run. The layout then shows that, and no token.
+  virtual Refusal resume(const std::string& agent) = 0;
+  /// Raises the level of the grid.
+  virtual Refusal upgrade(Level level, std::uint64_t token) = 0;
+  /// Replaces the data of all these agents, or of none. The images of each must cover each slot
+  /// once. Without `delete_data`, the change aborts if an agent has been used by the time that it
+  /// stops.
+  virtual Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) = 0;
+  Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
+                  std::uint64_t token) {
+    return restore(AgentImages{{agent, shards}}, delete_data, token);
+  }
+};
+
+std::unique_ptr<Supervisor> make_supervisor(Settings settings);
+
+/// Reads a stream from the store of a box that is not running.
+using ReadStream = std::function<agent::Recovery(agent::StreamId)>;
+
+/// Its `grid` is 0 if the box has not joined one.
+Layout stored_layout(const ReadStream& read);
+
+/// Starts the agent from each image, as a restore would. Returns the failure, if any.
+std::string rehearse_start(const Spec& spec, const std::string& agent,
+                           const std::vector<Image>& images, const FindKind& find_kind);
+
+}  // namespace ovid::cluster

@@ -1,0 +1,42 @@
+#pragma once
+
+// The transformations: pure functions that turn a service file into groups on boxes, and compare it
+// with a running grid.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "replication/cluster/layout/report.hpp"
+
+namespace ovid::cluster {
+
+/// An attribute of applications, which a box knows from this level on.
+inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
+inline constexpr Level kHandlerTimeLevel = 5;
+
+inline constexpr const char* kChangeRunning =
+    "another change is running; wait for it, or stop it with `ovid apply --abort`";
+
+/// Equal for files with the same name, box names and agents.
+std::uint64_t fingerprint_of(const Spec& spec);
+
+/// The first layout, without a grid id and founders.
+Layout initial_layout(const Spec& spec);
+
+/// Places `target` so that as little as possible moves.
+Change plan_change(const Layout& layout, Spec target);
+
+/// Whether the change deletes the agent with its data.
+bool is_dropped(const Layout& layout, const Change& change, const std::string& agent);
+
+/// One line for each step. Empty if boxes and agents stay as they are.
+std::vector<std::string> describe(const Layout& layout, const Change& change);
+
+/// Why the change must not begin; empty if it may.
+std::vector<std::string> objections(const Layout& layout, const Change& change,
+                                    const Reports& reports, bool delete_data);
+std::vector<std::string> objections_to_restore(const Layout& layout, const std::string& agent,
+                                               const std::vector<SlotSet>& shards);
+
+}  // namespace ovid::cluster

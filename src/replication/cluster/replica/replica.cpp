@@ -1,0 +1,425 @@
+#include "replication/cluster/replica/replica.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <memory>
+#include <utility>
+
+#include "core/base/check.hpp"
+#include "replication/cluster/layout/codec.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+using LeaderPhase = paxos::Leader::Phase;
+
+constexpr std::size_t kWholeSnapshot = std::size_t{1} << 60;
+/// Nothing else needs the disk then.
+constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
+
+}  // namespace
+
+Replica::Running::Running(Context& box, GroupId group, base::Rope snapshot)
+    : applier(box, group, std::move(snapshot)),
+      tail(box, group, position().next, applier.machine().state().digest),
+      cost(box.settings.tuning.snapshot_cost) {}
+
+Replica::Replica(Context& box, ReplicaStore store)
+    : box_(box),
+      store_(std::move(store)),
+      group_(store_.manifest().group),
+      log_(box, store_, [this](paxos::Slot slot) { on_decision(slot); }),
+      reporter_(box, group_, store_.manifest().replica) {}
+
+Term* Replica::term() {
+  Running* run = running();
+  return run && run->term ? &*run->term : nullptr;
+}
+
+const Layout* Replica::layout() const {
+  return running() ? &running()->applier.machine().wiring().layout : nullptr;
+}
+
+void Replica::found(const Voters& voters, const Image& image) {
+  base::Rope snapshot = first_snapshot(box_.latest, group_, voters, image,
+                                       log_.is_stored() ? group_ : box_.incarnation);
+  if (!log_.is_stored()) return load(std::move(snapshot));
+  catch_up_.install(snapshot);
+  store_snapshot(std::move(snapshot));
+  if (image.values.empty()) write_snapshot(kWholeSnapshot);  // atomically with the layout
+}
+
+void Replica::recover() {
+  if (is_held_back()) {
+    const std::vector<std::string_view> journal = store_.read_journal();
+    state_.emplace<Dormant>(
+        Dormant{store_.read_snapshot(nullptr), {journal.begin(), journal.end()}});
+    return box_.perform(agent::Note{base::Severity::Error,
+                                    box_.latest.group_name(group_) + ": " + report().problem});
+  }
+  // An agent that builds its own state needs no copy of the snapshot; any other keeps the values.
+  const auto borrowers = std::make_shared<char>();
+  state_.emplace<Running>(box_, group_, store_.read_snapshot(borrowers));
+  if (borrowers.use_count() > 1)
+    state_.emplace<Running>(box_, group_, store_.read_snapshot(nullptr));
+  replay(*running(), store_.read_journal());
+}
+
+/// An agent whose inputs are logged cannot skip a step, so its whole replica has to wait.
+bool Replica::is_held_back() const {
+  return !running() &&
+         box_.hold(group_, box_.code_of(group_).with(kLoggedAttributes)) > base::Duration();
+}
+
+/// Ordinary slots are applied as they are read, so that the journal is never in memory as a whole.
+/// Slots that cost more than their size suggests are left as a backlog.
+void Replica::replay(Running& run, const std::vector<std::string_view>& journal) {
+  run.is_reading_journal = true;
+  run.recovered_end = std::numeric_limits<paxos::Slot>::max();
+  log_.skip_to(run.position().next);
+  base::Duration turn_cost_max = box_.turn_cost + kStepsCostMax;
+  for (const std::string_view records : journal) {
+    log_.recover(records);
+    turn_cost_max += 2 * ReplayCost::of_bytes(records.size());
+    apply_decided(run, turn_cost_max);
+    truncate(run);
+  }
+  run.is_reading_journal = false;
+  enter_epoch(run);
+}
+
+void Replica::load(base::Rope snapshot) {
+  end_term();
+  Running& run = state_.emplace<Running>(box_, group_, std::move(snapshot));
+  enter_epoch(run);
+  log_.skip_to(run.position().next);
+  apply_decided(run);
+}
+
+void Replica::retire() {
+  end_term();
+  if (log_.is_stored()) store_.erase();
+}
+
+bool Replica::is_handed_over() const {
+  const Running* run = running();
+  return !election_.awaits_successor(reporter_.status()) &&
+         (!run || !run->term || run->term->is_idle());
+}
+
+/// The next program may have another version of the agent, which could not replay the log.
+bool Replica::prepare_exit() {
+  Running* run = durable();
+  if (!run || !run->applier.needs_snapshot_at_exit() ||
+      box_.up.at(box_.self).disk == DiskHealth::Blocked)
+    return true;
+  if (run->position().next < run->recovered_end) return false;
+  // A single voter is sure to commit what it has proposed; others may never get the votes.
+  if (!shutdown_)
+    shutdown_.emplace(Shutdown{.resign_at = run->position().voters.size() > 1 ? box_.now() + kTick
+                                                                              : base::kNever});
+  catch_up_.cancel_snapshot();
+  if (run->term && run->term->has_uncommitted_batches() && box_.now() < shutdown_->resign_at)
+    return false;
+  log_.resign();
+  end_term();
+  Shutdown::Phase& phase = shutdown_->phase;
+  if (phase == Shutdown::Phase::Resigning && !catch_up_.is_installing()) {
+    phase = Shutdown::Phase::Writing;
+    begin_snapshot(*run);
+    box_.count_state("snapshot before a planned exit");
+  }
+  if (phase != Shutdown::Phase::Syncing) write_snapshot(kExitSnapshotPartBytes);
+  if (phase == Shutdown::Phase::Writing && !store_.is_writing()) {
+    phase = Shutdown::Phase::Syncing;
+    shutdown_->snapshot.arm(*box_.platform);
+  }
+  return phase == Shutdown::Phase::Syncing && shutdown_->snapshot.passed();
+}
+
+bool Replica::has_backlog(const Running& run) const {
+  return run.position().next < log_.learner().next() && run.position().epoch <= log_.epoch();
+}
+
+/// Behind a backlog the slot waits for apply_backlog(), where the replicas of a box take turns.
+void Replica::on_decision(paxos::Slot slot) {
+  auto& run = std::get<Running>(state_);
+  if (run.term || slot == run.position().next) apply_decided(run);
+}
+
+bool Replica::apply_backlog() {
+  Running* run = running();
+  if (!run || !has_backlog(*run)) return false;
+  box_.count_state("slots applied in a later turn");
+  apply_decided(*run);
+  return true;
+}
+
+void Replica::apply_decided(Running& run, base::Duration turn_cost_max) {
+  while (has_backlog(run) && (run.term || box_.turn_cost < turn_cost_max)) apply_next(run);
+}
+
+void Replica::apply_next(Running& run) {
+  const LogPosition& at = run.position();
+  const paxos::Command& command = *log_.learner().decision(at.next);
+  if (log_.is_stored() && box_.settings.observer)
+    box_.settings.observer->decided(group_, at.next, command);
+  if (at.next >= log_.leader().next() && run.term) log_.resign();  // a later leader's decision
+  const base::Duration counted = box_.turn_cost;
+  const base::Duration began = box_.clocks.own().monotonic;
+  run.term ? run.term->commit(command)
+           : run.applier.apply(command, nullptr, at.next < run.recovered_end);
+  // Steps on logged inputs are not timed, and most agents report no cost for them.
+  box_.turn_cost = std::max(box_.turn_cost, counted + box_.clocks.own().monotonic - began);
+  if (run.applier.executor().replays_inputs()) run.cost.add_slot(box_.turn_cost - counted);
+  run.tail.add(command.size(), run.applier.machine().state().digest);
+  // While it is read, the journal itself says where each epoch began.
+  if (at.epoch == at.next && !run.is_reading_journal) enter_epoch(run);
+}
+
+void Replica::enter_epoch(Running& run) {
+  end_term();
+  log_.enter_epoch(run.position());
+  run.recovered_end = std::min(run.recovered_end, log_.learner().next());
+  catch_up_.allow_request();
+}
+
+void Replica::truncate(Running& run) {
+  if (catch_up_.awaits_snapshot()) return;
+  run.tail.trim(run.applier.state_bytes() + Tuning().retained_bytes);
+  if (run.tail.first() > log_.learner().first()) log_.skip_to(run.tail.first());
+}
+
+void Replica::catch_up() {
+  Running* run = running();
+  catch_up_.drop_failed();
+  if (run) log_.notice_ballots();
+  if (!catch_up_.is_idle() || store_.is_backlogged() || shutdown_) return;
+  if (run) {
+    auto better = run->tail.outvoted_by();
+    if (!better && !run->term) better = gate_.donor(run->applier, run->tail);
+    catch_up_.start(run->applier, log_.learner(), run->cost, better, run->recovered_end);
+  } else if (std::holds_alternative<Empty>(state_) && !is_held_back()) {
+    catch_up_.start();
+  }
+}
+
+bool Replica::is_snapshot_due(const Running& run) const {
+  if (store_.is_writing() || catch_up_.is_fetching_snapshot() || shutdown_) return false;
+  const std::size_t bytes = run.applier.state_bytes();
+  const bool is_long =
+      store_.journal_bytes() > std::max(box_.settings.tuning.snapshot_bytes, bytes);
+  return (is_long || run.cost.warrants_snapshot(bytes)) && log_.can_rotate(run.position().next);
+}
+
+void Replica::begin_snapshot(Running& run) {
+  log_.rotate(run.position().next);
+  run.cost.begin_snapshot();
+  store_snapshot(run.applier.snapshot());
+  box_.count_state("log replaced by a snapshot");
+}
+
+void Replica::store_snapshot(base::Rope values) {
+  store_.begin_snapshot(std::move(values), box_.labels_records() ? box_.next_nonzero() : 0);
+}
+
+void Replica::write_snapshot(std::size_t bytes) {
+  if (running() && is_snapshot_due(*running())) begin_snapshot(*running());
+  if (!store_.write_chunk(bytes)) return;
+  store_.commit_snapshot();
+  if (!running()) first_snapshot_.arm(*box_.platform);
+  if (!catch_up_.is_installing()) return;
+  gate_.installed();
+  load(catch_up_.take_installed());
+  gate_.try_start(running()->applier, false);
+}
+
+void Replica::receive(BoxNumber from, const Consensus& message) {
+  if (Running* run = running(); run && log_.receive(from, message, run->position()))
+    update_term(*run);
+}
+
+void Replica::receive(BoxNumber from, const Chosen& chosen) {
+  if (Running* run = running(); run && log_.receive(from, chosen, run->position()))
+    update_term(*run);
+}
+
+void Replica::receive(BoxNumber from, const Confirm& message) {
+  Running* run = running();
+  if (!run || !log_.shares_epoch(from, message.sender, message.epoch, run->position())) return;
+  if (message.ballot.leader.value == box_.self) {
+    if (run->term) run->term->reads().confirm(from, message);
+  } else if (log_.acceptor().promised() <= message.ballot) {
+    box_.post(from, tagged(Confirm{group_, store_.manifest().replica, message.epoch, message.ballot,
+                                   message.round}));
+  }
+}
+
+void Replica::receive(BoxNumber from, const Fetch& fetch) {
+  if (fetch.move > 0 && !term()) return relay_.forward(from, fetch);
+  if (const Running* run = running(); run && fetch.index == 0 && fetch.move == 0)
+    uploads_.open(
+        from, fetch,
+        fetch.log_end > 0 ? log_.applied_slots(fetch, run->position()) : run->applier.snapshot());
+  if (fetch.index == 0 && fetch.move > 0)
+    if (auto pieces = term()->export_move(fetch.move))
+      uploads_.open(from, fetch, *std::move(pieces));
+  uploads_.serve(from, fetch);
+}
+
+void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
+  if (term()) term()->receive(chunk);
+  relay_.forward(chunk);
+  CatchUp::Received received = catch_up_.receive(chunk);
+  if (auto* snapshot = std::get_if<base::Rope>(&received)) {
+    box_.count_state(running() ? "lagging replica got a snapshot" : "empty replica got a snapshot");
+    store_snapshot(std::move(*snapshot));
+  } else if (const auto* page = std::get_if<CatchUp::LogPage>(&received)) {
+    log_.learn(page->source, page->first, page->commands);
+    update_term(std::get<Running>(state_));
+    if (!page->has_more) return;
+    box_.count_state("catch-up in pages");
+    catch_up_.allow_request();
+    catch_up();
+  }
+}
+
+void Replica::run_election(Running& run) {
+  if (run.term && run.applier.machine().is_keyed()) stalls_.note_progress(monotonic());
+  for (auto action = Election::Action::Campaign; action != Election::Action::None;) {
+    update_term(run);
+    reporter_.update(parts_of(run));
+    const bool may_lead = (run.term || (gate_.may_lead(run.applier) && !steps_down(run))) &&
+                          !gate_.yields_to_other_code(run.applier, run.term.has_value());
+    const bool is_campaigning = log_.leader().phase() != LeaderPhase::Passive;
+    // A candidate may get a backlog from its own campaign.
+    const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
+                          !store_.is_backlogged();
+    const bool is_warm = run.applier.warm() || run.applier.machine().is_keyed();
+    action = election_.review(reporter_.status(),
+                              {is_campaigning, reporter_.last_leader() == box_.self, is_warm,
+                               may_lead && keeps_up, stalls_.has_stalled(monotonic())});
+    if (action == Election::Action::Campaign) log_.campaign();
+    if (action == Election::Action::Resign) log_.resign();
+  }
+}
+
+void Replica::update_term(Running& run) {
+  const paxos::Leader& leader = log_.leader();
+  const LogPosition& at = run.position();
+  if (leader.phase() != LeaderPhase::Active) return end_term();
+  if (run.term || has_backlog(run) || at.next < leader.recovered_end()) return;
+  // A reelected leader first proposes what its last term left, which would void new batches.
+  if (at.next < leader.next()) return;
+  if (at.next > leader.next()) return log_.resign();
+  gate_.try_start(run.applier, true);
+  if (!gate_.may_lead(run.applier)) {
+    box_.count_state("elected replica has another version");
+    return log_.resign();
+  }
+  base::check(leader.ballot() <= log_.acceptor().promised(),
+              "a leader has promised its own ballot");
+  run.term.emplace(box_, run.applier,
+                   Confirm{group_, store_.manifest().replica, at.epoch, leader.ballot()}, metrics_);
+}
+
+void Replica::end_term() {
+  if (!term()) return;
+  stalls_.note_end_of_term(term()->has_uncommitted_batches(), monotonic());
+  term()->release_all();
+  term()->reads().cancel();
+  running()->term.reset();
+}
+
+StatusReporter::Parts Replica::parts_of(const Running& run) const {
+  base::check(first_snapshot_.passed(), "a replica reports only durable state");
+  return {run.applier, run.tail, log_, gate_.status(run.applier), run.term ? &*run.term : nullptr,
+          stalls_};
+}
+
+const ReplicaStatus& Replica::report() {
+  durable() ? reporter_.update(parts_of(*running())) : reporter_.update_empty();
+  if (is_held_back()) reporter_.report_held_back();
+  return reporter_.status();
+}
+
+void Replica::review() {
+  catch_up();
+  Running* run = durable();
+  if (!run) return;
+  gate_.try_start(run->applier, false);
+  if (const auto other = run->tail.compare(run->position().voters, gate_.status(run->applier)))
+    reporter_.record_divergence(run->applier, *other);
+  if (reporter_.record_leader() && log_.is_stored()) {
+    ++metrics_.leader_changes;
+    if (box_.settings.notes_leaders)
+      run->applier.note(base::Severity::Info,
+                        "the leader is on box " + box_.latest.box_name(*reporter_.last_leader()));
+  }
+  log_.review(run->position());
+  run_election(*run);
+  if (run->term) run->term->review();
+}
+
+void Replica::tick() {
+  catch_up_.allow_request();
+  uploads_.expire();
+  if (auto* dormant = std::get_if<Dormant>(&state_); dormant && !is_held_back()) {
+    Dormant stored = std::move(*dormant);
+    replay(state_.emplace<Running>(box_, group_, std::move(stored.snapshot)),
+           {stored.journal.begin(), stored.journal.end()});
+  }
+  Running* run = running();
+  if (!run) return;
+  if (run->term) run->term->tick();
+  log_.tick(run->position(), run->term.has_value());
+}
+
+std::vector<std::string> Replica::take_proposals(Running& run) {
+  if (!run.term->has_uncommitted_batches()) stalls_.note_commit();
+  const std::size_t stored = run.term->latest().table().bytes();
+  std::vector<std::string> commands = run.term->take_proposals();
+  // Erasing a range takes long, however few bytes it has in the log.
+  std::size_t bytes = stored - std::min(stored, run.term->latest().table().bytes());
+  for (const std::string& each : commands) bytes += each.size();
+  if (run.applier.machine().is_keyed()) stalls_.note_batch(bytes, monotonic());
+  return commands;
+}
+
+bool Replica::turn() {
+  write_snapshot(box_.settings.tuning.chunk_bytes);
+  Running* run = durable();
+  if (!run) return false;
+  log_.fire_due_timers();
+  if (run->term) run->term->release();
+  log_.propose(run->term && !steps_down(*run) ? take_proposals(*run) : std::vector<std::string>(),
+               run->applier.machine().is_keyed());
+  if (run->term && steps_down(*run) && !run->term->has_uncommitted_batches()) {
+    log_.resign();
+    end_term();
+  }
+  truncate(*run);
+  check_invariants(*run);
+  return reporter_.take_urgent_change(parts_of(*run));
+}
+
+void Replica::check_invariants(const Running& run) const {
+  const LogPosition& at = run.position();
+  base::check(at.next <= log_.learner().next(), "only decided slots are applied");
+  base::check(at.next == run.tail.end(), "the log tail ends at the applied slot");
+  base::check(log_.learner().first() <= at.next, "only applied slots are truncated");
+  if (!run.term) return;
+  base::check(at.voters.contains(box_.self), "the leader is a voter");
+  base::check(log_.is_current(at) && !has_backlog(run), "a leader has applied all that it knows");
+  base::check(at.next >= log_.leader().recovered_end(), "a term begins after recovery");
+}
+
+base::Time Replica::deadline() const {
+  const Running* run = running();
+  if (!run || !first_snapshot_.passed()) return base::kNever;
+  if (!run->term) return log_.next_timer();
+  if (!steps_down(*run)) return std::min(log_.next_timer(), run->term->next_timer());
+  return std::min(log_.next_timer(), shutdown_ ? shutdown_->resign_at : base::kNever);
+}
+
+}  // namespace ovid::cluster

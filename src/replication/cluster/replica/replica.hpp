@@ -1,0 +1,160 @@
+#pragma once
+
+// One member of a group on one box: its lifecycle, and the order in which its parts act.
+//
+//   Empty   ---load(): the first snapshot, its own or a peer's, is written---> Running
+//   Empty   ---recover()---> Running, or Dormant if its agent is held back
+//   Dormant ---tick(): the hold has expired---> Running
+//   Running ---load(): a peer's snapshot is written---> Running
+//
+// A running replica leads while it has a Term: from update_term() to end_term(). CatchUp and
+// Shutdown have states of their own. See docs/internals/replication-protocol.md.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "replication/cluster/replica/barrier.hpp"
+#include "replication/cluster/replica/catch_up.hpp"
+#include "replication/cluster/replica/election.hpp"
+#include "replication/cluster/replica/log_tail.hpp"
+#include "replication/cluster/replica/replica_store.hpp"
+#include "replication/cluster/replica/replicated_log.hpp"
+#include "replication/cluster/replica/stall_watch.hpp"
+#include "replication/cluster/replica/status_reporter.hpp"
+#include "replication/cluster/replica/term.hpp"
+#include "replication/cluster/replica/version_gate.hpp"
+
+namespace ovid::cluster {
+
+class Replica {
+ public:
+  /// Without a call of found() or recover(), it waits for a snapshot from a peer.
+  Replica(Context& box, ReplicaStore store);
+  void found(const Voters& voters, const Image& image);
+  void recover();
+  /// The layout no longer has it. Deletes its data.
+  void retire();
+
+  void receive(BoxNumber from, const Consensus& message);
+  void receive(BoxNumber from, const Chosen& chosen);
+  void receive(BoxNumber from, const Confirm& message);
+  void receive(BoxNumber from, const Fetch& fetch);
+  void receive(BoxNumber from, const Chunk& chunk);
+
+  /// After reports or the layout have changed.
+  void review();
+  void tick();
+  /// Does what is due. True if the other boxes should learn of its status at once.
+  bool turn();
+  base::Time deadline() const;
+  /// Applies, within the budget of the turn, decided slots that had to wait. False if none did.
+  bool apply_backlog();
+
+  /// For a box that is stopping: nothing is left to hand over, or to commit as the leader.
+  bool is_handed_over() const;
+  void write_decisions() { log_.write_decisions(); }
+  /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
+  bool prepare_exit();
+
+  const ReplicaStatus& report();
+  const GroupMetrics& metrics() const { return metrics_; }
+  agent::StreamId first_stream() const { return store_.first(); }
+  /// Null unless it leads.
+  Term* term();
+  /// The layout that its log has reached; null while it has no state.
+  const Layout* layout() const;
+
+ private:
+  /// It has no state, and does not vote.
+  struct Empty {};
+
+  /// It holds what it has read from the store, and does not vote.
+  struct Dormant {
+    base::Rope snapshot;
+    std::vector<std::string> journal;
+  };
+
+  struct Running {
+    Running(Context& box, GroupId group, base::Rope snapshot);
+    const LogPosition& position() const { return applier.position(); }
+
+    Applier applier;           ///< never ahead of the learner, and behind it only without a term
+    LogTail tail;              ///< ends where the applier is; the learner has all its slots
+    std::optional<Term> term;  ///< only while its ballot is active, and in one epoch
+    ReplayCost cost;
+    paxos::Slot recovered_end = 0;    ///< the slots before it come from its own journal
+    bool is_reading_journal = false;  ///< during replay()
+  };
+
+  /// The snapshot before a planned exit. prepare_exit() goes through the phases in order.
+  struct Shutdown {
+    enum class Phase : std::uint8_t { Resigning, Writing, Syncing };
+    Phase phase = Phase::Resigning;
+    base::Time resign_at = base::kNever;  ///< then, even with uncommitted batches
+    Barrier snapshot{};
+  };
+
+  Running* running() { return std::get_if<Running>(&state_); }
+  const Running* running() const { return std::get_if<Running>(&state_); }
+  /// Null until its first snapshot is durable. Until then it reports no state.
+  Running* durable() { return first_snapshot_.passed() ? running() : nullptr; }
+
+  // Lifecycle.
+  bool is_held_back() const;
+  void load(base::Rope snapshot);
+  void replay(Running& run, const std::vector<std::string_view>& journal);
+
+  // Applying the log.
+  bool has_backlog(const Running& run) const;
+  void on_decision(paxos::Slot slot);
+  /// Applies slots until the turn has cost so much. A leader applies all.
+  void apply_decided(Running& run, base::Duration turn_cost_max = kStepsCostMax);
+  void apply_next(Running& run);
+  void enter_epoch(Running& run);
+  void truncate(Running& run);
+  void catch_up();
+
+  // Snapshots.
+  bool is_snapshot_due(const Running& run) const;
+  void begin_snapshot(Running& run);
+  void store_snapshot(base::Rope values);
+  void write_snapshot(std::size_t bytes);
+
+  // Leadership.
+  void run_election(Running& run);
+  void update_term(Running& run);
+  void end_term();
+  std::vector<std::string> take_proposals(Running& run);
+  base::Duration monotonic() const { return box_.clocks.own().monotonic; }
+  /// Whether it stops proposing, and then leading.
+  bool steps_down(const Running& run) const {
+    return shutdown_ || gate_.has_successor(run.applier);
+  }
+
+  StatusReporter::Parts parts_of(const Running& run) const;
+  void check_invariants(const Running& run) const;
+
+  Context& box_;
+  ReplicaStore store_;
+  const GroupId group_;
+  GroupMetrics metrics_;
+  ReplicatedLog log_;
+  std::variant<Empty, Dormant, Running> state_;
+  Barrier first_snapshot_;
+  CatchUp catch_up_{box_, group_};
+  std::optional<Shutdown> shutdown_;
+  Election election_{box_, group_};
+  StallWatch stalls_;
+  VersionGate gate_{box_, group_};
+  Uploads uploads_{box_};
+  MoveRelay relay_{box_, group_};
+  StatusReporter reporter_;
+};
+
+}  // namespace ovid::cluster

@@ -1,0 +1,489 @@
+#include "replication/cluster/replica/term.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+#include "core/base/check.hpp"
+#include "replication/cluster/layout/agent_versions.hpp"
+#include "replication/cluster/layout/codec.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+/// A replica that is at most this far behind has caught up.
+constexpr std::size_t kCaughtUpTicks = 4;
+/// Between attempts to start a stopped agent, or to repeat a failed import.
+constexpr int kRetryTicks = 25;
+/// How long calls wait for the routes of an agent that has just started.
+constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
+/// After such a wait has timed out, no call waits for this long.
+constexpr base::Duration kConnectWaitInterval = std::chrono::seconds(10);
+/// For so long after its last internal call, a box shares the time for background work.
+constexpr base::Duration kSenderTimeout = std::chrono::milliseconds(500);
+/// In the pending entries: stands for the timers that are due when the entry before it is added.
+constexpr std::string_view kDueTimers = "due timers";
+
+}  // namespace
+
+Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics& metrics)
+    : box_(box),
+      applier_(applier),
+      metrics_(metrics),
+      group_(identity.group),
+      reads_(box, applier, identity, metrics),
+      transmitter_(box, applier.machine()),
+      importer_(box, applier.machine()),
+      timekeeper_(box, applier),
+      incarnation_(applier.machine().state().incarnation),
+      last_part_(applier.position().part),
+      level_(applier.machine().state().level),
+      configured_(applier.machine().wiring().layout),
+      label_{box.latest.grid, group_, level_,
+             applier.machine().state().phase == Phase::New ? 0 : configured_.version,
+             applier.machine().state().timestamp.time},
+      recent_{applier.position().next} {
+  ahead_ = applier.prepare_to_lead();
+  if (!applier.has_logged_version()) switch_ = {applier.code().version, applier.code().hash};
+  raise_level();
+  const Phase phase = applier.machine().state().phase;
+  if (applier.plan().agent != kController &&
+      (phase == Phase::New || phase == Phase::Stopped || switch_)) {
+    if (phase == Phase::New) configured_ = {};  // a log begins with a layout
+    configure(box.latest);
+    propose(tagged(Restart{{box.next()}}));
+  }
+  review();
+}
+
+void Term::propose(std::string entry) {
+  timekeeper_.expect_step();
+  enqueue(std::move(entry));
+}
+
+void Term::enqueue(std::string entry) {
+  pending_bytes_ += pending_.emplace_back(std::move(entry)).size();
+}
+
+void Term::offer(std::string_view entry, Version routed, bool has_inputs) {
+  raise_level();  // its sender may know of the new level already
+  routed_ = std::max(routed_, routed);
+  configure(box_.latest);
+  const std::size_t limit = box_.settings.tuning.queue_bytes;
+  if (pending_bytes_ >= limit) return box_.count_state("input dropped by a full queue");
+  has_inputs ? propose(std::string(entry)) : enqueue(std::string(entry));
+}
+
+void Term::raise_level() {
+  if (level_ >= box_.latest.level) return;
+  level_ = box_.latest.level;
+  propose(tagged(RaiseLevel{level_}));
+}
+
+bool Term::configure(const Layout& layout) {
+  const bool is_needed = routed_ > configured_.version || applier_.plan().agent == kController;
+  if (layout.version <= configured_.version || (layout.version == skipped_ && !is_needed))
+    return false;
+  Layout part = layout_for(layout, group_);
+  if (!is_needed && !differ(configured_, part)) {
+    skipped_ = layout.version;
+    return false;
+  }
+  const bool has_new_move = part.move != configured_.move;
+  configured_ = std::move(part);
+  enqueue(tagged(Configure{configured_}));
+  if (has_new_move && takes_part_in_move() && !configured_.groups.at(group_).paused &&
+      applier_.next_timer() <= box_.now()) {
+    enqueue(std::string(kDueTimers));
+    timekeeper_.expect_timer();
+  }
+  return true;
+}
+
+const Machine& Term::committed() const {
+  return applier_.machine();
+}
+
+base::Time Term::next_timer() const {
+  return std::min(timekeeper_.deadline(), pauses_timers() ? base::kNever : applier_.next_timer());
+}
+
+bool Term::takes_part_in_move() const {
+  const std::optional<SlotMove>& move = configured_.move;
+  return move && (move->from == group_ || move->to == group_);
+}
+
+bool Term::expires_by_timer() const {
+  return applier_.plan().agent != kController &&
+         box_.settings.find_kind(applier_.machine().wiring().agent.type)->expires_by_timer;
+}
+
+/// A timer could change a key that has been copied, so during a move timers fire only in the batch
+/// of a new layout: after one range has switched, and before the next is exported. Expiry goes on,
+/// because the copy of a key has its deadline.
+bool Term::pauses_timers() const {
+  // At earlier levels, the last page of a collection does not set the timer again.
+  if (importer_.has_entries() && level_ < agent::kLabeledLevel) return true;
+  return ((takes_part_in_move() || importer_.has_entries()) && !expires_by_timer()) ||
+         configured_.groups.at(group_).fenced || configured_.groups.at(group_).paused;
+}
+
+void Term::receive(const Requests& requests, std::string_view message) {
+  // Without any response, the box would soon take the group for unavailable.
+  if (is_waiting())
+    box_.post_results(requests.box,
+                      Results{group_, requests.box, requests.incarnation, requests.session});
+  offer(message, requests.calls.empty() ? 0 : requests.calls.back().routed,
+        !requests.calls.empty());
+}
+
+/// The entries keep their places, because the timekeeper counts them.
+void Term::receive(BoxNumber from, const Withdrawal& withdrawal) {
+  const auto& sessions = latest().state().calls.sessions();
+  const std::uint64_t executed = sessions.contains(from) ? sessions.at(from).executed : 0;
+  std::map<std::uint64_t, std::uint64_t> predecessors;  // of the dropped calls
+  for (std::string& entry : pending_) {
+    if (!entry.starts_with(Requests::kName)) continue;
+    auto requests = std::get<Requests>(decode_stored<Entry>(entry));
+    if (requests.box != from || requests.incarnation != withdrawal.incarnation) continue;
+    // The group would refuse calls that come after one which it has never got.
+    if (const auto dropped = predecessors.find(requests.after); dropped != predecessors.end())
+      requests.after = dropped->second;
+    // The call of a postponed step stays, because no other may get the time of that step.
+    const bool is_postponed = postponed_at_ && &entry == &pending_.front();
+    std::uint64_t previous = requests.after;
+    for (const Request& call : std::exchange(requests.calls, {})) {
+      if (withdrawal.numbers.contains(call.number) && !(is_postponed && previous <= executed)) {
+        predecessors[call.number] = previous;
+        box_.count_state("withdrawn call dropped");
+      } else {
+        previous = requests.calls.emplace_back(call).number;
+      }
+    }
+    if (predecessors.empty()) continue;
+    pending_bytes_ -= std::exchange(entry, tagged(requests)).size();
+    pending_bytes_ += entry.size();
+  }
+}
+
+void Term::receive(const Packet& packet, std::string_view message) {
+  if (transmitter_.receive(packet))
+    offer(message, packet.messages.empty() ? 0 : packet.routed, !packet.messages.empty());
+}
+
+void Term::receive(BoxNumber from, const Listen& listen) {
+  listening_[from] = listen;
+  send_notices();
+}
+
+void Term::send_notices() {
+  std::erase_if(listening_, [this](const auto& each) {
+    const auto& [box, listen] = each;
+    if (listen.next >= applier_.notices().end()) return false;
+    box_.post(box, tagged(applier_.notices().read(listen, box_.now())));
+    return true;
+  });
+}
+
+std::optional<base::Rope> Term::export_move(Version move) try {
+  const auto& fenced = applier_.machine().wiring().layout.move;
+  if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
+    return std::nullopt;
+  base::Rope values = applier_.executor().export_slots(fenced->slots);
+  MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
+  header.version = applier_.code().version;
+  if (latest().state().uses_time) {
+    header.time = latest().state().timestamp.time;
+    header.time->elapsed = std::max(header.time->elapsed, timekeeper_.estimate().elapsed);
+  }
+  values.insert(values.begin(), base::Bytes::of(encode(header)));
+  return values;
+} catch (const std::exception& error) {
+  const std::string failure = std::string("export_slots threw: ") + error.what();
+  applier_.note(base::Severity::Error, failure);
+  applier_.record_move_failure(failure);
+  return std::nullopt;
+}
+
+void Term::commit(std::string_view command) {
+  applier_.apply(command, &outputs_, false);
+  if (outputs_.asked_time) timekeeper_.expect_use();
+  has_outputs_ = true;
+  if (proposed_.empty() || proposed_.front().part != applier_.position().part) return;
+  if (auto& table = proposed_.front().table) applier_.executor().share_table(*std::move(table));
+  const base::Duration took = box_.now() - proposed_.front().at;
+  proposed_.pop_front();
+  ++metrics_.commits;
+  metrics_.commit_time += took;
+  for (std::size_t i = 0; i < metrics_.commits_within.size(); ++i)
+    if (took <= std::chrono::microseconds(GroupMetrics::kCommitBucketsUs[i]))
+      ++metrics_.commits_within[i];
+}
+
+void Term::release() {
+  if (!timekeeper_.lacks_anchors()) release_all();
+}
+
+void Term::release_all() {
+  if (!std::exchange(has_outputs_, false)) return;
+  send_notices();
+  Outputs outputs = std::exchange(outputs_, {});
+  metrics_.failed_steps += outputs.failed_steps;
+  for (auto& [session, results] : outputs.results) {
+    results.group = group_;
+    for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);
+    const BoxNumber caller = results.box;
+    if (!results.costs.empty()) results.senders = count_sender(caller);
+    box_.post_results(caller, std::move(results));
+  }
+  transmitter_.send(outputs.packets);
+  for (agent::Effect& effect : outputs.local) {
+    if (const auto* note = std::get_if<agent::Note>(&effect))
+      applier_.note(note->severity, note->text);
+    else
+      box_.perform(std::move(effect));
+  }
+}
+
+std::uint64_t Term::count_sender(BoxNumber box) {
+  senders_[box] = box_.now();
+  std::erase_if(senders_,
+                [this](const auto& each) { return each.second + kSenderTimeout < box_.now(); });
+  return senders_.size();
+}
+
+/// A large batch, or a queue of large calls, may take seconds, in which the boxes would take the
+/// group for unavailable. Each part that is decided shows that it has a majority.
+void Term::report_progress() {
+  const bool is_slow = (!proposed_.empty() && proposed_.front().at + kTick < box_.now()) ||
+                       pending_bytes_ >= box_.settings.tuning.batch_bytes;
+  if (!is_slow || recent_.back() == applier_.position().next) return;
+  const auto& sessions = applier_.machine().state().calls.sessions();
+  for (const auto& [box, report] : box_.up) {
+    const auto session = sessions.find(box);
+    box_.post_results(box,
+                      session == sessions.end()
+                          ? Results{group_, box}
+                          : Results{group_, box, session->second.incarnation, session->second.id});
+  }
+}
+
+void Term::review() {
+  has_outputs_ = true;  // a peer may have a new leader
+  raise_level();
+  configure(box_.latest);
+  importer_.review();
+  if (applier_.settled() && !next_voters_ &&
+      configured_.version == applier_.machine().wiring().layout.version)
+    review_voters();
+}
+
+/// Nullopt unless every newcomer, and a majority of all, has caught up.
+std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) const {
+  const Voters& present = applier_.position().voters;
+  Voters voters;
+  std::size_t ready = 0;
+  for (const BoxNumber box : boxes) {
+    const ReplicaStatus* status = status_of(box_.up, box, group_);
+    const bool is_ready = status && status->epoch > 0 && status->applied >= recent_.front();
+    if (!is_ready && !present.contains(box)) return std::nullopt;
+    voters[box] = is_ready ? status->id : present.at(box);
+    ready += is_ready ? 1 : 0;
+  }
+  if (!can_any_lead(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
+  return 2 * ready > boxes.size() ? std::optional(voters) : std::nullopt;
+}
+
+void Term::review_voters() {
+  const Voters& present = applier_.position().voters;
+  auto wanted = voters_for(applier_.plan().boxes);
+  if (!wanted) wanted = voters_for(boxes_of(present));  // lost disks are replaced meanwhile
+  if (!wanted || *wanted == present) return;
+  base::check(!wanted->empty() && applier_.settled(), "voters change only in a settled epoch");
+  next_voters_ = wanted;
+  box_.count_state(boxes_of(*wanted) == boxes_of(present) ? "wiped replica readmitted"
+                                                          : "replicas moved");
+  if (box_.settings.observer) box_.settings.observer->proposed(group_, *wanted);
+}
+
+void Term::tick() {
+  report_progress();
+  recent_.push_back(applier_.position().next);
+  if (recent_.size() > kCaughtUpTicks) recent_.pop_front();
+  reads_.tick();
+  timekeeper_.tick();
+  for (const GroupId peer : transmitter_.tick()) propose(tagged(Expire{peer}));
+  if (++ticks_ % kRetryTicks != 0) return;
+  if (applier_.machine().state().phase == Phase::Stopped &&
+      latest().state().phase == Phase::Stopped)
+    propose(tagged(Restart{{box_.next()}}));
+  importer_.retry();
+  if (!applier_.machine().state().obsolete.empty() && !takes_part_in_move())
+    propose(tagged(Import{}));  // only repeats the drop
+}
+
+bool Term::add(Batch& batch, std::string_view entry) {
+  base::check(!closed_, "a change of voters is the last entry of a term");
+  // The wait counts as cost, so the calls behind a slow handler get a later timestamp.
+  const base::Time began = postponed_at_.value_or(box_.now());
+  const auto [steps, cost, is_complete, is_postponed] =
+      ahead_ ? ahead_->run(decode_stored<Entry>(entry), box_.now() - began)
+             : RunAhead::Transcript();
+  postponed_at_ = is_postponed ? std::optional(began) : std::nullopt;
+  batch.cost += cost;
+  batch.entries.string(entry).string(steps);
+  batch.bytes += entry.size() + steps.size();
+  if (entry.starts_with(RaiseLevel::kName))
+    label_.level = std::get<RaiseLevel>(decode_stored<Entry>(entry)).level;
+  if (entry.starts_with(Configure::kName))
+    label_.configured = std::get<Configure>(decode_stored<Entry>(entry)).layout.version;
+  if (!is_complete) box_.count_state("entry continued in the next batch");
+  return is_complete;
+}
+
+/// Whether calls should wait, because the messages that they cause would be dropped. An agent that
+/// fails in every session never connects, so its restarts must not prolong the wait.
+bool Term::is_connecting() {
+  const MachineState& state = latest().state();
+  if (!delayed_.empty() && box_.now() >= connect_deadline_)
+    next_connect_wait_ = box_.now() + kConnectWaitInterval;
+  if (std::exchange(incarnation_, state.incarnation) != state.incarnation && delayed_.empty() &&
+      box_.now() >= next_connect_wait_)
+    connect_deadline_ = box_.now() + kConnectTimeout;
+  return box_.now() < connect_deadline_ && state.phase == Phase::Running &&
+         std::ranges::any_of(latest().wiring().peers, [&](const auto& peer) {
+           return !state.channels.session(peer.first).up && most_advanced(box_.up, peer.first);
+         });
+}
+
+bool Term::add_due_timers(Batch& batch, std::string& entry) {
+  // Those that do not fit wait for the next move.
+  const std::size_t bytes_max = batch.bytes + box_.settings.tuning.batch_bytes;
+  const base::Duration cost_max = batch.cost + kStepsCostMax;
+  while (batch.bytes < bytes_max && batch.cost < cost_max) {
+    const auto fire = applier_.take_due_timer();
+    if (!fire) break;
+    if (add(batch, tagged(*fire))) continue;
+    pending_bytes_ -= std::exchange(entry, tagged(*fire)).size();
+    pending_bytes_ += entry.size();
+    return false;
+  }
+  return true;
+}
+
+std::string Term::next_batch(const Timekeeper::Admission& admitted) {
+  const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
+  const Version configured = label_.configured;
+  Batch batch;
+  if (switch_) {
+    add(batch, tagged(*std::exchange(switch_, std::nullopt)));
+    if (applier_.machine().state().phase != Phase::New) box_.count_state("version switched");
+  }
+  if (admitted.timestamp) add(batch, tagged(*admitted.timestamp));
+  for (std::size_t left = admitted.entries; left > 0; --left, pending_.pop_front()) {
+    std::string& entry = pending_.front();
+    if (entry == kDueTimers) {
+      if (!add_due_timers(batch, entry)) break;
+    } else if (batch.bytes >= batch_bytes || batch.cost >= kStepsCostMax) {
+      break;
+    } else if (entry.starts_with(Requests::kName) && label_.configured != configured) {
+      break;  // so that damage to a layout, which boxes store too, costs no call
+    } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
+      delayed_.push_back(std::move(entry));
+      continue;
+    } else if ((!entry.starts_with(Import::kName) || importer_.confirm_entry()) &&
+               !add(batch, entry)) {
+      break;
+    }
+    pending_bytes_ -= entry.size();
+  }
+  base::check(!pending_.empty() || !delayed_.empty() || pending_bytes_ == 0,
+              "pending bytes add up");
+  if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
+  closed_ = next_voters_.has_value();
+  return batch.entries.take();
+}
+
+void Term::propose_due_timers() {
+  // Any time may have passed without a leader, and a restart has set the timers anew.
+  if (!timekeeper_.is_stopped() && !std::exchange(has_checked_timers_, true) &&
+      expires_by_timer()) {
+    applier_.make_timers_due();
+    reads_.await_timers();
+  }
+  while (const auto fire = applier_.take_due_timer()) {
+    propose(tagged(*fire));
+    timekeeper_.expect_timer();
+    if (expires_by_timer()) reads_.expect_expiry(*fire);
+  }
+}
+
+void Term::add_own_entries() {
+  for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back()) {
+    pending_.push_front(std::move(delayed_.back()));
+    timekeeper_.expect_step();
+  }
+  const bool restarts = !pending_.empty() && pending_.front().starts_with(Restart::kName);
+  if (!applier_.warm() && applier_.has_logged_version() &&
+      latest().state().phase == Phase::Running && !restarts) {
+    box_.count_state("agent restarted by a leader without its volatile state");
+    pending_bytes_ += pending_.emplace_front(tagged(Restart{{box_.next()}})).size();
+    timekeeper_.expect_step();
+  }
+  // One part at a time, so that calls for the other slots never wait behind a large import.
+  const auto is_import = [](const std::string& entry) { return entry.starts_with(Import::kName); };
+  if (importer_.is_ready() && std::ranges::none_of(pending_, is_import)) {
+    propose(importer_.take_entry());
+    // After a stale time, the group would not count an outage that follows the entry.
+    if (importer_.has_time()) timekeeper_.require_fresh();
+  }
+}
+
+std::vector<std::string> Term::take_proposals() {
+  const Tuning& tuning = box_.settings.tuning;
+  if (!pauses_timers()) propose_due_timers();
+  const bool has_room =
+      reads_.serve() && !closed_ && !is_waiting() &&
+      proposed_.size() < (applier_.plan().is_durable() ? tuning.pipeline_slots : 1);
+  if (has_room) add_own_entries();
+  if (reads_.take_asked_time()) timekeeper_.expect_use();
+  timekeeper_.poll(pending_.size(), has_room, proposed_.empty());
+  if (box_.settings.observer)
+    box_.settings.observer->queued(pending_, reads_.batches(), tuning.queue_bytes);
+  if (!has_room) return {};
+  if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
+      !timekeeper_.wants_batch())
+    return {};
+  // A postponed step is repeated at the time that its handler has seen. Later entries may have
+  // arrived after that time was read.
+  const auto admitted = postponed_at_ ? std::optional(Timekeeper::Admission{1})
+                                      : timekeeper_.admit(pending_.size(), proposed_.empty());
+  if (!admitted) return {};
+
+  const std::size_t waiting = pending_.size();
+  BatchLabel label = label_;
+  if (admitted->timestamp) {
+    label_.time = admitted->timestamp->time;
+    label.time.reset();
+  }
+  const std::string bytes = next_batch(*admitted);
+  timekeeper_.taken(waiting - pending_.size());
+  if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
+  std::vector<std::string> commands;
+  for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
+    const std::uint64_t parent = std::exchange(last_part_, box_.next());
+    commands.push_back(encode(Part{
+        parent, last_part_, at == 0, at + tuning.chunk_bytes >= bytes.size(),
+        std::string_view(bytes).substr(at, tuning.chunk_bytes), ahead_ ? applier_.code().hash : 0,
+        at == 0 && box_.labels_records() ? std::optional(label) : std::nullopt}));
+  }
+  proposed_.push_back({last_part_, box_.now()});
+  if (latest().is_keyed() && (unshared_bytes_ += bytes.size()) >= tuning.chunk_bytes) {
+    proposed_.back().table = latest().table();
+    unshared_bytes_ = 0;
+  }
+  if (ahead_) ahead_->proposed(last_part_);
+  return commands;
+}
+
+}  // namespace ovid::cluster

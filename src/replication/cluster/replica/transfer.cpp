@@ -1,0 +1,90 @@
+#include "replication/cluster/replica/transfer.hpp"
+
+#include <algorithm>
+
+#include "core/base/text_hash.hpp"
+
+namespace ovid::cluster {
+namespace {
+
+constexpr std::size_t kValueOverheadBytes = 4;
+
+}  // namespace
+
+Chunker::Chunker(base::Rope values) : values_(std::move(values)) {
+  for (const base::Bytes& each : values_) cost_ += each.size() + kValueOverheadBytes;
+}
+
+std::string Chunker::next(std::size_t bytes) {
+  base::FieldWriter chunk;
+  while (bytes > 0 && at_ < values_.size()) {
+    base::Bytes& value = values_[at_];
+    const std::size_t size = std::min(bytes, value.size());
+    const bool complete = size == value.size();
+    chunk.word(complete ? "=" : "+").string(value.view().substr(0, size));
+    value = complete ? base::Bytes() : value.without_first(size);
+    at_ += complete ? 1 : 0;
+    cost_ -= size + (complete ? kValueOverheadBytes : 0);
+    bytes -= std::min(bytes, size + kValueOverheadBytes);
+  }
+  if (at_ == values_.size()) {
+    chunk.word("end");
+    ++at_;
+  }
+  return chunk.take();
+}
+
+std::optional<base::Rope> Assembler::add(std::string_view chunk) {
+  for (base::FieldReader from(chunk); from.more();) {
+    const std::string_view mark = from.word();
+    if (mark == "end") return std::move(values_);
+    partial_ += from.string();
+    if (mark == "=") values_.push_back(base::Bytes::of(std::exchange(partial_, {})));
+  }
+  return std::nullopt;
+}
+
+Download::Download(Context& box, BoxNumber from, Fetch first)
+    : box_(box), from_(from), fetch_(first) {
+  fetch_.transfer = box.next();
+  ticket_ = box.transfers.open(from, fetch_);
+}
+
+std::optional<base::Rope> Download::receive(const Chunk& chunk) {
+  if (chunk.transfer != fetch_.transfer || failed()) return std::nullopt;
+  checksum_ = base::text_hash(chunk.bytes, checksum_);
+  if (chunk.bytes.empty() || chunk.index != received_++ || chunk.checksum != checksum_) {
+    box_.transfers.close(ticket_);
+    return std::nullopt;
+  }
+  auto values = assembler_.add(chunk.bytes);
+  if (values && received_ > 1) box_.count_state("state transferred in chunks");
+  return values;
+}
+
+void Uploads::open(BoxNumber to, const Fetch& fetch, base::Rope values) {
+  uploads_.insert_or_assign({to, fetch.receiver, fetch.move > 0},
+                            Upload{fetch.transfer, Chunker(std::move(values))});
+}
+
+void Uploads::serve(BoxNumber to, const Fetch& fetch) {
+  const auto found = uploads_.find({to, fetch.receiver, fetch.move > 0});
+  if (found == uploads_.end() || found->second.transfer != fetch.transfer)
+    return box_.post(to, refusal_of(fetch));
+  Upload& upload = found->second;
+  // Small enough not to delay other messages much on a slow link.
+  const std::size_t size = box_.settings.tuning.chunk_bytes / 4;
+  const std::string bytes = upload.chunker.next(size);
+  upload.checksum = base::text_hash(bytes, upload.checksum);
+  box_.post(to, tagged(Chunk{fetch.receiver, fetch.transfer, upload.sent++, bytes,
+                             upload.chunker.remaining(size), upload.checksum}));
+  if (upload.chunker.done()) uploads_.erase(found);
+}
+
+void Uploads::expire() {
+  std::erase_if(uploads_, [&](const auto& each) {
+    return !box_.transfers.is_requesting(std::get<BoxNumber>(each.first), box_.now());
+  });
+}
+
+}  // namespace ovid::cluster

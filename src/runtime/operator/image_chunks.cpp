@@ -1,0 +1,111 @@
+#include "runtime/operator/image_chunks.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "core/store/codec.hpp"
+#include "replication/cluster/layout/codec.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::size_t kFragmentOverheadBytes = 16;
+
+struct SealedChunk {
+  std::uint32_t checksum = 0;
+  std::string_view chunk{};
+};
+
+}  // namespace
+
+std::optional<ImageChunk> decode_chunk(std::string_view bytes) {
+  const auto sealed = cluster::decode<SealedChunk>(bytes);
+  if (!sealed || sealed->checksum != store::checksum_of(sealed->chunk)) return std::nullopt;
+  auto chunk = cluster::decode<ImageChunk>(sealed->chunk);
+  if (chunk) chunk->checksum = sealed->checksum;
+  return chunk;
+}
+
+ImageSplitter::ImageSplitter(cluster::Image image, std::size_t chunk_bytes)
+    : image_(std::move(image)),
+      chunk_bytes_(chunk_bytes),
+      position_{.image_bytes = base::size_of(image_.values)} {}
+
+std::string ImageSplitter::next() {
+  if (finished_) return {};
+  ImageChunk chunk{.slots = image_.slots,
+                   .has_checkpoint = image_.has_checkpoint,
+                   .level = image_.level,
+                   .time = image_.time,
+                   .uses_time = image_.uses_time,
+                   .version = image_.version,
+                   .scripts_off = image_.scripts_off,
+                   .begins_value = image_.level >= agent::kLabeledLevel && !is_inside_value_};
+  base::Rope consumed;  // owns the fragments until they are encoded
+  for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
+    base::Bytes& value = image_.values[value_];
+    const std::string_view part = value.view().substr(0, chunk_bytes_ - used);
+    chunk.fragments.push_back({part, part.size() == value.size()});
+    used += part.size() + kFragmentOverheadBytes;
+    is_inside_value_ = part.size() < value.size();
+    if (!is_inside_value_) {
+      consumed.push_back(std::move(value));
+      ++value_;
+    } else {
+      value = value.without_first(part.size());
+    }
+  }
+  chunk.ends_image = finished_ = value_ == image_.values.size();
+  if (finished_) chunk.ports = image_.ports;
+  chunk.position = position_;
+  const std::string bytes = cluster::encode(chunk);
+  ++position_.index;
+  position_.previous = store::checksum_of(bytes);
+  return cluster::encode(SealedChunk{position_.previous, bytes});
+}
+
+std::optional<ImageChunk> ChunkVerifier::add(std::string_view bytes) {
+  auto chunk = decode_chunk(bytes);
+  if (!chunk) return std::nullopt;
+  for (const ValueFragment& fragment : chunk->fragments) received_ += fragment.bytes.size();
+  if (const auto& position = chunk->position) {
+    if (!is_inside_image()) expected_.image_bytes = position->image_bytes;
+    if (*position != expected_ || (chunk->ends_image && received_ != expected_.image_bytes))
+      return std::nullopt;
+  }
+  ++expected_.index;
+  expected_.previous = chunk->checksum;
+  if (chunk->ends_image) *this = {};
+  return chunk;
+}
+
+bool ImageAssembler::add(std::string_view chunk) {
+  const auto contents = verifier_.add(chunk);
+  if (!contents) return false;
+  for (const ValueFragment& fragment : contents->fragments) {
+    partial_value_ += fragment.bytes;
+    if (fragment.ends_value) values_.push_back(base::Bytes::of(std::exchange(partial_value_, {})));
+  }
+  if (!contents->ends_image) return true;
+  if (!partial_value_.empty() || (contents->has_checkpoint && values_.empty())) return false;
+  images_.push_back({contents->slots, contents->has_checkpoint, std::exchange(values_, {}),
+                     contents->level, contents->ports, contents->time, contents->uses_time,
+                     contents->version, contents->scripts_off});
+  return true;
+}
+
+bool partition_all_slots(const std::vector<cluster::Image>& images) {
+  std::vector<agent::SlotRange> ranges;
+  for (const cluster::Image& image : images)
+    ranges.insert(ranges.end(), image.slots.begin(), image.slots.end());
+  std::ranges::sort(ranges, {}, &agent::SlotRange::first);
+  std::uint16_t next = 0;
+  for (const agent::SlotRange range : ranges) {
+    if (range.first != next || range.end <= next) return false;
+    next = range.end;
+  }
+  return next == agent::kHashSlots;
+}
+
+}  // namespace ovid::app

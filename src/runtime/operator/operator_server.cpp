@@ -1,0 +1,261 @@
+#include "runtime/operator/operator_server.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "agents/entities/requests.hpp"
+
+namespace ovid::app {
+namespace {
+
+constexpr std::size_t kOperatorCallsMax = 1024;
+constexpr std::size_t kTransfersMax = 4;
+constexpr std::chrono::seconds kTransferIdleMax{30};
+/// A caller that waits for a reply pings the box several times a second.
+constexpr std::chrono::seconds kCallerSilenceMax{10};
+constexpr const char* kTooManyTransfers = "too many backups and restores are in progress";
+constexpr const char* kTransferExpired = "the transfer has expired, or the box has restarted";
+constexpr const char* kChunkOutOfOrder = "a chunk is damaged or out of order";
+
+bool permits(OperatorServer::Role role, const rpc::Command& command) {
+  if (std::holds_alternative<rpc::Status>(command)) return role != OperatorServer::Role::Box;
+  return role == OperatorServer::Role::Operator || std::holds_alternative<rpc::Join>(command) ||
+         std::holds_alternative<rpc::Probe>(command);
+}
+
+/// Assigns the uploaded images to the agents. Nullopt unless those of each cover every slot once.
+std::optional<cluster::AgentImages> images_by_agent(const rpc::Restore& restore,
+                                                    std::vector<cluster::Image> images) {
+  cluster::AgentImages data;
+  for (auto each = restore.further.rbegin(); each != restore.further.rend(); ++each) {
+    if (each->images > images.size()) return std::nullopt;
+    const auto first = images.end() - static_cast<std::ptrdiff_t>(each->images);
+    data[each->agent].assign(first, images.end());
+    images.erase(first, images.end());
+  }
+  data[restore.agent] = std::move(images);
+  const auto is_complete = [](const auto& each) { return partition_all_slots(each.second); };
+  if (data.size() != restore.further.size() + 1 || !std::ranges::all_of(data, is_complete))
+    return std::nullopt;
+  return data;
+}
+
+}  // namespace
+
+OperatorServer::OperatorServer(cluster::Supervisor& supervisor, Host host)
+    : supervisor_(supervisor), host_(std::move(host)) {}
+
+void OperatorServer::handle(std::string_view request, const Sender& sender) {
+  for (auto& [number, call] : calls_)
+    if (call.sender.connection == sender.connection) call.heard_at = host_.now();
+  if (const std::string response = dispatch(request, sender); !response.empty())
+    sender.respond(response);
+}
+
+bool OperatorServer::tick() {
+  std::vector<std::uint64_t> abandoned;
+  for (const auto& [number, call] : calls_)
+    if (host_.now() > call.heard_at + kCallerSilenceMax) abandoned.push_back(number);
+  for (const std::uint64_t number : abandoned)
+    finish_call(number, {cluster::Outcome::Unknown, "the box has lost contact with the caller"});
+  return expire_transfers();
+}
+
+std::string OperatorServer::dispatch(std::string_view request, const Sender& sender) {
+  const auto decoded = cluster::decode<rpc::Request>(request);
+  if (!decoded) return rpc::rejection("malformed or unknown request; is the box an older version?");
+  if (const auto why = cluster::incompatibility("the command", decoded->levels); !why.empty())
+    return rpc::rejection(why);
+  if (decoded->service != host_.service || decoded->box != host_.box)
+    return rpc::rejection(
+        fmt::format("the address belongs to box {} of service {}", host_.box, host_.service));
+  const rpc::Command& command = decoded->command;
+  if (!permits(sender.role, command)) return rpc::rejection(rpc::kNotPermitted);
+  // A box that is too old may still find the grid. It then exits with the reason.
+  if (const cluster::Level level = supervisor_.layout().level;
+      level > decoded->levels.max && !permits(Role::Box, command))
+    return rpc::rejection(fmt::format(
+        "the grid is at level {}, but this command supports at most level {}; upgrade Ovid here",
+        level, decoded->levels.max));
+  return std::visit([&](const auto& each) { return execute(each, sender); }, command);
+}
+
+std::string OperatorServer::execute(const rpc::Join&, const Sender&) {
+  return rpc::success<rpc::Join>(rpc::Members::of(supervisor_.layout()));
+}
+
+std::string OperatorServer::execute(const rpc::Probe& request, const Sender&) {
+  return rpc::success<rpc::Probe>(probe(request));
+}
+
+rpc::Probe::Reply OperatorServer::probe(const rpc::Probe& request) const {
+  const cluster::Layout& layout = supervisor_.layout();
+  const Condition box = host_.condition();
+  rpc::Probe::Reply reply;
+  if (!box.serves && !box.problems.empty() && (layout.grid == 0 || !request.agent || !box.forwards))
+    reply.obstacle = box.problems.front();
+  else if (layout.grid == 0)
+    reply.obstacle = health().founding_obstacle();
+  else if (!layout.spec.boxes.contains(host_.box))
+    reply.obstacle = "the box was removed from the grid";
+  else if (!request.agent)
+    reply.obstacle = health().readiness_obstacle(layout.spec.boxes.at(host_.box));
+  else if (layout.spec.agents.contains(*request.agent))
+    reply.obstacle = health().agent_outage(*request.agent);
+  else
+    reply = {health().unknown_agent(*request.agent), true};
+  return reply;
+}
+
+std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
+  const Condition box = host_.condition();
+  rpc::Status::Reply reply{supervisor_.layout(), supervisor_.refreshed_reports(), box.problems,
+                           box.warnings};
+  for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
+  if (host_.traffic) reply.traffic = host_.traffic();
+  reply.workers = box.workers;
+  return rpc::success<rpc::Status>(std::move(reply));
+}
+
+std::string OperatorServer::execute(const rpc::Call& call, const Sender& sender) {
+  if (calls_.size() >= kOperatorCallsMax) return rpc::rejection("too many open calls");
+  if (call.text.size() > agent::kContentsBytesMax) return rpc::rejection("request too large");
+  if (const std::string unknown = health().unknown_agent(call.agent); !unknown.empty())
+    return rpc::rejection(unknown);
+  if (const Condition box = host_.condition(); !box.forwards)
+    return rpc::rejection(box.problems.front());
+  const std::uint64_t number = ++last_call_;
+  const std::chrono::milliseconds timeout(std::min(call.timeout_ms, rpc::Call::kTimeoutMsMax));
+  const base::ClientId client = supervisor_.calls().connect(
+      call.agent, std::bind_front(&OperatorServer::finish_call, this, number), timeout);
+  const bool is_metered = host_.meter && !call.text.starts_with(entities::kRequestMark);
+  calls_[number] = {
+      client, sender, host_.now(),
+      entities::MeteredCall(is_metered ? host_.meter(call.agent) : nullptr, call.text)};
+  supervisor_.calls().call(client, call.text);
+  return {};
+}
+
+void OperatorServer::finish_call(std::uint64_t number, cluster::Result result) {
+  const auto call = calls_.extract(number);
+  call.mapped().metered.end(result);
+  call.mapped().metered.count();
+  call.mapped().sender.respond(rpc::success<rpc::Call>(std::move(result)));
+  supervisor_.calls().disconnect(call.mapped().client);
+}
+
+std::string OperatorServer::execute(const rpc::BeginBackup& begin, const Sender& sender) {
+  using Capture = cluster::Supervisor::Capture;
+  supervisor_.backup(begin.group, [this, begin, sender](std::optional<Capture> capture) {
+    if (!capture) return sender.respond(rpc::rejection("it is no longer the leader"));
+    const rpc::BeginBackup::Reply reply{capture->coverage, base::size_of(capture->image.values)};
+    if (!reply.coverage.served.empty() || reply.coverage.leaving) {
+      Transfer* transfer = use_transfer(begin.transfer, true);
+      if (!transfer) return sender.respond(rpc::rejection(kTooManyTransfers));
+      transfer->downloads.emplace(begin.group,
+                                  ImageSplitter(std::move(capture->image), host_.chunk_bytes));
+    }
+    sender.respond(rpc::success<rpc::BeginBackup>(reply));
+  });
+  return {};
+}
+
+std::string OperatorServer::execute(const rpc::Download& download, const Sender&) {
+  Transfer* transfer = use_transfer(download.transfer, false);
+  if (download.group == 0) return rpc::success<rpc::Download>({});
+  if (!transfer || !transfer->downloads.contains(download.group))
+    return rpc::rejection(kTransferExpired);
+  ImageSplitter& image = transfer->downloads.at(download.group);
+  if (download.index != image.next_index()) return rpc::rejection(kChunkOutOfOrder);
+  if (download.index == 0) image.set_slots(download.slots);
+  std::string chunk = image.next();
+  if (image.finished()) transfer->downloads.erase(download.group);
+  if (transfer->downloads.empty()) transfer->expires = {};
+  return rpc::success<rpc::Download>(std::move(chunk));
+}
+
+std::string OperatorServer::execute(const rpc::Upload& upload, const Sender&) {
+  Transfer* transfer = use_transfer(upload.transfer, upload.index == 0);
+  if (!transfer) return rpc::rejection(upload.index == 0 ? kTooManyTransfers : kTransferExpired);
+  if (upload.index == transfer->uploaded_chunks++ && transfer->upload.add(upload.chunk))
+    return rpc::success<rpc::Upload>({});
+  transfer->expires = {};
+  return rpc::rejection(kChunkOutOfOrder);
+}
+
+std::string OperatorServer::execute(const rpc::Restore& restore, const Sender&) {
+  const std::uint64_t token = restore.transfer.command;
+  if (supervisor_.layout().token == token) return rpc::success<rpc::Restore>({});
+  Transfer* transfer = use_transfer(restore.transfer, false);
+  if (!transfer) return rpc::rejection(kTransferExpired);
+  if (!is_coordinator() || supervisor_.layout().version != restore.seen)
+    return rpc::success<rpc::Restore>({});
+  const auto data = images_by_agent(restore, transfer->upload.images());
+  rpc::Errors refusal;
+  if (!data)
+    refusal = {"the data does not cover every hash slot exactly once"};
+  else if (const std::string objection = health().restore_objection(restore); !objection.empty())
+    refusal = {objection};
+  else
+    refusal = supervisor_.restore(*data, restore.delete_data, token);
+  if (!refusal.empty()) transfer->expires = {};
+  return rpc::success<rpc::Restore>(refusal);
+}
+
+std::string OperatorServer::execute(const rpc::Apply& apply, const Sender&) {
+  const cluster::Layout& layout = supervisor_.layout();
+  if (!is_coordinator() || layout.token == apply.token || layout.version != apply.seen)
+    return rpc::success<rpc::Apply>({});
+  if (const std::string objection = host_.objection_to(apply.target.file); !objection.empty())
+    return rpc::success<rpc::Apply>({objection});
+  return rpc::success<rpc::Apply>(
+      supervisor_.apply(apply.target, apply.seen, apply.delete_data, apply.token));
+}
+
+std::string OperatorServer::execute(const rpc::Abort& abort, const Sender&) {
+  const cluster::Layout& layout = supervisor_.layout();
+  const bool applies = is_coordinator() && layout.change && layout.token == abort.token;
+  return rpc::success<rpc::Abort>(applies ? supervisor_.abort() : rpc::Errors{});
+}
+
+std::string OperatorServer::execute(const rpc::Upgrade& upgrade, const Sender&) {
+  const bool applies = is_coordinator() && supervisor_.layout().version == upgrade.seen;
+  return rpc::success<rpc::Upgrade>(applies ? supervisor_.upgrade(upgrade.level, upgrade.token)
+                                            : rpc::Errors{});
+}
+
+std::string OperatorServer::execute(const rpc::Resume& resume, const Sender&) {
+  const bool applies = is_coordinator() && supervisor_.layout().version == resume.seen;
+  return rpc::success<rpc::Resume>(applies ? supervisor_.resume(resume.agent) : rpc::Errors{});
+}
+
+bool OperatorServer::is_coordinator() const {
+  const auto box = health().coordinator();
+  return box && supervisor_.layout().box_name(*box) == host_.box;
+}
+
+/// Extends its lifetime. Null if it has expired, has been superseded, or cannot be created.
+OperatorServer::Transfer* OperatorServer::use_transfer(const rpc::TransferId& id, bool create) {
+  expire_transfers();
+  if (!transfers_.contains(id.command) && (!create || transfers_.size() >= kTransfersMax))
+    return nullptr;
+  Transfer& transfer = transfers_[id.command];
+  if (create && id.attempt > transfer.attempt) transfer = {id.attempt};
+  if (id.attempt != transfer.attempt) return nullptr;
+  transfer.expires = host_.now() + kTransferIdleMax;
+  return &transfer;
+}
+
+bool OperatorServer::expire_transfers() {
+  return 0 < std::erase_if(transfers_, [&](const auto& each) {
+           return each.second.expires <= host_.now() || each.first == supervisor_.layout().token;
+         });
+}
+
+}  // namespace ovid::app

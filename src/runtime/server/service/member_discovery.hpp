@@ -1,0 +1,36 @@
+#pragma once
+
+// The connections on which a box asks others for the members of their grid
+// (runtime/operator/discovery.hpp).
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "platform/net/loop.hpp"
+#include "platform/net/operator_client.hpp"
+#include "runtime/operator/requests.hpp"
+
+namespace ovid::app {
+
+/// Registers itself with the loop, which it borrows.
+class MemberDiscovery final : private net::Source {
+ public:
+  using OnReply = std::function<void(const rpc::Delivery&)>;
+
+  MemberDiscovery(net::Loop& loop, zmq::context_t& context, std::optional<net::KeyPair> key,
+                  OnReply on_reply);
+  ~MemberDiscovery() override;
+
+  void ask(const std::string& service, const net::Member& box);
+
+ private:
+  Wait wait(bool) override { return {client_.descriptor(), client_.deadline()}; }
+  void read(const Turn& turn) override;
+
+  net::Loop& loop_;
+  net::OperatorClient client_;
+  const OnReply on_reply_;
+};
+
+}  // namespace ovid::app

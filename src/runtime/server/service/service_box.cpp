@@ -1,0 +1,411 @@
+#include "runtime/server/service/service_box.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <functional>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <malloc.h>
+
+#include "agents/kinds/service_spec.hpp"
+#include "core/base/cannot_start.hpp"
+#include "platform/net/now.hpp"
+#include "platform/os/program_hash.hpp"
+#include "platform/os/version.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/gateways/send_progress.hpp"
+#include "runtime/server/node/box_directory.hpp"
+#include "runtime/server/security/credentials.hpp"
+#include "runtime/server/security/membership.hpp"
+#include "runtime/server/security/secrets.hpp"
+#include "runtime/server/service/death_record_file.hpp"
+#include "runtime/server/service/group_figures.hpp"
+#include "runtime/server/service/readiness.hpp"
+#include "runtime/server/service/service_files.hpp"
+
+namespace ovid::app {
+namespace {
+
+/// It causes no turn of its own; those for heartbeats are enough.
+constexpr std::chrono::milliseconds kSentinelRefresh{20};
+constexpr std::chrono::milliseconds kJoiningTick{100};
+constexpr std::chrono::milliseconds kServiceTick{1000};
+/// Sockets discard what they have not sent when they close.
+constexpr std::chrono::milliseconds kExitDelay{20};
+/// After Ctrl-C, a box of `ovid grid` gets a signal from the terminal and one from its parent.
+constexpr std::chrono::seconds kRepeatedSignalDelay{1};
+constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
+
+OperatorServer::Role operator_role(net::Role role) {
+  if (role == net::Role::Observer) return OperatorServer::Role::Observer;
+  return role == net::Role::Operator ? OperatorServer::Role::Operator : OperatorServer::Role::Box;
+}
+
+bool is_status_request(std::string_view body) {
+  constexpr std::size_t kStatusRequestBytesMax = 1024;
+  if (body.size() > kStatusRequestBytesMax) return false;
+  const auto request = cluster::decode<rpc::Request>(body);
+  return request && std::holds_alternative<rpc::Status>(request->command);
+}
+
+gateways::Secrets read_secrets(const BoxOptions& box, const config::Gateway& gateway) {
+  return gateway_secrets(box.grid, gateway, {box.file, box.key});
+}
+
+std::string stamp_files(const BoxOptions& box, const config::Gateway& gateway) {
+  return gateway_files_stamp(gateway, {box.file, box.key});
+}
+
+bool has_secrets(const BoxOptions& box) try {
+  for (const config::Gateway& gateway : box.grid.gateways)
+    if (gateway.listen.contains(box.name())) read_secrets(box, gateway);
+  return true;
+} catch (const std::runtime_error&) {
+  return false;
+}
+
+gateways::http::Code code_of(const AgentKinds& kinds, const cluster::Supervisor& supervisor,
+                             const std::string& agent) {
+  const auto& agents = supervisor.layout().spec.agents;
+  const auto found = agents.find(agent);
+  if (found == agents.end() || found->second.logging != cluster::Logging::Keyed) return {};
+  const AgentKind& kind = kind_of(kinds, found->second.type);
+  const auto is_other_version = [&supervisor, &agent = found->first, own = kind.version] {
+    for (const auto& [group, plan] : supervisor.layout().groups)
+      if (const auto leader = cluster::leader_of(supervisor.reports(), group);
+          leader && plan.agent == agent &&
+          cluster::status_of(supervisor.reports(), *leader, group)->code.logged != own)
+        return true;
+    return false;
+  };
+  return {kind.application ? &kind.application->schema() : nullptr, kind.version, is_other_version};
+}
+
+cluster::ClockValues read_system_clocks() {
+  return {net::now().time_since_epoch(), std::chrono::system_clock::now().time_since_epoch()};
+}
+
+}  // namespace
+
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
+                                    workers::BoxWorkers& workers, cluster::TraceSink* trace) {
+  const BoxOptions& box = options.box;
+  auto owned = cluster::make_supervisor(
+      {.box = box.name(),
+       .spec = spec_of(box.grid, box.kinds),
+       .find_kind = workers.with_handler_workers(kind_finder(box.kinds)),
+       .open_death_record = [directory = options.data + "/" +
+                                         box.name()] { return map_death_record(directory); },
+       .read_clocks = read_system_clocks,
+       .trace = trace,
+       .program = program_hash(),
+       .release = ovid_version(),
+       .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers),
+       .notes_leaders = options.log.severity <= base::Severity::Info});
+  cluster::Supervisor& supervisor = *owned;
+  agents.push_back({kSupervisorName, std::move(owned), nullptr,
+                    [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
+  return supervisor;
+}
+
+void GridKnowledge::recover(const store::Contents& contents) try {
+  const cluster::Layout layout = cluster::stored_layout([&contents](agent::StreamId stream) {
+    const store::AgentValues& values = contents.values_of({stream});
+    return agent::Recovery{values.checkpoint_bytes(), values.appended_bytes()};
+  });
+  joined = layout.grid != 0;
+  if (joined) members = rpc::Members::of(layout);
+} catch (const cluster::ProgramTooOld&) {
+  throw;
+} catch (const std::runtime_error& error) {
+  throw base::CannotStart(fmt::format("cannot read the stored layout: {}", error.what()));
+}
+
+base::NodeId GridKnowledge::node_id(const BoxOptions& box) const {
+  const auto found = members.boxes.find(box.name());
+  return {found == members.boxes.end() ? static_cast<std::uint16_t>(box.box) : found->second};
+}
+
+ServiceBox::ServiceBox(const Parts& parts)
+    : parts_(parts),
+      name_(parts.options.box.name()),
+      local_(parts.options.box.grid),
+      trim_due_(net::now() + kServiceTick),
+      local_gateways_(name_, std::filesystem::path(parts.options.data) / name_,
+                      parts.options.box.trust_local_keys),
+      meters_(parts.options.box.kinds, parts.supervisor),
+      code_(parts.options.box.kinds, parts.options.box.file),
+      gateways_({.loop = parts.loop,
+                 .context = parts.context,
+                 .calls = parts.supervisor.calls(),
+                 .box = name_,
+                 .secrets = std::bind_front(read_secrets, std::cref(parts.options.box)),
+                 .stamp = std::bind_front(stamp_files, std::cref(parts.options.box)),
+                 .log = [this](const std::string& text) { log(text); },
+                 .code = std::bind_front(code_of, std::cref(parts.options.box.kinds),
+                                         std::cref(parts.supervisor)),
+                 .host = local_.boxes.at(parts.options.box.box).host,
+                 .meter = std::bind_front(&CallMeters::find, &meters_)}),
+      operators_(parts.supervisor,
+                 {.service = local_.name,
+                  .box = name_,
+                  .now = net::now,
+                  .condition = [this] { return condition(); },
+                  .objection_to =
+                      [this](const std::string& file) {
+                        return file_objection(parse_applied({file}),
+                                              parts_.supervisor.layout().level);
+                      },
+                  .meter = std::bind_front(&CallMeters::find, &meters_),
+                  .traffic =
+                      [this] {
+                        return entities::Traffic{meters_.figures(), gateways_.http_replies()};
+                      }}),
+      discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
+                 *this) {
+  applied_ = parse_applied(parts_.known.members.files);
+  discovery_.start();
+  // A member starts without its gateway, because the grid may need its vote to correct the file.
+  if (!gateway_errors_.empty() && parts_.known.members.grid == 0) {
+    const std::string errors = fmt::format("{}", fmt::join(gateway_errors_, "\n"));
+    if (!has_secrets(parts_.options.box)) throw InvalidSecret(errors);
+    throw base::CannotStart(errors);
+  }
+  if (const std::string& path = parts_.options.box.probe_socket; !path.empty())
+    probe_socket_.emplace(parts_.loop, path, [this] { return operators_.probe({}).obstacle; });
+  parts_.loop.on_request(std::bind_front(&ServiceBox::serve, this));
+  parts_.loop.add(*this);
+  parts_.loop.add(parts_.workers);
+  parts_.loop.add(code_);
+  parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error,
+                                   base::Duration suspension) {
+    if (entities::CallMeter* meter = meters_.find(agent))
+      meter->record_timeout(event, error, suspension);
+  });
+}
+
+ServiceBox::~ServiceBox() {
+  parts_.workers.on_timeout({});
+  parts_.loop.remove(code_);
+  parts_.loop.remove(parts_.workers);
+  parts_.loop.remove(*this);
+}
+
+void ServiceBox::serve(const net::OperatorRequest& request) {
+  const auto respond = [this, to = request.reply_to](const std::string& response) {
+    parts_.loop.respond(to, response);
+  };
+  if (is_status_request(request.body)) code_.compare();
+  operators_.handle(request.body,
+                    {operator_role(request.role), request.reply_to.connection, respond});
+}
+
+bool ServiceBox::terminate() {
+  signalled_at_ = std::min(signalled_at_, net::now());
+  return net::now() > signalled_at_ + kRepeatedSignalDelay;
+}
+
+void ServiceBox::read(const Turn& /*turn*/) {
+  if (!is_terminating() || is_shutting_down_) return;
+  if (!std::exchange(is_draining_, true)) notify_systemd("STOPPING=1");
+  gateways_.drain();
+  is_shutting_down_ = parts_.supervisor.drain();
+  if (!is_shutting_down_) {
+    if (net::now() > signalled_at_ + kRepeatedSignalDelay &&
+        !std::exchange(has_logged_drain_, true))
+      log("waiting for running tasks before the box stops; another signal stops it at once");
+    return;
+  }
+  gateways_.shut_down();
+  parts_.workers.stop();
+  poll_at_ = {};
+  parts_.supervisor.shut_down([this] { return gateways_.has_requests(); });
+}
+
+void ServiceBox::continue_shutdown(base::Time now) {
+  if (parts_.supervisor.may_exit()) exit_at_ = std::min(exit_at_, now + kExitDelay);
+  if (now < poll_at_) return;
+  poll_at_ = now + gateways::kDeliveryPollInterval;
+  const bool is_delivering = gateways_.is_delivering(now);
+  if (now < exit_at_) return;
+  gateways_.stop_reading();
+  if (is_delivering && now < exit_at_ + gateways::kDeliveryTimeMax) return;
+  if (is_delivering) log(gateways::kUndeliveredWarning);
+  stop();
+}
+
+void ServiceBox::flush(base::Time now) {
+  if (is_shutting_down_) continue_shutdown(now);
+  parts_.readiness.announce();
+  if (discovery_.follow_layout()) follow_layout();
+  if (now >= members_due_) {
+    members_due_ = now + kSentinelRefresh;
+    gateways_.show_members([this](const config::Gateway& gateway) {
+      return sentinel_view(gateway, applied_.empty() ? local_ : applied_.back(),
+                           parts_.supervisor.layout(), parts_.supervisor.reports());
+    });
+  }
+  if (now < next_tick_) return;
+  next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
+  if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
+  publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
+  parts_.workers.follow(parts_.supervisor.layout().spec, name_);
+  code_.follow(parts_.supervisor.layout().spec, name_);
+  discovery_.tick();
+  if (!discovery_.is_asking()) inquiries_.reset();
+  update_gateways();
+  for (const std::string& warning : gateways_.certificate_warnings())
+    parts_.loop.authenticator().warn(warning);
+  release_memory(now);
+}
+
+/// After recovery, a change, a transfer or a mass deletion. By itself, glibc releases only the top
+/// of the heap.
+void ServiceBox::release_memory(base::Time now) {
+  std::uint64_t bytes = 0;
+  const cluster::Reports& reports = parts_.supervisor.reports();
+  if (const auto own = reports.find(parts_.options.mesh.self.value); own != reports.end())
+    for (const auto& [group, replica] : own->second.replicas) bytes += replica.bytes;
+  state_bytes_peak_ = std::max(state_bytes_peak_, bytes);
+  if (state_bytes_peak_ > 2 * bytes + kTrimBytesMin)
+    trim_due_ = std::min(trim_due_, now + kServiceTick);
+  if (!operators_.tick() && now < trim_due_) return;
+  malloc_trim(0);
+  trim_due_ = base::kNever;
+  state_bytes_peak_ = bytes;
+}
+
+void ServiceBox::follow_layout() {
+  const cluster::Layout& layout = parts_.supervisor.layout();
+  parts_.workers.follow(layout.spec, name_);
+  code_.follow(layout.spec, name_);
+  if (!layout.change) trim_due_ = net::now() + kServiceTick;
+  const std::set<std::string> before = std::exchange(agents_, {});
+  for (const auto& [name, agent] : layout.spec.agents) agents_.insert(name);
+  if (agents_ != before && state() == State::Connecting) update_gateways();
+}
+
+std::uint64_t ServiceBox::next() {
+  return net::SystemRandom().next();
+}
+
+base::Time ServiceBox::now() const {
+  return net::now();
+}
+
+std::vector<std::string> ServiceBox::file_boxes() const {
+  std::vector<std::string> names;
+  for (const config::Box& box : local_.boxes) names.push_back(box.name);
+  return names;
+}
+
+cluster::BoxNumber ServiceBox::number() const {
+  return parts_.known.node_id(parts_.options.box).value;
+}
+
+void ServiceBox::ask(const std::string& box) {
+  if (!inquiries_)
+    inquiries_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
+                       std::bind_front(&Discovery::hear, &discovery_));
+  const auto peer =
+      std::ranges::find_if(peers_, [&](const auto& each) { return each.second.name == box; });
+  const config::Box* listed = box_named(local_, box);
+  if (peer == peers_.end() && !listed)
+    return discovery_.hear({.box = box, .error = "no readable file has its address"});
+  inquiries_->ask(local_.name, peer != peers_.end() ? peer->second : member_of(*listed));
+}
+
+void ServiceBox::reload() {
+  reload_local_file();
+  applied_ = parse_applied(parts_.known.members.files);
+}
+
+/// So that addresses which were edited in place take effect when the file is applied.
+void ServiceBox::reload_local_file() try {
+  const std::string& path = parts_.options.box.file;
+  if (!std::filesystem::is_regular_file(path)) return;
+  config::Configuration file = load_service(path);
+  if (file.name == local_.name && box_named(file, name_) && uses_keys(file) == uses_keys(local_) &&
+      security_objections(file, path).empty())
+    local_ = std::move(file);
+} catch (const std::runtime_error& error) {
+  parts_.stream.tell(
+      observe::OptionRemark{fmt::format("keeping the previous addresses: {}", error.what())});
+}
+
+void ServiceBox::reconfigure() {
+  const rpc::Members& known = parts_.known.members;
+  if (known.boxes.contains(name_))
+    publish_applied_file(parts_.options, known.version, known.files.back());
+  if (state() != State::Removed) update_peers();
+  update_gateways();
+}
+
+void ServiceBox::log(const std::string& text) {
+  parts_.log.write(observe::OptionRemark{text});
+}
+
+void ServiceBox::update_peers() {
+  const std::map<std::string, cluster::BoxNumber>& numbers = discovery_.peers();
+  net::Membership membership =
+      membership_of(local_, applied_, numbers, parts_.options.box.trust_local_keys);
+  for (const auto& [id, peer] : peers_)
+    if (discovery_.departing().contains(peer.name)) membership.members.emplace(id, peer);
+  peers_ = membership.members;
+  observe::Names names = parts_.stream.names();  // a removed peer has events until it is gone
+  for (const auto& [name, number] : numbers) names.set({number}, name);
+  parts_.stream.set_names(names);
+  parts_.log.set_names(names);
+  parts_.loop.set_membership(std::move(membership));
+}
+
+void ServiceBox::update_gateways() {
+  if (is_shutting_down_) return;
+  if (!discovery_.may_serve()) {
+    gateway_errors_ = gateways_.configure({});
+    return;
+  }
+  if (state() == State::Removed) return;
+  const bool is_member = parts_.known.members.boxes.contains(name_);
+  auto wanted = is_member ? applied_gateways(applied_, agents_) : local_.gateways;
+  gateway_warnings_ = is_member ? local_gateways_.overlay(wanted, local_) : rpc::Errors{};
+  rpc::Errors errors = gateways_.configure(wanted);
+  members_due_ = {};  // A new gateway needs its view before it reads a request.
+  if (is_member && errors != gateway_errors_)
+    for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
+  gateway_errors_ = std::move(errors);
+  const auto expiry = gateways_.certificate_expiry();
+  parts_.loop.figures().set_certificate_expiry(expiry ? expiry->time_since_epoch().count() : 0);
+}
+
+OperatorServer::Condition ServiceBox::condition() const {
+  if (is_draining_) return {{"the box is shutting down"}, {}, false, !is_shutting_down_};
+  if (!discovery_.reason().empty())
+    return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
+  rpc::Errors warnings = gateways_.certificate_warnings();
+  warnings.insert(warnings.end(), gateway_warnings_.begin(), gateway_warnings_.end());
+  if (const config::Configuration& own = parts_.options.box.grid;
+      !applied_.empty() && applied_.back().environment != own.environment)
+    warnings.emplace_back(
+        "its [environment] differs from that of the applied file; restart the box with that "
+        "file, or apply its own");
+  rpc::Errors problems = gateway_errors_;
+  const cluster::Layout& layout = parts_.supervisor.layout();
+  std::set<std::string> led_types;
+  for (const auto& [group, plan] : layout.groups)
+    if (const auto agent = layout.spec.agents.find(plan.agent);
+        agent != layout.spec.agents.end() &&
+        cluster::leader_of(parts_.supervisor.reports(), group) == number())
+      led_types.insert(agent->second.type);
+  for (std::string& each : code_.warnings()) warnings.push_back(std::move(each));
+  std::map<std::string, std::string> workers;
+  parts_.workers.report(led_types, problems, warnings, workers);
+  return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size(),
+          true, workers};
+}
+
+}  // namespace ovid::app

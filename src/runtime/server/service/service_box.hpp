@@ -1,0 +1,127 @@
+#pragma once
+
+// What surrounds the supervisor in a real process: it keeps the box's peers, keys and gateways in
+// line with the layout, runs its task workers, and serves operators.
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/base/cannot_start.hpp"
+#include "core/store/contents.hpp"
+#include "runtime/gateways/gateways.hpp"
+#include "runtime/operator/discovery.hpp"
+#include "runtime/operator/operator_server.hpp"
+#include "runtime/server/options/node_options.hpp"
+#include "runtime/server/service/call_meters.hpp"
+#include "runtime/server/service/gateway_settings.hpp"
+#include "runtime/server/service/member_discovery.hpp"
+#include "runtime/server/service/probe_socket.hpp"
+#include "runtime/server/service/readiness.hpp"
+#include "runtime/workers/box_workers.hpp"
+#include "runtime/workers/code_monitor.hpp"
+
+namespace ovid::app {
+
+/// A restart does not help, unlike with a port that is taken.
+struct InvalidSecret : base::CannotStart {
+  using CannotStart::CannotStart;
+};
+
+/// Appends the supervisor to the agents of a node. It borrows the workers.
+cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
+                                    workers::BoxWorkers& workers,
+                                    cluster::TraceSink* trace = nullptr);
+
+/// What a box knows of its grid when its node starts.
+struct GridKnowledge : KnownGrid {
+  /// Takes over the layout of a recovered store, if it has one. Throws base::CannotStart.
+  void recover(const store::Contents& contents);
+  /// The box's number in the grid, or else its rank in the local file.
+  base::NodeId node_id(const BoxOptions& box) const;
+};
+
+/// Used on the loop's thread, and destroyed before the loop.
+class ServiceBox final : private net::Source, private Discovery::Host {
+ public:
+  /// All borrowed.
+  struct Parts {
+    const NodeOptions& options;
+    GridKnowledge& known;
+    cluster::Supervisor& supervisor;
+    net::Loop& loop;
+    zmq::context_t& context;
+    observe::Stream& stream;
+    Log& log;
+    Readiness& readiness;
+    workers::BoxWorkers& workers;
+  };
+
+  /// Opens the gateways, or throws base::CannotStart.
+  explicit ServiceBox(const Parts& parts);
+  ~ServiceBox() override;
+
+  using State = Discovery::State;
+  State state() const { return discovery_.state(); }
+  /// For a signal that ends the box: stops the loop after a shutdown of the supervisor. True if the
+  /// box should not wait for that, because an earlier signal has had no effect in time.
+  bool terminate();
+  bool is_terminating() const { return signalled_at_ != base::kNever; }
+
+ private:
+  Wait wait(bool) override { return {.deadline = std::min(next_tick_, poll_at_)}; }
+  void read(const Turn& turn) override;
+  void flush(base::Time now) override;
+
+  std::uint64_t next() override;
+  base::Time now() const override;
+  std::vector<std::string> file_boxes() const override;
+  cluster::BoxNumber number() const override;
+  void ask(const std::string& box) override;
+  void reload() override;
+  void reconfigure() override;
+  void log(const std::string& text) override;
+  void stop() override { parts_.loop.stop(); }
+
+  void serve(const net::OperatorRequest& request);
+  void continue_shutdown(base::Time now);
+  void release_memory(base::Time now);
+  void follow_layout();
+  void reload_local_file();
+  void update_peers();
+  void update_gateways();
+  OperatorServer::Condition condition() const;
+
+  const Parts parts_;
+  const std::string name_;
+  config::Configuration local_;
+  std::vector<config::Configuration> applied_;  // the files of the known members
+  std::set<std::string> agents_;                // of the supervisor's layout
+  std::map<base::NodeId, net::Member> peers_;
+  base::Time members_due_{};
+  base::Time next_tick_{};
+  base::Time trim_due_{};
+  base::Time signalled_at_ = base::kNever;
+  base::Time exit_at_ = base::kNever;
+  base::Time poll_at_ = base::kNever;  // while it shuts down
+  bool is_draining_ = false;           // This precedes the shutdown, and stays set.
+  bool has_logged_drain_ = false;
+  bool is_shutting_down_ = false;
+  std::uint64_t state_bytes_peak_ = 0;  // since the last trim
+  rpc::Errors gateway_errors_;
+  rpc::Errors gateway_warnings_;
+  LocalGatewaySettings local_gateways_;
+  CallMeters meters_;
+  workers::CodeMonitor code_;
+  gateways::Gateways gateways_;
+  OperatorServer operators_;
+  Discovery discovery_;
+  std::optional<MemberDiscovery> inquiries_;
+  std::optional<ProbeSocket> probe_socket_;
+};
+
+}  // namespace ovid::app

@@ -1,0 +1,182 @@
+#include "runtime/workers/box_workers.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "agents/entities/call.hpp"
+#include "agents/entities/kind.hpp"
+#include "agents/entities/relay.hpp"
+#include "agents/entities/signature.hpp"
+#include "platform/net/now.hpp"
+#include "replication/config/registry.hpp"
+#include "runtime/workers/supervision/handler_worker.hpp"
+#include "runtime/workers/task_worker.hpp"
+
+namespace ovid::workers {
+namespace {
+
+constexpr std::chrono::seconds kReportedHandlerTime{5};
+
+/// Returns "shop" for "python:shop".
+std::string program_of(const std::string& type) {
+  return type.substr(type.find(':') + 1);
+}
+
+WorkerProcess::Setup setup_of(const app::AgentKind& kind, WorkerProcess::Role role, WorkerLog log) {
+  return {kind.application->worker(), role, WorkerProcess::Code{kind.version, kind.code_hash},
+          std::move(log)};
+}
+
+/// Returns what a client is told. The obstacle itself may have paths and the program's output.
+std::string unavailability_text(const Restarts& restarts, const entities::WorkerProgram& program) {
+  const std::filesystem::path file = program.command.back();
+  std::error_code error;
+  const char* cause = restarts.has_found_other_code() ? "has changed" : "cannot start";
+  if (program.sources.empty() && !exists(file, error) && !error) cause = "is missing";
+  return fmt::format(
+      "the application's worker is unavailable: the program {} {}; see `ovid status`",
+      file.filename().string(), cause);
+}
+
+}  // namespace
+
+std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
+  if (const auto known = handlers_.find(key); known != handlers_.end()) return known->second;
+  const app::AgentKind& kind = app::kind_of(kinds_, key.second);
+  const auto log = [this, name = program_of(key.second)](base::Severity severity,
+                                                         std::string_view text) {
+    log_(severity, fmt::format("{}: handler worker: {}", name, text));
+  };
+  const auto setup = std::make_shared<const WorkerProcess::Setup>(
+      setup_of(kind, WorkerProcess::Role::Handlers, log));
+  HandlerWorker::Parts parts{
+      net::now,
+      [this, setup](base::Time now) {
+        return std::make_unique<WorkerProcess>(*setup, &epoll_, now);
+      },
+      log,
+      [setup](const Restarts& restarts) { return unavailability_text(restarts, setup->program); }};
+  if (!setup->program.checks_json)
+    parts.bind = std::bind_front(&entities::Signatures::bind,
+                                 entities::Signatures(kind.application->schema()));
+  // The step that would log the failure never comes if the caller has given up.
+  parts.on_timeout = [this, log, &schema = kind.application->schema(), agent = key.first](
+                         const entities::Event& event, const std::string& error,
+                         base::Duration suspension) {
+    log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
+    if (on_timeout_) on_timeout_(agent, event, error, suspension);
+  };
+  parts.version = kind.version;
+  return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
+}
+
+std::shared_ptr<TaskWorker> BoxWorkers::task_worker(const Key& key) {
+  if (const auto known = tasks_.find(key); known != tasks_.end()) return known->second;
+  const app::AgentKind& kind = app::kind_of(kinds_, key.second);
+  const auto log = [this, agent = key.first](base::Severity severity, std::string_view text) {
+    log_(severity, fmt::format("{}: task worker: {}", agent, text));
+  };
+  auto worker =
+      std::make_shared<TaskWorker>(setup_of(kind, WorkerProcess::Role::Tasks, log), epoll_);
+  // A relay starts only the tasks of the schema, so without any its worker needs no process.
+  if (!kind.application->schema().tasks.empty()) tasks_.emplace(key, worker);
+  return worker;
+}
+
+cluster::FindKind BoxWorkers::with_handler_workers(cluster::FindKind find) {
+  return entities::with_runners(
+      std::move(find),
+      [this](const std::string& agent, const std::string& type, const auto& /*code*/) {
+        return handler_worker({agent, type});
+      });
+}
+
+std::unique_ptr<cluster::Relay> BoxWorkers::make_relay(cluster::Relay::Parts box) {
+  const app::AgentKind& kind = app::kind_of(kinds_, box.type);
+  auto worker = task_worker({box.agent, box.type});
+  return entities::make_relay(std::move(box), kind.application, std::move(worker));
+}
+
+void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
+  std::set<Key> wanted;
+  for (const auto& [name, agent] : spec.agents) {
+    if (agent.logging != cluster::Logging::Keyed || std::ranges::count(agent.boxes, box) == 0)
+      continue;
+    const app::AgentKind& kind = app::kind_of(kinds_, agent.type);
+    if (!kind.application) continue;
+    const Key& key = *wanted.emplace(name, agent.type).first;
+    handler_worker(key);
+    if (!kind.application->schema().tasks.empty()) task_worker(key);
+  }
+  const auto is_unused = [&](const auto& each) {
+    return !wanted.contains(each.first) && each.second.use_count() == 1;
+  };
+  std::erase_if(handlers_, is_unused);
+  std::erase_if(tasks_, is_unused);
+  const auto has_started = [](const auto& each) { return each.second->restarts().has_started(); };
+  if (std::ranges::all_of(tasks_, has_started) && std::ranges::all_of(handlers_, has_started))
+    is_booting_ = false;
+}
+
+void BoxWorkers::stop() {
+  is_stopped_ = true;
+  for (const auto& [key, worker] : tasks_) worker->stop();
+}
+
+void BoxWorkers::report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
+                        std::vector<std::string>& warnings,
+                        std::map<std::string, std::string>& workers) const {
+  const auto add = [&](const Restarts& restarts, const char* role, const std::string& name,
+                       bool is_needed) {
+    const std::string& obstacle = restarts.obstacle();
+    if (obstacle.empty() && (restarts.has_started() || !is_booting_)) return;
+    const std::string text = fmt::format("the {} worker of {} {}", role, name,
+                                         obstacle.empty() ? "is starting" : obstacle);
+    (restarts.has_started() && !is_needed ? warnings : problems).push_back(text);
+    workers[text] = fmt::format("{} worker of {}", role, name);
+  };
+  for (const auto& [key, worker] : handlers_) {
+    add(worker->restarts(), "handler", program_of(key.second), led_types.contains(key.second));
+    if (const entities::Event* event = worker->running_for(kReportedHandlerTime)) {
+      const entities::Schema& schema = app::kind_of(kinds_, key.second).application->schema();
+      warnings.push_back(
+          fmt::format("{} waits for {}, which has been running for over {} s", key.first,
+                      entities::type_and_method(schema, event->entity.type, event->method),
+                      kReportedHandlerTime.count()));
+    }
+  }
+  for (const auto& [key, worker] : tasks_) {
+    add(worker->restarts(), "task", key.first, false);
+    for (const std::string& warning : worker->warnings(net::now()))
+      warnings.push_back(fmt::format("the task worker of {} {}", key.first, warning));
+  }
+}
+
+template <typename Visit>
+void BoxWorkers::for_each_worker(const Visit& visit) {
+  // A box that shuts down still finishes its calls.
+  for (const auto& [key, worker] : handlers_) visit(*worker);
+  if (is_stopped_) return;
+  for (const auto& [key, worker] : tasks_) visit(*worker);
+}
+
+net::Source::Wait BoxWorkers::wait(bool /*accepts_input*/) {
+  Wait wait;
+  for_each_worker([&](const auto& worker) {
+    wait = {epoll_.descriptor(), std::min(wait.deadline, worker.deadline())};
+  });
+  return wait;
+}
+
+void BoxWorkers::read(const Turn& turn) {
+  if (turn.readable) epoll_.ready();
+  for_each_worker([&](auto& worker) {
+    if (turn.readable || turn.now >= worker.deadline()) worker.work(turn.now);
+  });
+}
+
+}  // namespace ovid::workers

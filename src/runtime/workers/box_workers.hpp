@@ -1,0 +1,80 @@
+#pragma once
+
+// The workers of a box: one for the handlers and one for the tasks of each application that may be
+// placed there. They start with the box, so that they load the same files, even if the box leads no
+// shard for days.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ovid/app/agent_kinds.hpp"
+#include "ovid/base/severity.hpp"
+#include "platform/net/epoll.hpp"
+#include "platform/net/source.hpp"
+#include "replication/cluster/layout/settings.hpp"
+
+namespace ovid::entities {
+struct Event;
+}
+
+namespace ovid::workers {
+
+class HandlerWorker;
+class TaskWorker;
+
+/// Used on the loop's thread. It borrows the kinds, and outlives the hosts and relays that use it.
+class BoxWorkers final : public net::Source {
+ public:
+  using Log = std::function<void(base::Severity, const std::string&)>;
+  /// Takes the name of the agent, the event of a handler that has exceeded its deadline, and the
+  /// error.
+  using OnTimeout = std::function<void(const std::string&, const entities::Event&,
+                                       const std::string&, base::Duration suspension)>;
+
+  BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
+
+  /// Returns the same kinds, except that applications run their handlers in these workers.
+  cluster::FindKind with_handler_workers(cluster::FindKind find);
+  /// For cluster::Settings::make_relay.
+  std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
+  /// Starts the workers that this box needs, and ends those that nothing uses any more.
+  void follow(const cluster::Spec& spec, const std::string& box);
+  void on_timeout(OnTimeout observer) { on_timeout_ = std::move(observer); }
+  /// Starts no further attempt of a task. For a box that shuts down.
+  void stop();
+  /// A worker that has never started is a problem, which halts a rollout. One that cannot start
+  /// again is only a warning, since the rollout of changed files is its remedy.
+  /// But if the box still leads a shard of a type whose handlers it cannot run, that shard is down.
+  /// `workers` gets the name of the worker for each such text.
+  void report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
+              std::vector<std::string>& warnings,
+              std::map<std::string, std::string>& workers) const;
+
+ private:
+  using Key = std::pair<std::string, std::string>;  // the name and the type of an agent
+
+  Wait wait(bool accepts_input) override;
+  void read(const Turn& turn) override;
+  /// These two create the worker if necessary. Its first work() starts a process.
+  std::shared_ptr<HandlerWorker> handler_worker(const Key& key);
+  std::shared_ptr<TaskWorker> task_worker(const Key& key);
+  /// Calls `visit` with each worker that still works.
+  template <typename Visit>
+  void for_each_worker(const Visit& visit);
+
+  const app::AgentKinds& kinds_;
+  const Log log_;
+  OnTimeout on_timeout_;  // may be empty
+  net::Epoll epoll_;
+  std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
+  std::map<Key, std::shared_ptr<TaskWorker>> tasks_;
+  bool is_booting_ = true;  // until its first workers have started
+  bool is_stopped_ = false;
+};
+
+}  // namespace ovid::workers

@@ -1,0 +1,95 @@
+#pragma once
+
+// Runs the handlers of one application on one box, in a worker process. A handler that hangs holds
+// up all others until its deadline, so this class also has a circuit breaker for each entity and
+// method: after a timeout, that handler fails at once for a period, which doubles with each further
+// timeout. A further breaker for each method limits the time that one bug takes in many entities.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "agents/entities/handler_runner.hpp"
+#include "runtime/workers/supervision/request_queue.hpp"
+
+namespace ovid::workers {
+
+/// Used on one thread.
+class HandlerWorker : public entities::HandlerRunner {
+ public:
+  struct Parts {
+    std::function<base::Time()> now;
+    /// May throw std::runtime_error.
+    std::function<std::unique_ptr<Process>(base::Time)> launch;
+    WorkerLog log;
+    /// Returns what clients are told while no process can start.
+    std::function<std::string(const Restarts&)> explain_obstacle;
+    /// If set, rewrites the arguments for the worker, and returns why they do not fit.
+    std::function<std::string(entities::Event&)> bind{};
+    /// If set, gets the event and the error of each handler that exceeds its deadline, and the
+    /// time for which its method now fails for all entities.
+    std::function<void(const entities::Event&, const std::string&, base::Duration)> on_timeout{};
+    std::uint32_t version = 0;  ///< of the code
+  };
+
+  explicit HandlerWorker(Parts parts);
+
+  RunId start(entities::HandlerInput input, base::Duration deadline) override;
+  Progress take(RunId id) override;
+  void abandon(RunId id) override;
+  bool is_running(RunId id) const override;
+  bool is_late() const override;
+  bool is_unavailable() const override { return !restarts().obstacle().empty(); }
+  std::size_t runs_ahead_max() const override;
+  void reset_breakers() override;
+
+  /// Call it when the process has sent or printed something, and at the deadline.
+  void work(base::Time now) { queue_.work(now); }
+  base::Time deadline() const { return queue_.deadline(); }
+  /// Returns the event whose handler has been running for at least this long, or else null.
+  const entities::Event* running_for(base::Duration time) const;
+  const Restarts& restarts() const { return queue_.restarts(); }
+
+ private:
+  using Handler = std::pair<entities::EntityId, std::string>;
+  struct Run {
+    entities::HandlerInput input;
+    base::Duration deadline;
+    Progress progress = entities::Pending{};
+    base::Time ended{};         // once it is not Pending
+    bool is_abandoned = false;  // Then it stays only until it ends, because a hang still counts.
+
+    void end(Progress result) {
+      progress = std::move(result);
+      input.state.reset();  // Its copy of the tables would keep old pages in memory.
+    }
+  };
+  struct Breaker {
+    base::Duration period{};
+    base::Time open_until{};
+  };
+
+  void send(RunId id, Process& process);
+  void fail(RunId id, const RequestQueue::Failure& failure);
+  void open_breaker(const Run& hung);
+  /// Returns the time for which the method of this run still fails for all entities.
+  base::Duration suspension_of(const Run& run) const;
+  /// Returns the end of a run whose breaker is open.
+  std::optional<entities::Suspended> refusal(const Run& run) const;
+  /// Waits briefly, and not at all once a handler is late.
+  void wait_for(RunId id);
+
+  const Parts parts_;
+  std::map<RunId, Run> runs_;
+  RunId last_id_ = 0;
+  std::map<Handler, Breaker> breakers_;
+  /// By type and method, this has the time until which the timeouts so far have used up its share.
+  std::map<std::pair<std::string, std::string>, base::Time> spent_until_;
+  base::Duration mean_run_time_{};  // a moving average
+  RequestQueue queue_;
+};
+
+}  // namespace ovid::workers

@@ -1,0 +1,52 @@
+#pragma once
+
+// A worker process, as the code that supervises it sees it. A box has real ones
+// (runtime/workers/worker_process.hpp), and the simulator has its own.
+
+#include <functional>
+#include <string_view>
+
+#include "agents/entities/handler_runner.hpp"
+#include "ovid/base/severity.hpp"
+#include "runtime/workers/supervision/lifecycle.hpp"
+
+namespace ovid::workers {
+
+/// Gets what there is to say about a worker, as the rest of a sentence, and each line that it
+/// prints.
+using WorkerLog = std::function<void(base::Severity, std::string_view)>;
+
+/// Used on one thread. The process ends with this object.
+class Process {
+ public:
+  using OnFinished = std::function<void(entities::Finished)>;
+
+  Process(const Process&) = delete;
+  Process& operator=(const Process&) = delete;
+  virtual ~Process() = default;
+
+  const Lifecycle& lifecycle() const { return lifecycle_; }
+  /// Returns whether the worker takes several requests at once, and sends each reply before it
+  /// begins with the next request.
+  virtual bool is_pipelined() const = 0;
+
+  /// The request leaves with the next work() or wait(). Only those two call `on_finished`, at most
+  /// once, and only while the process is ready.
+  virtual void handle(const entities::HandlerInput& input, OnFinished on_finished) = 0;
+  virtual void kill(Lifecycle::Ending reason) = 0;
+  /// Call it when the process has sent or printed something, and at the deadline.
+  virtual void work(base::Time now) = 0;
+  virtual base::Time deadline() const = 0;
+  /// Waits at most this long for the process to send or print something, and handles that. Returns
+  /// whether it has.
+  virtual bool wait(base::Duration timeout) = 0;
+
+ protected:
+  Process(base::Time now, base::Duration start_timeout) : lifecycle_(now, start_timeout) {}
+  Lifecycle& state() { return lifecycle_; }
+
+ private:
+  Lifecycle lifecycle_;
+};
+
+}  // namespace ovid::workers

@@ -1,0 +1,313 @@
+#include "runtime/workers/worker_application.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <limits>
+#include <optional>
+#include <stdexcept>
+#include <system_error>
+#include <tuple>
+
+#include <fmt/format.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "agents/entities/kind.hpp"
+#include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
+#include "platform/net/now.hpp"
+#include "platform/os/executables.hpp"
+#include "platform/os/files.hpp"
+#include "platform/os/source_files.hpp"
+#include "runtime/workers/direct_worker.hpp"
+#include "runtime/workers/program_files.hpp"
+#include "runtime/workers/worker_messages.hpp"
+
+namespace ovid::workers {
+namespace {
+
+/// A first worker that exits by itself is started so often before its program counts as broken.
+constexpr std::uint32_t kCrashedFirstStartsMax = 2;
+/// Each draw repeats the request.
+constexpr std::size_t kDecidedDrawsMax = 4096;
+/// A box stands still while it loads a program, so it spends at most this share on failing loads.
+constexpr int kFailingLoadsShare = 20;
+
+std::string worker_trouble(const std::string& name, const std::string& predicate) {
+  return fmt::format("the program {} {}", name, predicate);
+}
+
+/// Returns an empty string if the reply has no error.
+std::string error_text_in(nlohmann::json reply) {
+  const nlohmann::json& error = reply["error"];
+  return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
+}
+
+/// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
+std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
+                                            const WorkerProcess::Setup& setup) {
+  for (std::uint32_t starts = 1;; ++starts) {
+    auto process = std::make_unique<WorkerProcess>(setup, nullptr, net::now());
+    const Lifecycle& lifecycle = process->lifecycle();
+    while (!lifecycle.has_greeted() && !lifecycle.ending()) {
+      const base::Time now = net::now();
+      process->wait(std::max(process->deadline(), now) - now);
+      process->work(net::now());
+    }
+    if (lifecycle.has_greeted()) return process;
+    const auto& [cause, why] = *lifecycle.ending();
+    if (!(cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) &&
+        !(cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
+      throw base::CannotStart(worker_trouble(name, why));
+  }
+}
+
+std::string missing_program_advice(const std::filesystem::path& path) {
+  std::error_code ignored;
+  if (path.filename().native().find(' ') != std::string::npos)
+    return "; the type names one file, without an interpreter or arguments";
+  if (is_node_script(path))
+    return exists(path.parent_path() / "tsconfig.json", ignored) ||
+                   exists(path.parent_path().parent_path() / "tsconfig.json", ignored)
+               ? "; build it first, with `npx tsc`"
+               : "";
+  if (app::is_source_file(path.native())) return "";
+  for (const char* extension : {".mjs", ".js", ".cjs"})
+    if (exists(std::filesystem::path(path) += extension, ignored))
+      return fmt::format("; add the extension {}", extension);
+  if (!exists(path.parent_path() / "go.mod", ignored)) return "; build it first";
+  return "; build it first, with `go build -trimpath -buildvcs=false -o " +
+         path.filename().string() + "`";
+}
+
+}  // namespace
+
+std::vector<std::string> worker_command_for(const std::string& name,
+                                            const std::filesystem::path& path) {
+  const auto refuse = [&](const std::string& why) {
+    throw base::CannotStart(worker_trouble(name, why));
+  };
+  std::error_code error;
+  const bool is_script = is_node_script(path);
+  if (!exists(path, error) && !error)
+    refuse(
+        fmt::format("is missing: there is no {}{}", path.string(), missing_program_advice(path)));
+  if (!is_script || is_directory(path, error)) {
+    if (app::is_source_file(path.native()) && app::needs_shell(path))
+      refuse("is source code, not an executable");
+    if (const std::string why = app::obstacle_to_running(path); !why.empty()) refuse(why);
+    return {path};
+  }
+  const std::string node = app::program_in_path("node");
+  if (node.empty()) refuse("needs Node.js, but there is no `node` in PATH");
+  return {std::filesystem::absolute(node), path};
+}
+
+bool is_node_script(const std::filesystem::path& program) {
+  const std::filesystem::path extension = program.extension();
+  return extension == ".js" || extension == ".mjs" || extension == ".cjs";
+}
+
+struct WorkerApplication::OwnChild {
+  const pid_t parent = getpid();
+  std::optional<DirectWorker> worker{};
+};
+
+WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program)
+    : name_(std::move(name)), program_(std::move(program)) {
+  const WorkerProcess::Setup setup{.program = program_,
+                                   .role = WorkerProcess::Role::Handlers,
+                                   .log = [](base::Severity, std::string_view) {}};
+  const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup);
+  hello_ = process->hello();
+  code_version_ = process->code().version;
+  code_hash_ = process->code().hash;
+  try {
+    schema_ = schema_in(hello_);
+  } catch (const std::exception& error) {
+    throw base::CannotStart(
+        worker_trouble(name_, fmt::format("has an invalid description: {}", error.what())));
+  }
+  signatures_ = entities::Signatures(schema_);
+}
+
+WorkerApplication::~WorkerApplication() {
+  // After a fork, the children of the original process are not this one's to kill.
+  for (auto& [key, child] : children_)
+    if (child->parent != getpid()) std::ignore = child.release();
+}
+
+WorkerApplication::OwnChild& WorkerApplication::own_child(Child child) {
+  const std::lock_guard lock(mutex_);
+  std::unique_ptr<OwnChild>& own = children_[{syscall(SYS_gettid), child}];
+  if (!own) own = std::make_unique<OwnChild>();
+  return *own;
+}
+
+void WorkerApplication::end_child(Child child) {
+  own_child(child).worker.reset();
+}
+
+nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child,
+                                      const OnRead& on_read) {
+  std::optional<DirectWorker>& worker = own_child(child).worker;
+  const auto log = [child](base::Severity severity, std::string_view line) {
+    // The caller learns of everything but the worker's own output from the reply.
+    if (severity == base::Severity::Info && child == Child::First)
+      std::fputs((std::string(line) + '\n').c_str(), stderr);
+  };
+  if (!worker)
+    worker.emplace(WorkerProcess::Setup{program_, WorkerProcess::Role::Handlers,
+                                        WorkerProcess::Code{code_version_, code_hash_}, log});
+  nlohmann::json reply = worker->ask(request, on_read);
+  if (!reply.is_null()) return reply;
+  const std::string why = worker_trouble(name_, worker->obstacle());
+  worker.reset();
+  throw base::CannotStart(why);
+}
+
+nlohmann::json WorkerApplication::ask(nlohmann::json request,
+                                      const std::function<std::uint32_t(std::uint32_t)>& choose,
+                                      Child child, const OnRead& on_read) {
+  nlohmann::json& choices = request["choices"] = nlohmann::json::array();
+  while (choices.size() <= kDecidedDrawsMax) {
+    nlohmann::json reply = ask(request, child, on_read);
+    const auto bounds = reply.find("choices");
+    if (bounds == reply.end() || !bounds->is_array() || bounds->size() <= choices.size())
+      return reply;
+    // Later bounds may depend on this draw.
+    const nlohmann::json& bound = (*bounds)[choices.size()];
+    if (!bound.is_number_unsigned() || bound == 0 ||
+        bound > std::numeric_limits<std::uint32_t>::max())
+      return {{"error", "it has drawn a number below the invalid bound " + bound.dump()}};
+    choices.push_back(choose(bound.get<std::uint32_t>()));
+  }
+  return {{"error", fmt::format("it has drawn over {} random numbers, which is the limit in a test",
+                                kDecidedDrawsMax)}};
+}
+
+entities::Outcome WorkerApplication::handle(const entities::Event& event,
+                                            const entities::StoredState* state,
+                                            entities::Environment& environment) {
+  return handle_in(Child::First, event, state, environment);
+}
+
+entities::Outcome WorkerApplication::handle_in(Child child, const entities::Event& event,
+                                               const entities::StoredState* state,
+                                               entities::Environment& environment) {
+  entities::HandlerInput input{event, state ? std::optional(*state) : std::nullopt,
+                               environment.peek_time(), environment.level()};
+  if (std::string why = program_.checks_json ? "" : signatures_.bind(input.event); !why.empty())
+    return {entities::Outcome::End::Invalid, std::move(why)};
+  std::string line;
+  write_handle_request(line, input);
+  nlohmann::json request = nlohmann::json::parse(line);
+  request["in_test"] = true;
+  if (child == Child::Second) request["repeats"] = true;
+  const nlohmann::json reply = ask(
+      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child,
+      reader_of(input));
+  if (has_used_time(reply)) environment.now();
+  entities::Outcome outcome = outcome_in(reply, event.cause, program_.checks_json);
+  if (!reply.contains("id") && !is_node_script(name_) && program_.sources.empty())
+    outcome.text +=
+        "; in a test, SIGSYS (signal 31) means that the handler has opened a socket or started a "
+        "process, which only a task may do";
+  return outcome;
+}
+
+std::string WorkerApplication::decoding_error(const entities::EntityId& entity,
+                                              const entities::StoredState& state) {
+  return error_text_in(ask({{"type", "decode"},
+                            {"entity_type", entity.type},
+                            {"entity_key", entity.key},
+                            {"state", state.json},
+                            {"state_version", state.version}},
+                           Child::First, entities::TableReader(state.tables, false)));
+}
+
+std::string WorkerApplication::arguments_error(const entities::StoredArguments& arguments) {
+  using Use = entities::StoredArguments::Use;
+  // An earlier library would reply with an error, as to any unknown request.
+  if (hello().value("decodes_arguments", nlohmann::json()) != true) return {};
+  return error_text_in(
+      ask({{"type", "decode_arguments"},
+           {"entity_type", arguments.type},
+           {arguments.use == Use::Task ? "name" : "method", arguments.name},
+           {arguments.use == Use::Continuation ? "context" : "arguments", arguments.json}}));
+}
+
+entities::TaskResult WorkerApplication::fake(const entities::TaskAttempt& attempt,
+                                             entities::Environment& environment) {
+  const auto choose = [&](std::uint32_t count) { return environment.choose(count); };
+  return task_result_in(ask(task_request("fake", attempt), choose));
+}
+
+entities::AttemptRun WorkerApplication::run_with_fakes(const entities::TaskAttempt& attempt,
+                                                       const entities::FakeStates& fakes,
+                                                       entities::Environment& environment) {
+  return attempt_in(Child::First, attempt, fakes, environment);
+}
+
+entities::AttemptRun WorkerApplication::attempt_in(Child child,
+                                                   const entities::TaskAttempt& attempt,
+                                                   const entities::FakeStates& fakes,
+                                                   entities::Environment& environment) {
+  nlohmann::json request = attempt_request(attempt, fakes, environment.peek_time());
+  if (child == Child::Second) request["repeats"] = true;
+  const nlohmann::json reply = ask(
+      std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child);
+  if (has_used_time(reply)) environment.now();
+  if (reply.contains("id")) return attempt_run_in(reply);
+  // The worker has not replied, so the calls that the body has made are unknown.
+  return {.mistake = error_text_in(reply) +
+                     (is_node_script(name_) ? ""
+                                            : "; in a test, SIGSYS (signal 31) means that the "
+                                              "body has opened a socket or started a process")};
+}
+
+void WorkerLoader::search_beside(const std::string& file) {
+  code_ = app::HeldCode(file);
+}
+
+const app::AgentKind& WorkerLoader::load(const std::string& type) {
+  if (const auto known = loaded_.find(type); known != loaded_.end()) return known->second;
+  const base::Time began = net::now();
+  if (const auto failed = failures_.find(type);
+      failed != failures_.end() && began < failed->second.retry_at)
+    throw base::CannotStart(failed->second.why);
+  const std::string name = type.substr(std::string_view(kWorkerPrefix).size());
+  if (name.empty()) throw base::CannotStart("expected a program after \"worker:\"");
+  // No release contains a program that is outside the directory of the service file.
+  const bool is_outside = *std::filesystem::path(name).lexically_normal().begin() == "..";
+  const auto& directory = is_outside ? code_.service_directory() : code_.directory();
+  try {
+    const auto code = std::make_shared<WorkerApplication>(
+        name,
+        entities::WorkerProgram{worker_command_for(name, (directory / name).lexically_normal())});
+    app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
+    extend(kind, code);
+    programs_[type] = code;
+    return loaded_.emplace(type, std::move(kind)).first->second;
+  } catch (const std::runtime_error& error) {
+    failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
+    throw base::CannotStart(error.what());
+  }
+}
+
+app::ProgramFiles WorkerLoader::files_of(const std::string& type) const {
+  const auto found = programs_.find(type);
+  return found == programs_.end() ? app::ProgramFiles{}
+                                  : program_files(code_.directory(), *found->second);
+}
+
+app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {
+  const auto load = [loader](const std::string& name) -> const config::AgentType& {
+    return loader->load(name).type;
+  };
+  return {.type = {.name = kWorkerPrefix, .built = false, .load = load},
+          .loader = std::move(loader)};
+}
+
+}  // namespace ovid::workers

@@ -1,0 +1,336 @@
+#include "sdk/python/application.hpp"
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "agents/entities/check/application_state.hpp"
+#include "agents/entities/table_messages.hpp"
+
+namespace ovid::python {
+namespace {
+
+/// What Python asks of an entities::Environment.
+enum class Question : std::uint8_t { Now, UnixTime, Choose, Level };
+
+thread_local entities::Environment* current_environment = nullptr;
+
+/// Lends an environment to the Python code that runs on this thread.
+class LentEnvironment {
+ public:
+  explicit LentEnvironment(entities::Environment& environment)
+      : outer_(std::exchange(current_environment, &environment)) {}
+  ~LentEnvironment() { current_environment = outer_; }
+  LentEnvironment(const LentEnvironment&) = delete;
+  LentEnvironment& operator=(const LentEnvironment&) = delete;
+
+ private:
+  entities::Environment* const outer_;
+};
+
+std::int64_t ask_environment(int question, std::uint32_t count) {
+  if (!current_environment)
+    throw std::logic_error("an entity can act only in its handler's thread");
+  switch (static_cast<Question>(question)) {
+    case Question::Now:
+      return current_environment->now().count();
+    case Question::UnixTime:
+      return current_environment->unix_time().count();
+    case Question::Level:
+      return current_environment->level();
+    case Question::Choose:
+      break;
+  }
+  return current_environment->choose(count);
+}
+
+std::optional<base::Duration> duration_from(std::optional<std::int64_t> nanoseconds) {
+  return nanoseconds ? std::optional(base::Duration(*nanoseconds)) : std::nullopt;
+}
+
+entities::Schema schema_from(const py::object& application) {
+  using Method =
+      std::tuple<std::string, std::string, int, std::string, std::string, std::string, bool>;
+  using Type = std::tuple<std::string, std::string, std::vector<Method>, std::string, bool>;
+  using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t,
+                          std::optional<std::uint32_t>, std::optional<std::int64_t>>;
+  const auto [types, tasks] =
+      application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
+  entities::Schema schema;
+  for (const auto& [type, stored_type, methods, type_description, is_workflow] : types) {
+    schema.types.push_back({type, stored_type, {}, type_description, is_workflow});
+    schema.types.back().retention = duration_from(
+        application.attr("retention_ns")(stored_type).cast<std::optional<std::int64_t>>());
+    for (const auto& [name, stored_name, access, parameters, result, description, starts] : methods)
+      schema.types.back().methods.push_back({name, stored_name,
+                                             static_cast<entities::Schema::Access>(access),
+                                             parameters, result, description, starts});
+  }
+  for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
+    schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
+                            duration_from(give_up_after),
+                            !application.attr("task")(stored_name).attr("uses").is_none()});
+  schema.resumes_attempts = true;
+  if (!application.attr("is_tested").cast<bool>()) return schema;
+  using Comparison = std::tuple<std::string, std::string, bool>;
+  std::vector<Comparison> comparisons;
+  std::tie(schema.constants, comparisons) =
+      application.attr("constants")()
+          .cast<std::pair<std::vector<double>, std::vector<Comparison>>>();
+  for (const auto& [name, value, is_assigned] : comparisons)
+    schema.comparisons.push_back({name, value, is_assigned});
+  schema.awaits = application.attr("awaits")().cast<std::vector<std::string>>();
+  return schema;
+}
+
+entities::WorkerProgram worker_from(const py::object& application) {
+  return {.command = application.attr("worker_command")().cast<std::vector<std::string>>(),
+          .sources = application.attr("worker_sources")().cast<std::string>(),
+          .start_timeout = std::chrono::seconds(60),
+          .handler_deadline = std::chrono::seconds(30),
+          .checks_json = true};
+}
+
+/// Throws entities::TableError.
+std::vector<entities::TableChange> table_changes_from(const std::string& json) {
+  if (json.empty()) return {};
+  return entities::table_changes_in(nlohmann::json::parse(json, nullptr, false), true);
+}
+
+/// Reads an ovid._application.Outcome.
+entities::Outcome outcome_from(const py::object& given) {
+  using Next = std::optional<std::pair<std::string, std::string>>;
+  const auto continuation = [](const Next& next) {
+    return next ? std::optional(entities::Continuation{next->first, next->second}) : std::nullopt;
+  };
+  entities::Outcome outcome{
+      .end = static_cast<entities::Outcome::End>(given.attr("end").cast<int>()),
+      .text = given.attr("text").cast<std::string>(),
+      .state = given.attr("state").cast<std::string>(),
+      .deletes = given.attr("deletes").cast<bool>()};
+  for (auto& [type, key, method, arguments, context] :
+       given.attr("sends").cast<std::vector<std::array<std::string, 5>>>())
+    outcome.sends.push_back({{type, key}, method, std::move(arguments), std::move(context)});
+  using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
+  for (auto& [method, arguments, delay] : given.attr("timers").cast<std::vector<Timer>>())
+    outcome.timers.push_back({method, std::move(arguments), duration_from(delay)});
+  for (auto& [name, arguments, then, otherwise] :
+       given.attr("tasks").cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
+    outcome.tasks.push_back(
+        {name, std::move(arguments), continuation(then), continuation(otherwise)});
+  using Cancellation = std::tuple<std::string, std::string, std::optional<std::uint32_t>>;
+  for (auto& [name, arguments, position] :
+       given.attr("cancellations").cast<std::vector<Cancellation>>())
+    outcome.cancellations.push_back({name, std::move(arguments), position});
+  for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
+    outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
+  outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
+  outcome.awaited = given.attr("awaited").cast<std::optional<std::string>>();
+  outcome.sends_before_restart =
+      given.attr("sends_before_restart").cast<std::optional<std::uint32_t>>();
+  if (given.attr("queue_full").cast<bool>())
+    outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
+  outcome.refusal_class = given.attr("refusal_class").cast<std::string>();
+  return outcome;
+}
+
+/// Returns the `reply_to` of the worker protocol, or None.
+py::object reply_address_of(const entities::Event& event) {
+  if (!event.reply_to) return py::none();
+  py::dict address;
+  address["entity_type"] = event.reply_to->entity.type;
+  address["entity_key"] = event.reply_to->entity.key;
+  address["context"] = event.reply_to->context;
+  return {std::move(address)};
+}
+
+/// Reads an ovid._task_result.TaskResult.
+entities::TaskResult task_result_from(const py::object& given) {
+  return {static_cast<entities::TaskResult::End>(given.attr("end").cast<int>()),
+          given.attr("text").cast<std::string>(),
+          duration_from(given.attr("retry_after_ns").cast<std::optional<std::int64_t>>()), false,
+          given.attr("refusal_class").cast<std::string>()};
+}
+
+/// Python compares the members of an enum.IntEnum much faster than those of a py::enum_.
+template <typename Enum>
+void bind_enum(py::module_& native, const char* name,
+               std::initializer_list<std::pair<const char*, Enum>> members) {
+  py::dict numbers;
+  for (const auto& [member, value] : members) numbers[member] = static_cast<int>(value);
+  native.attr(name) = py::module_::import("enum").attr("IntEnum")(
+      name, numbers, py::arg("module") = native.attr("__name__"));
+}
+
+class PythonApplication final : public entities::Application {
+ public:
+  PythonApplication(const py::object& application, Watchdog& watchdog)
+      : application_(hold(application)),
+        handle_(hold(application.attr(application.attr("is_tested").cast<bool>() ? "handle_watched"
+                                                                                 : "handle"))),
+        ask_(hold(py::cpp_function(ask_environment))),
+        schema_(schema_from(application)),
+        worker_(worker_from(application)),
+        label_("python:" + application.attr("path").cast<std::string>()),
+        watchdog_(watchdog) {}
+
+  const entities::Schema& schema() const override { return schema_; }
+
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override {
+    const std::string handler = entities::text_of(schema_.shown(event.entity)) + "/" +
+                                schema_.shown_method(event.entity.type, event.method);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, handler.c_str());
+    const LentEnvironment lent(environment);
+    const py::object json = state ? py::object(py::str(state->json)) : py::object(py::none());
+    return outcome_from(
+        (*handle_)(event.entity.type, event.entity.key, event.method, py::bytes(event.arguments),
+                   json, state ? state->version : 0, *ask_,
+                   entities::TableReader(state ? state->tables : entities::Tables(), true),
+                   reply_address_of(event)));
+  }
+
+  std::string decoding_error(const entities::EntityId& entity,
+                             const entities::StoredState& state) override {
+    const Gil gil;
+    return application_
+        ->attr("decoding_error")(entity.type, entity.key, state.json, state.version,
+                                 entities::TableReader(state.tables, false))
+        .cast<std::string>();
+  }
+
+  std::string arguments_error(const entities::StoredArguments& arguments) override {
+    using Use = entities::StoredArguments::Use;
+    const Gil gil;
+    const auto type = arguments.use == Use::Task ? std::nullopt : std::optional(arguments.type);
+    return application_
+        ->attr("arguments_error")(type, arguments.name, py::bytes(arguments.json),
+                                  arguments.use == Use::Continuation)
+        .cast<std::string>();
+  }
+
+  entities::TaskResult fake(const entities::TaskAttempt& attempt,
+                            entities::Environment& environment) override {
+    const std::string name = "the fake of " + schema_.shown_task(attempt.name);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, name.c_str());
+    const LentEnvironment lent(environment);
+    return task_result_from(application_->attr("fake")(attempt.name, attempt.arguments, attempt.id,
+                                                       attempt.entity.key, attempt.number, *ask_));
+  }
+
+  entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
+                                      const entities::FakeStates& fakes,
+                                      entities::Environment& environment) override {
+    const std::string name = "the task " + schema_.shown_task(attempt.name);
+    const Gil gil;
+    const Watchdog::Watch watch(watchdog_, label_, name.c_str());
+    const LentEnvironment lent(environment);
+    std::map<std::uint32_t, entities::FakeStates> resumptions;
+    for (const entities::Resumption& each : attempt.resumptions)
+      resumptions[each.calls] = each.fakes;
+    const py::object given = application_->attr("run_with_fakes")(
+        attempt.name, attempt.arguments, attempt.id, attempt.entity.key, attempt.number, fakes,
+        *ask_, resumptions);
+    entities::AttemptRun run{.result = task_result_from(given.attr("result")),
+                             .mistake = given.attr("mistake").cast<std::string>()};
+    using Call = std::tuple<std::string, std::string, std::string, std::string, bool>;
+    for (auto& [service, request, reply, state, overlaps] :
+         given.attr("calls").cast<std::vector<Call>>())
+      run.calls.push_back(
+          {service, std::move(request), std::move(reply), std::move(state), overlaps});
+    return run;
+  }
+
+  std::vector<std::string> reached_awaits() override {
+    const Gil gil;
+    return application_->attr("reached_awaits")().cast<std::vector<std::string>>();
+  }
+
+  entities::WorkerProgram worker() const override { return worker_; }
+
+ private:
+  const Reference application_;
+  const Reference handle_;
+  const Reference ask_;
+  const entities::Schema schema_;
+  const entities::WorkerProgram worker_;
+  const std::string label_;
+  Watchdog& watchdog_;
+};
+
+}  // namespace
+
+void bind_entity_enums(py::module_& native) {
+  using End = entities::Outcome::End;
+  bind_enum<End>(native, "End",
+                 {{"RETURNED", End::Returned},
+                  {"REFUSED", End::Refused},
+                  {"NOT_YET", End::NotYet},
+                  {"INVALID", End::Invalid},
+                  {"FAILED", End::Failed}});
+  using TaskEnd = entities::TaskResult::End;
+  bind_enum<TaskEnd>(native, "TaskEnd",
+                     {{"RETURNED", TaskEnd::Returned},
+                      {"REFUSED", TaskEnd::Refused},
+                      {"FAILED", TaskEnd::Failed},
+                      {"UNSTORABLE", TaskEnd::Unstorable},
+                      {"INTERRUPTED", TaskEnd::Interrupted}});
+  using Access = entities::Schema::Access;
+  bind_enum<Access>(
+      native, "Access",
+      {{"INTERNAL", Access::Internal}, {"PUBLIC", Access::Public}, {"QUERY", Access::Query}});
+  bind_enum<Question>(native, "Question",
+                      {{"NOW", Question::Now},
+                       {"UNIX_TIME", Question::UnixTime},
+                       {"CHOOSE", Question::Choose},
+                       {"LEVEL", Question::Level}});
+  using Kind = entities::ApplicationState::Kind;
+  bind_enum<Kind>(native, "ItemKind",
+                  {{"ENTITY", Kind::Entity},
+                   {"MESSAGE", Kind::Message},
+                   {"TASK", Kind::Task},
+                   {"TIMER", Kind::Timer},
+                   {"FAKE", Kind::Fake},
+                   {"CALL", Kind::Call}});
+}
+
+void bind_tables(py::module_& native) {
+  py::class_<entities::TableReader>(native, "TableReader")
+      .def("__call__", [](entities::TableReader& reader, const std::string& read) {
+        return reader(nlohmann::json::parse(read, nullptr, false))
+            .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      });
+  py::class_<entities::Tables>(native, "Tables")
+      .def(py::init())
+      .def("reader", [](const entities::Tables& tables,
+                        bool is_limited) { return entities::TableReader(tables, is_limited); })
+      .def("after", [](entities::Tables tables, std::string type, std::string key,
+                       const std::string& json, std::uint32_t version) {
+        try {
+          const std::vector<entities::TableChange> changes = table_changes_from(json);
+          const std::string why = table_objection({std::move(type), std::move(key)}, changes);
+          if (!why.empty()) throw py::value_error(why);
+          for (const entities::TableChange& each : changes) tables.apply(each, version);
+          return tables;
+        } catch (const entities::TableError& error) {
+          throw py::value_error(error.what());
+        }
+      });
+}
+
+std::shared_ptr<entities::Application> make_application(const py::object& application,
+                                                        Watchdog& watchdog) {
+  return std::make_shared<PythonApplication>(application, watchdog);
+}
+
+}  // namespace ovid::python

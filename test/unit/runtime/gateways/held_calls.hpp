@@ -1,0 +1,47 @@
+#pragma once
+
+// Calls that stay open until the test completes them.
+
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "replication/cluster/layout/calls.hpp"
+
+namespace ovid::gateways {
+
+class HeldCalls final : public cluster::Calls {
+ public:
+  base::ClientId connect(std::string, OnResult on_result, base::Duration) override {
+    const base::ClientId client{++last_};
+    clients_.emplace(client, std::move(on_result));
+    return client;
+  }
+  void call(base::ClientId client, std::string_view request) override {
+    open.emplace_back(client, request);
+  }
+  base::ClientId listen(std::string, OnNotice on_notice) override {
+    notify = std::move(on_notice);
+    return {++last_};
+  }
+  void disconnect(base::ClientId client) override { clients_.erase(client); }
+  agent::Level level() const override { return reached; }
+
+  /// Of the oldest open call.
+  void complete(cluster::Result result) {
+    const auto client = clients_.find(open.front().first);
+    open.pop_front();
+    if (client != clients_.end()) client->second(std::move(result));
+  }
+
+  agent::Level reached = agent::kFirstLevel;
+  OnNotice notify;
+  std::deque<std::pair<base::ClientId, std::string>> open;
+
+ private:
+  std::map<base::ClientId, OnResult> clients_;
+  std::uint64_t last_ = 0;
+};
+
+}  // namespace ovid::gateways
