@@ -76,7 +76,7 @@ _COMMANDS = {
     "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "verify/explore",
                              "verify/explore/stepper", "verify/maelstrom"},
     "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "verify/maelstrom"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "verify/explore", "verify/harness",
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "verify/explore", "verify/sim/service",
                          "verify/maelstrom"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
@@ -94,10 +94,10 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "runtime/workers": {*_KIND, *_DRIVERS, "replication/cluster/layout", "replication/config", "agents/entities", "platform/os",
                 "runtime/workers/supervision"},
     **_SERVER,
-    "verify/harness": {*_LIBRARIES, *_SIM},
+    "verify/sim/service": {*_LIBRARIES, *_SIM},
     "verify/exec": {"platform/os", "verify/sim/network"},
     "verify/maelstrom": {*_LIBRARIES, *_SIM, "verify/exec", "platform/os"},
-    "verify/explore": {*_LIBRARIES, *_SIM, "verify/harness", "runtime/workers"},  # with explore/application
+    "verify/explore": {*_LIBRARIES, *_SIM, "verify/sim/service", "runtime/workers"},  # with explore/application
     "verify/explore/stepper": {"analysis/view", "core/agent", "core/observe", "verify/explore", "platform/web"},
     "platform/web": set(),
     **_COMMANDS,
@@ -109,7 +109,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
 
 # The only way into compat, open to the layers above it.
 SEAM = "agents/compat/json/interface.hpp"
-_ABOVE_COMPAT = ("app", "verify/harness", "agents/kinds", "runtime/server")
+_ABOVE_COMPAT = ("app", "verify/sim/service", "agents/kinds", "runtime/server")
 
 # Installed headers keep their paths. This is where they belong under src.
 _PUBLIC = {"ovid/agent/peers": "core/config/peers",

@@ -12,8 +12,8 @@
 #include "ovid/agent/liveness.hpp"
 #include "ovid/agent/peers.hpp"
 #include "replication/cluster/layout/level.hpp"
-#include "verify/harness/judged.hpp"
 #include "verify/sim/network/seeded_random.hpp"
+#include "verify/sim/service/judged.hpp"
 
 namespace ovid::explore {
 namespace {

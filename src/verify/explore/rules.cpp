@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
-#include "verify/harness/faults/agent_network.hpp"
+#include "verify/sim/service/faults/agent_network.hpp"
 
 namespace ovid::explore {
 namespace {

@@ -17,7 +17,7 @@
 #include "agents/entities/call.hpp"
 #include "agents/entities/kind.hpp"
 #include "agents/entities/workflow_text.hpp"
-#include "verify/harness/checkers/group_checker.hpp"
+#include "verify/sim/service/checkers/group_checker.hpp"
 
 namespace ovid::test::auction {
 

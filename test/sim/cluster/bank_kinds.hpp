@@ -25,7 +25,7 @@
 #include "agents/entities/observation.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "ovid/agent/liveness.hpp"
-#include "verify/harness/checkers/group_checker.hpp"
+#include "verify/sim/service/checkers/group_checker.hpp"
 
 namespace ovid::test::bank {
 

@@ -16,7 +16,7 @@
 #include "core/base/fields.hpp"
 #include "core/base/words.hpp"
 #include "ovid/app/agent_kinds.hpp"
-#include "verify/harness/checkers/group_checker.hpp"
+#include "verify/sim/service/checkers/group_checker.hpp"
 
 namespace ovid::test::stream {
 

@@ -3,7 +3,7 @@
 // An application as its checks see it: the states of its entities, their pending work, and the
 // calls so far. It has no shards, lanes or relays. The explorer steps one, and a checker of a
 // simulation rebuilds one from observations. The simulator also compares one with the real host
-// (verify/harness/checkers/explorer_model.hpp).
+// (verify/sim/service/checkers/explorer_model.hpp).
 
 #include <cstdint>
 #include <memory>

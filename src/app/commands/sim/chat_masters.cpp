@@ -10,9 +10,9 @@
 
 #include "labs/paxos/chat_history.hpp"
 #include "labs/paxos/lab_node.hpp"
-#include "verify/harness/clients/scripted.hpp"
-#include "verify/harness/judged.hpp"
 #include "verify/sim/network/seeded_random.hpp"
+#include "verify/sim/service/clients/scripted.hpp"
+#include "verify/sim/service/judged.hpp"
 
 namespace ovid::app {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "labs/three_phase_commit/agreement.hpp"
 #include "labs/three_phase_commit/process.hpp"
-#include "verify/harness/clients/scripted.hpp"
-#include "verify/harness/judged.hpp"
 #include "verify/sim/network/seeded_random.hpp"
+#include "verify/sim/service/clients/scripted.hpp"
+#include "verify/sim/service/judged.hpp"
 
 namespace ovid::app {
 namespace {

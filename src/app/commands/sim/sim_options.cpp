@@ -24,8 +24,8 @@
 #include "replication/config/registry.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "verify/explore/application/application_checks.hpp"
-#include "verify/harness/campaign.hpp"
 #include "verify/maelstrom/exec_kind.hpp"
+#include "verify/sim/service/campaign.hpp"
 
 namespace ovid::app {
 namespace {

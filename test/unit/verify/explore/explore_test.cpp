@@ -16,8 +16,8 @@
 #include "runtime/server/options/configuration_file.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
-#include "verify/harness/campaign.hpp"
 #include "verify/sim/network/seeded_random.hpp"
+#include "verify/sim/service/campaign.hpp"
 
 namespace ovid::explore {
 namespace {

@@ -1,0 +1,20 @@
+#pragma once
+
+// Stands in for the worker processes in which a box runs handlers. With the fault `pause`, in every
+// second seed, the box's own supervision (workers/supervision) runs simulated processes. In them a
+// handler may be late, a process may die or fail to start, and a handler that would throw
+// kExpectedException may hang or crash instead. In the other seeds, handlers run within their
+// steps.
+
+#include <memory>
+
+#include "verify/sim/service/service_run.hpp"
+
+namespace ovid::harness {
+
+/// It must come after the plugins that replace a box's kinds.
+std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run);
+/// Returns whether any of these faults has begun.
+bool has_had_worker_fault(const ServiceRun& run);
+
+}  // namespace ovid::harness
