@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "app/launch/exit_status.hpp"
 #include "app/launch/node_run.hpp"
 #include "runtime/server/node/box_directory.hpp"

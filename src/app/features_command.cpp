@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "agents/kvs/script.hpp"
-#include "platform/net/curve.hpp"
 #include "platform/web/page_server.hpp"
+#include "platform/zeromq/curve.hpp"
 #include "replication/config/kind_loader.hpp"
 #include "runtime/gateways/http/parser.hpp"
 #include "runtime/gateways/tls.hpp"

@@ -9,8 +9,8 @@
 #include "bench/team.hpp"
 #include "core/base/check.hpp"
 #include "labs/chatroom/chat_log.hpp"
-#include "platform/net/zmq.hpp"
 #include "platform/os/growing_memory.hpp"
+#include "platform/zeromq/zmq.hpp"
 
 namespace ovid::bench {
 namespace {

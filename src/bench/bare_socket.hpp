@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
-#include "platform/net/zmq.hpp"
+#include "platform/zeromq/zmq.hpp"
 
 namespace ovid::bench {
 

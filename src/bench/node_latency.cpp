@@ -5,7 +5,7 @@
 #include <string>
 
 #include "ovid/agent/agent.hpp"
-#include "platform/net/loop.hpp"
+#include "platform/zeromq/loop.hpp"
 
 namespace ovid::bench {
 namespace {

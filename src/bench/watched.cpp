@@ -14,7 +14,7 @@
 #include "analysis/feed/topics.hpp"
 #include "bench/grid_rate.hpp"
 #include "core/observe/event.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 #include "runtime/server/options/feed_places.hpp"
 
 namespace ovid::bench {

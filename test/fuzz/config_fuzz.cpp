@@ -15,8 +15,8 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
-#include "agents/compat/json/config/picture.hpp"
-#include "agents/compat/json/config/reader.hpp"
+#include "agents/legacy_json/config/picture.hpp"
+#include "agents/legacy_json/config/reader.hpp"
 #include "replication/config/json.hpp"
 #include "replication/config/table.hpp"
 

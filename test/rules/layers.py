@@ -13,14 +13,14 @@ from findings import Finding
 
 _NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
 _AGENT = {"core/agent", "core/wire"}
-_CLUSTER = {"core/agent", "core/config", "core/observe", "core/table", "replication/paxos"}
-_KIND = {*_AGENT, "core/config"}
+_CLUSTER = {"core/agent", "core/attributes", "core/observe", "core/table", "replication/paxos"}
+_KIND = {*_AGENT, "core/attributes"}
 
 # The layers that a layer may include, besides itself and core/base.
 _PURE: Dict[str, Set[str]] = {
     "core/base": set(),
     "core/agent": set(),
-    "core/config": {"core/agent"},
+    "core/attributes": {"core/agent"},
     "core/observe": set(),
     "core/store": set(),
     "core/table": {"core/agent"},
@@ -41,7 +41,7 @@ _PURE: Dict[str, Set[str]] = {
     "agents/entities": {*_KIND, "core/observe", "core/table", "replication/cluster/layout"},
     "agents/entities/check": {*_AGENT, "replication/cluster/layout", "agents/entities"},
     "runtime/workers/supervision": {"core/agent", "agents/entities"},
-    "replication/config": {"core/config"},
+    "replication/config": {"core/attributes"},
     "runtime/operator": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/box", "replication/config", "agents/entities",
                  "agents/kvs"},
     "runtime/operator/salvage": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine",
@@ -52,15 +52,15 @@ _PURE: Dict[str, Set[str]] = {
     "labs/chatroom": _AGENT,
     "labs/paxos": {*_AGENT, "replication/paxos"},
     "labs/three_phase_commit": _AGENT,
-    "agents/compat/json/config": {"core/config", "replication/config"},
-    "agents/compat/json/replication": {*_AGENT, "replication/paxos"},
-    "agents/compat/json/kvs": {*_KIND, "analysis/history", "agents/compat/json/replication", "replication/config", "agents/kvs"},
+    "agents/legacy_json/config": {"core/attributes", "replication/config"},
+    "agents/legacy_json/replication": {*_AGENT, "replication/paxos"},
+    "agents/legacy_json/kvs": {*_KIND, "analysis/history", "agents/legacy_json/replication", "replication/config", "agents/kvs"},
     "agents/kinds/agents": _AGENT,
     "agents/kinds/examples": _KIND,
 }
-_DRIVERS = {"platform/disk", "platform/net"}
+_DRIVERS = {"platform/disk", "platform/zeromq"}
 _SIM = {"verify/sim", "verify/sim/network"}
-_COMPAT = {layer for layer in _PURE if layer.startswith("agents/compat/")}
+_COMPAT = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
 _LIBRARIES = {*_PURE, "agents/kinds"} - _COMPAT
 _BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "runtime/gateways", "platform/os", "runtime/workers"}
 _SERVER = {"runtime/server/log": _BELOW_SERVER, "runtime/server/terminal": _BELOW_SERVER}
@@ -84,11 +84,11 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "verify/sim/network": {"core/link", "core/wire"},
     "verify/sim": {*_NODE, "core/record", "verify/sim/network"},  # with its checkers and faults
     "platform/disk": {"core/record", "core/store"},
-    "platform/net": {*_NODE, "analysis/feed", "platform/disk"},
+    "platform/zeromq": {*_NODE, "analysis/feed", "platform/disk"},
     "runtime/gateways": {*_KIND, *_DRIVERS, "replication/cluster/layout", "runtime/gateways/http", "runtime/gateways/protocol"},
     "platform/os": {"core/observe", *_DRIVERS},
-    "platform/cli": {"core/config", "core/wire", "platform/os"},
-    "agents/compat/json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/config", "core/record",
+    "platform/cli": {"core/attributes", "core/wire", "platform/os"},
+    "agents/legacy_json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/attributes", "core/record",
                     "replication/config", "agents/kvs", "labs/paxos"},
     "agents/kinds": _LIBRARIES - {"agents/kinds"},
     "runtime/workers": {*_KIND, *_DRIVERS, "replication/cluster/layout", "replication/config", "agents/entities", "platform/os",
@@ -108,14 +108,14 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
 }
 
 # The only way into compat, open to the layers above it.
-SEAM = "agents/compat/json/interface.hpp"
+SEAM = "agents/legacy_json/interface.hpp"
 _ABOVE_COMPAT = ("app", "verify/sim/service", "agents/kinds", "runtime/server")
 
 # Installed headers keep their paths. This is where they belong under src.
-_PUBLIC = {"ovid/agent/peers": "core/config/peers",
+_PUBLIC = {"ovid/agent/peers": "core/attributes/peers",
            "ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
-           "ovid/config/": "core/config/", "ovid/app/program": "app/program",
-           "ovid/app/agent_kinds": "core/config/agent_kinds"}
+           "ovid/config/": "core/attributes/", "ovid/app/program": "app/program",
+           "ovid/app/agent_kinds": "core/attributes/agent_kinds"}
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
@@ -143,7 +143,7 @@ _HTTP_PARSER = "src/runtime/gateways/http/parser.cpp"
 _SCRIPTING = "src/agents/kvs/lua/"
 
 # Where these may be included; everywhere else they are out of place.
-_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "platform/net",
+_ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "platform/zeromq",
             re.compile(r"xxh[a-z0-9]+\.h$"): "core/store"}
 
 _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
@@ -152,7 +152,7 @@ _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
          "src/sdk/python/module.cpp")
 # These implement the seam, an installed header, the families of agents/kvs/command.hpp, or half a class.
-_NO_HEADER = re.compile(r"src/agents/compat/json/\w+\.cpp|src/agents/kinds/agent_kinds\.cpp"
+_NO_HEADER = re.compile(r"src/agents/legacy_json/\w+\.cpp|src/agents/kinds/agent_kinds\.cpp"
                         r"|src/agents/kvs/\w+_commands\.cpp|src/runtime/gateways/protocol/resp_dispatch\.cpp"
                         r"|src/replication/cluster/box/operator_requests\.cpp")
 

@@ -32,13 +32,13 @@ TIDY = {
     "src/core/node/node.hpp":
         '#pragma once\n#include <chrono>\n#include "core/link/link.hpp"\n'
         '#include "ovid/agent/agent.hpp"\n',
-    "src/platform/net/loop.hpp":
+    "src/platform/zeromq/loop.hpp":
         '#pragma once\n#include <zmq.hpp>\n#include <chrono>\n#include "core/node/node.hpp"\n',
-    "src/platform/net/loop.cpp":
-        '#include "platform/net/loop.hpp"\n'
+    "src/platform/zeromq/loop.cpp":
+        '#include "platform/zeromq/loop.hpp"\n'
         'auto now() { return std::chrono::steady_clock::now(); }\n',
     "src/app/main.cpp":
-        '#include <fstream>\n#include "platform/net/loop.hpp"\n'
+        '#include <fstream>\n#include "platform/zeromq/loop.hpp"\n'
         '#include "agents/kinds/agents/chat.hpp"\n',
     "README.md": "# Tidy\n\n[fstream](src/app/main.cpp#L1), [web](https://a.b/c), "
                  "`[no](link)`\n\n```\n[no](link/either)\n```\n",
@@ -85,7 +85,7 @@ class LayersTest(RuleTest):
 
     def test_compat_is_reached_only_from_above_and_through_its_seam(self) -> None:
         for name, header, found in (("src/app/main.cpp", layers.SEAM, False),
-                                    ("src/app/main.cpp", "agents/compat/json/box/wired.hpp", True),
+                                    ("src/app/main.cpp", "agents/legacy_json/box/wired.hpp", True),
                                     ("src/agents/kvs/table.hpp", layers.SEAM, True),
                                     ("src/replication/cluster/box/box.hpp", layers.SEAM, True)):
             with self.subTest(name=name, header=header):
@@ -107,8 +107,8 @@ class LayersTest(RuleTest):
                                      [] if allowed else [f"{header}:3"])
 
     def test_drivers_may_not_use_the_agents_that_app_wires(self) -> None:
-        planted = {"src/platform/net/loop.cpp": '#include "agents/kinds/agents/chat.hpp"\n'}
-        self.assertEqual(self.found_with(layers.check, planted), ["src/platform/net/loop.cpp:1"])
+        planted = {"src/platform/zeromq/loop.cpp": '#include "agents/kinds/agents/chat.hpp"\n'}
+        self.assertEqual(self.found_with(layers.check, planted), ["src/platform/zeromq/loop.cpp:1"])
 
     def test_zmq_is_found_outside_net(self) -> None:
         for layer in ("core/base", "core/link", "core/node", "verify/sim", "app"):
@@ -120,7 +120,7 @@ class LayersTest(RuleTest):
                         [f"{header}:1"])
 
     def test_the_hash_function_is_found_outside_store(self) -> None:
-        for layer, home in (("core/base", False), ("core/node", False), ("platform/net", False),
+        for layer, home in (("core/base", False), ("core/node", False), ("platform/zeromq", False),
                             ("core/store", True)):
             header = f"src/{layer}/planted.hpp"
             with self.subTest(layer=layer):
@@ -238,7 +238,7 @@ class FormattingTest(RuleTest):
         self.write(".clang-format", "BasedOnStyle: Google\nSortIncludes: Never\n")
 
     def test_formatted_files_are_no_finding(self) -> None:
-        planted = {"src/platform/net/loop.cpp": "int f() { return 1; }\n"}
+        planted = {"src/platform/zeromq/loop.cpp": "int f() { return 1; }\n"}
         self.assertEqual(self.found_with(formatting.check, planted), [])
 
     def test_unformatted_files_are_found(self) -> None:
@@ -265,10 +265,10 @@ class HeadersTest(RuleTest):
                                  ["include/ovid/base/a.hpp:1"])
 
     def test_private_headers_are_compiled_on_request(self) -> None:
-        self.write("src/platform/net/loop.hpp", "#pragma once\nId f();\n")
+        self.write("src/platform/zeromq/loop.hpp", "#pragma once\nId f();\n")
         self.assertEqual(headers.check(self.root), [])
         self.assertEqual([found.path for found in headers.check(self.root, private=True)],
-                         ["src/platform/net/loop.hpp"])
+                         ["src/platform/zeromq/loop.hpp"])
 
 
 class ScriptsTest(RuleTest):

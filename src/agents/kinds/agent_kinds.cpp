@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "agents/compat/json/interface.hpp"
 #include "agents/kinds/agents/chat.hpp"
 #include "agents/kinds/agents/counter.hpp"
 #include "agents/kinds/agents/dummy.hpp"
@@ -21,6 +20,7 @@
 #include "agents/kinds/service_spec.hpp"
 #include "agents/kinds/workloads.hpp"
 #include "agents/kvs/key_value_store.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "replication/config/topology.hpp"
 #include "replication/config/wiring_report.hpp"
 

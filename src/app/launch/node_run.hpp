@@ -10,9 +10,9 @@
 
 #include "core/observe/chronicle.hpp"
 #include "core/observe/stream.hpp"
-#include "platform/net/loop.hpp"
 #include "platform/os/growing_memory.hpp"
 #include "platform/os/signals.hpp"
+#include "platform/zeromq/loop.hpp"
 #include "runtime/server/log/log.hpp"
 #include "runtime/server/node/node_recording.hpp"
 #include "runtime/server/node/node_store.hpp"

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::app {
 namespace {

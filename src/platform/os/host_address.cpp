@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "platform/net/resolver.hpp"
+#include "platform/zeromq/resolver.hpp"
 
 namespace ovid::app {
 

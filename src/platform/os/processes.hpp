@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/net/connection.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 

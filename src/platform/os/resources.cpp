@@ -23,7 +23,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "platform/disk/descriptor.hpp"
-#include "platform/net/descriptors.hpp"
+#include "platform/zeromq/descriptors.hpp"
 
 namespace ovid::app {
 namespace {

@@ -5,7 +5,7 @@
 #include <istream>
 #include <vector>
 
-#include "platform/net/connection.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 

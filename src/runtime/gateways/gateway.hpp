@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/net/source.hpp"
+#include "platform/zeromq/source.hpp"
 #include "runtime/gateways/protocol/sentinel.hpp"
 #include "runtime/gateways/tls.hpp"
 

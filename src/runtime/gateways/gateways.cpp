@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/cluster/layout/layout.hpp"
 #include "runtime/gateways/protocol/resp_server.hpp"
 #include "runtime/gateways/tcp_gateway.hpp"

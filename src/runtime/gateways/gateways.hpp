@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "ovid/config/configuration.hpp"
-#include "platform/net/loop.hpp"
-#include "platform/net/resolver.hpp"
+#include "platform/zeromq/loop.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "replication/cluster/layout/calls.hpp"
 #include "runtime/gateways/gateway.hpp"
 #include "runtime/gateways/http/server.hpp"

@@ -5,7 +5,7 @@
 
 #include <sys/stat.h>
 
-#include "platform/net/reply_stream.hpp"
+#include "platform/zeromq/reply_stream.hpp"
 
 namespace ovid::gateways {
 namespace {

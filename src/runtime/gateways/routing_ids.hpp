@@ -12,7 +12,7 @@
 #include <sys/types.h>
 
 #include "ovid/base/time.hpp"
-#include "platform/net/monitor.hpp"
+#include "platform/zeromq/monitor.hpp"
 #include "runtime/gateways/protocol/zmq_sessions.hpp"
 
 namespace ovid::gateways {

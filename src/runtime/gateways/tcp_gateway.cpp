@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 
 #include "core/base/cannot_start.hpp"
-#include "platform/net/keep_alive.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/keep_alive.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::gateways {
 namespace {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "platform/disk/descriptor.hpp"
-#include "platform/net/descriptors.hpp"
+#include "platform/zeromq/descriptors.hpp"
 #include "runtime/gateways/gateway.hpp"
 #include "runtime/gateways/protocol/stream_session.hpp"
 #include "runtime/gateways/refusals.hpp"

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "ovid/config/configuration.hpp"
-#include "platform/net/curve.hpp"
-#include "platform/net/descriptors.hpp"
-#include "platform/net/epoll.hpp"
+#include "platform/zeromq/curve.hpp"
+#include "platform/zeromq/descriptors.hpp"
+#include "platform/zeromq/epoll.hpp"
 #include "runtime/gateways/gateway.hpp"
 #include "runtime/gateways/protocol/zmq_sessions.hpp"
 #include "runtime/gateways/routing_ids.hpp"

@@ -11,7 +11,7 @@
 #include "agents/entities/kind.hpp"
 #include "agents/entities/relay.hpp"
 #include "agents/entities/signature.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"
 #include "runtime/workers/task_worker.hpp"

@@ -14,8 +14,8 @@
 
 #include "ovid/app/agent_kinds.hpp"
 #include "ovid/base/severity.hpp"
-#include "platform/net/epoll.hpp"
-#include "platform/net/source.hpp"
+#include "platform/zeromq/epoll.hpp"
+#include "platform/zeromq/source.hpp"
 #include "replication/cluster/layout/settings.hpp"
 
 namespace ovid::entities {

@@ -11,8 +11,8 @@
 
 #include "core/base/counted.hpp"
 #include "core/base/text_hash.hpp"
-#include "platform/net/now.hpp"
 #include "platform/os/releases.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/config/kind_loader.hpp"
 
 namespace ovid::workers {

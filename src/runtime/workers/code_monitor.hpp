@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "ovid/app/agent_kinds.hpp"
-#include "platform/net/source.hpp"
 #include "platform/os/file_stamp.hpp"
+#include "platform/zeromq/source.hpp"
 #include "replication/cluster/layout/layout.hpp"
 
 namespace ovid::workers {

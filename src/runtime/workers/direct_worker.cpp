@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::workers {
 

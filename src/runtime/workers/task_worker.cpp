@@ -10,7 +10,7 @@
 
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/workers/worker_messages.hpp"
 
 namespace ovid::workers {

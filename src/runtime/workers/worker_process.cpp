@@ -15,8 +15,8 @@
 
 #include "core/base/shown.hpp"
 #include "platform/disk/folder.hpp"
-#include "platform/net/now.hpp"
 #include "platform/os/parent_death.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/workers/reply_line.hpp"
 #include "runtime/workers/worker_messages.hpp"
 

@@ -14,9 +14,9 @@
 #include <nlohmann/json.hpp>
 
 #include "core/wire/line_splitter.hpp"
-#include "platform/net/epoll.hpp"
 #include "platform/os/child_process.hpp"
 #include "platform/os/environment.hpp"
+#include "platform/zeromq/epoll.hpp"
 #include "runtime/workers/supervision/process.hpp"
 
 namespace ovid::workers {

@@ -11,7 +11,7 @@
 
 #include "core/observe/chronicle.hpp"
 #include "labs/chatroom/chatroom.hpp"
-#include "platform/net/feed.hpp"
+#include "platform/zeromq/feed.hpp"
 
 namespace ovid::bench_test {
 namespace {

@@ -10,7 +10,7 @@
 #include "app/commands/chat/chat_news.hpp"
 #include "app/commands/chat/chat_view.hpp"
 #include "platform/cli/console.hpp"
-#include "platform/net/connection.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "agents/compat/json/interface.hpp"
 #include "agents/kinds/service_spec.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "app/commands/config/graphviz.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/arguments.hpp"

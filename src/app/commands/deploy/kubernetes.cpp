@@ -17,7 +17,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/state.hpp"
-#include "platform/net/resolver.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "runtime/server/security/password_file.hpp"
 
 namespace ovid::app {

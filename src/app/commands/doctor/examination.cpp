@@ -21,10 +21,10 @@
 #include "app/options.hpp"
 #include "core/base/numbers.hpp"
 #include "core/wire/envelope.hpp"
-#include "platform/net/question.hpp"
 #include "platform/os/host_address.hpp"
 #include "platform/os/invocation.hpp"
 #include "platform/os/tcp_table.hpp"
+#include "platform/zeromq/question.hpp"
 
 namespace ovid::app {
 namespace {

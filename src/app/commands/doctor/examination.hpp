@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "platform/cli/surroundings.hpp"
-#include "platform/net/greeting.hpp"
-#include "platform/net/mesh.hpp"
 #include "platform/os/processes.hpp"
+#include "platform/zeromq/greeting.hpp"
+#include "platform/zeromq/mesh.hpp"
 
 namespace ovid::app {
 

@@ -9,7 +9,7 @@
 
 #include "app/commands/doctor/finding.hpp"
 #include "ovid/config/configuration.hpp"
-#include "platform/net/operator_client.hpp"
+#include "platform/zeromq/operator_client.hpp"
 #include "replication/cluster/layout/report.hpp"
 #include "runtime/operator/session.hpp"
 

@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "analysis/feed/told.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 
 namespace ovid::app {

@@ -16,8 +16,8 @@
 #include "app/commands/grid/watched_grid.hpp"
 #include "core/observe/stream.hpp"
 #include "platform/cli/console.hpp"
-#include "platform/net/epoll.hpp"
 #include "platform/os/signals.hpp"
+#include "platform/zeromq/epoll.hpp"
 
 namespace ovid::app {
 

@@ -10,9 +10,9 @@
 #include <poll.h>
 
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
-#include "platform/net/resolver.hpp"
 #include "platform/os/local_addresses.hpp"
+#include "platform/zeromq/now.hpp"
+#include "platform/zeromq/resolver.hpp"
 
 namespace ovid::app {
 namespace {

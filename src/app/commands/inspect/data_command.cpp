@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -24,7 +24,7 @@
 #include "platform/disk/folder.hpp"
 #include "platform/disk/loaded_store.hpp"
 #include "platform/disk/writer.hpp"
-#include "platform/net/loop.hpp"
+#include "platform/zeromq/loop.hpp"
 #include "replication/cluster/box/supervisor.hpp"
 #include "runtime/server/node/box_directory.hpp"
 

@@ -16,7 +16,7 @@
 
 #include <fmt/format.h>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "analysis/history/checker.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"

@@ -18,7 +18,7 @@
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/disk/recordings.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

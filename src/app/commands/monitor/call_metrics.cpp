@@ -10,7 +10,7 @@
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/operator/method_health.hpp"
 #include "runtime/server/service/grid_client.hpp"
 

@@ -8,7 +8,7 @@
 #include "ovid/base/ids.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/surroundings.hpp"
-#include "platform/net/feed_poller.hpp"
+#include "platform/zeromq/feed_poller.hpp"
 #include "runtime/server/options/feed_places.hpp"
 
 namespace ovid::app {

@@ -3,7 +3,7 @@
 #include <set>
 #include <variant>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "runtime/server/security/credentials.hpp"
 #include "runtime/server/security/membership.hpp"

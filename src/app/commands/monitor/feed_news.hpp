@@ -11,7 +11,7 @@
 #include "analysis/feed/told.hpp"
 #include "app/commands/monitor/feed_choice.hpp"
 #include "ovid/base/ids.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 
 namespace ovid::app {
 

@@ -23,8 +23,8 @@
 #include "app/commands/monitor/call_metrics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/feed_listener.hpp"
-#include "platform/net/resolver.hpp"
+#include "platform/zeromq/feed_listener.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "replication/config/box_reader.hpp"
 #endif
 

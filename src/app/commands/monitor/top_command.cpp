@@ -14,7 +14,7 @@
 #include "core/base/cannot_start.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

@@ -17,7 +17,7 @@
 #include "core/observe/text.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/feed_listener.hpp"
+#include "platform/zeromq/feed_listener.hpp"
 
 namespace ovid::app {
 namespace {

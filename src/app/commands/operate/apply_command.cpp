@@ -17,7 +17,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/cluster/layout/controller.hpp"
 #include "replication/cluster/layout/planner.hpp"
 #include "replication/cluster/layout/upgrade.hpp"

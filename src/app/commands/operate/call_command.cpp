@@ -13,7 +13,7 @@
 #include "app/commands/operate/progress.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/server/service/call_client.hpp"
 #include "runtime/server/service/grid_client.hpp"
 

@@ -5,7 +5,7 @@
 
 #include "agents/entities/requests.hpp"
 #include "app/commands/operate/entity_pages.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::app {
 namespace {

@@ -28,7 +28,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/server/service/call_client.hpp"
 

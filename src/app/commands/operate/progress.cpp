@@ -8,7 +8,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::app {
 

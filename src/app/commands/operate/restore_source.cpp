@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agents/compat/json/interface.hpp"
 #include "agents/entities/images.hpp"
 #include "agents/kinds/service_spec.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "app/commands/operate/backup_salvage.hpp"
 #include "app/commands/operate/fatal_call.hpp"
 #include "core/base/cannot_start.hpp"

@@ -13,7 +13,7 @@
 #include "app/commands/operate/status_report.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {

@@ -25,9 +25,9 @@
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
 #include "platform/os/interruption.hpp"
 #include "platform/web/page_server.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
 
 namespace ovid::app {

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "core/base/numbers.hpp"
-#include "platform/net/connection.hpp"
 #include "platform/os/processes.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 namespace {

@@ -6,7 +6,7 @@
 #include "core/observe/chronicle.hpp"
 #include "core/observe/stream.hpp"
 #include "ovid/base/ids.hpp"
-#include "platform/net/feed.hpp"
+#include "platform/zeromq/feed.hpp"
 #include "runtime/server/options/feed_places.hpp"
 
 namespace ovid::app {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::app {
 namespace {

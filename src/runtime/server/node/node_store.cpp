@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
-#include "platform/net/connection.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/connection.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/server/node/box_directory.hpp"
 
 namespace ovid::app {

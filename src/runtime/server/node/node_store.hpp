@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/base/random.hpp"
 #include "core/node/seat.hpp"
 #include "core/observe/stream.hpp"
 #include "platform/disk/durable_log.hpp"
-#include "platform/net/file_store.hpp"
 #include "platform/os/signals.hpp"
+#include "platform/zeromq/file_store.hpp"
 #include "runtime/server/options/node_options.hpp"
 
 namespace ovid::app {

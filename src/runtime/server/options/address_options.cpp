@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/base/ip_address.hpp"
-#include "platform/net/resolver.hpp"
 #include "platform/os/host_address.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "replication/config/address_advice.hpp"
 
 namespace ovid::app {

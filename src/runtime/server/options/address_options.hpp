@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "platform/cli/arguments.hpp"
-#include "platform/net/connection.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 

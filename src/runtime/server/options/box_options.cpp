@@ -12,13 +12,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/base/numbers.hpp"
 #include "platform/cli/results.hpp"
-#include "platform/net/now.hpp"
-#include "platform/net/resolver.hpp"
 #include "platform/os/environment.hpp"
 #include "platform/os/files.hpp"
+#include "platform/zeromq/now.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "replication/cluster/layout/layout.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/server/node/box_directory.hpp"

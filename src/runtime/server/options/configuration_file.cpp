@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <netdb.h>
 
-#include "agents/compat/json/interface.hpp"
 #include "agents/kinds/service_spec.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/os/environment.hpp"

@@ -9,14 +9,14 @@
 #include <variant>
 #include <vector>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/link/config.hpp"
 #include "core/store/identity.hpp"
 #include "ovid/config/configuration.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/surroundings.hpp"
-#include "platform/net/master_door.hpp"
-#include "platform/net/mesh.hpp"
+#include "platform/zeromq/master_door.hpp"
+#include "platform/zeromq/mesh.hpp"
 #include "runtime/server/log/log.hpp"
 #include "runtime/server/node/node_recording.hpp"
 #include "runtime/server/options/feed_places.hpp"

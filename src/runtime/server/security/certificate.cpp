@@ -12,9 +12,9 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include "platform/net/curve.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/temporary.hpp"
+#include "platform/zeromq/curve.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "platform/net/membership.hpp"
+#include "platform/zeromq/membership.hpp"
 
 namespace ovid::app {
 

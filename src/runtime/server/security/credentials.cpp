@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "platform/net/resolver.hpp"
 #include "platform/os/invocation.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "runtime/server/security/certificate.hpp"
 
 namespace ovid::app {

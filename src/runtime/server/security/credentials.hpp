@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "ovid/config/configuration.hpp"
-#include "platform/net/membership.hpp"
+#include "platform/zeromq/membership.hpp"
 
 namespace ovid::app {
 

@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "platform/net/connection.hpp"
-#include "platform/net/resolver.hpp"
 #include "platform/os/file_stamp.hpp"
+#include "platform/zeromq/connection.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "runtime/gateways/http/parser.hpp"
 #include "runtime/server/security/certificate.hpp"
 #include "runtime/server/security/gateway_files.hpp"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <span>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/cluster/machine/tracer.hpp"
 #include "runtime/server/node/node_recording.hpp"
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/server/service/grid_client.hpp"
 

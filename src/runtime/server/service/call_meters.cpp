@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/application.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/operator/method_health.hpp"
 

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
-#include "platform/net/loop.hpp"
-#include "platform/net/now.hpp"
+#include "platform/zeromq/loop.hpp"
+#include "platform/zeromq/now.hpp"
 #include "runtime/server/options/box_options.hpp"
 #include "runtime/server/security/credentials.hpp"
 #include "runtime/server/service/service_files.hpp"

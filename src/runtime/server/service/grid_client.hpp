@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "ovid/config/configuration.hpp"
-#include "platform/net/operator_client.hpp"
+#include "platform/zeromq/operator_client.hpp"
 #include "runtime/operator/session.hpp"
 
 namespace ovid::app {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "platform/net/loop.hpp"
-#include "platform/net/operator_client.hpp"
+#include "platform/zeromq/loop.hpp"
+#include "platform/zeromq/operator_client.hpp"
 #include "runtime/operator/requests.hpp"
 
 namespace ovid::app {

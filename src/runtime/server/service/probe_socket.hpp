@@ -9,7 +9,7 @@
 #include <string>
 
 #include "platform/disk/descriptor.hpp"
-#include "platform/net/loop.hpp"
+#include "platform/zeromq/loop.hpp"
 
 namespace ovid::app {
 

@@ -13,9 +13,9 @@
 
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/cannot_start.hpp"
-#include "platform/net/now.hpp"
 #include "platform/os/program_hash.hpp"
 #include "platform/os/version.hpp"
+#include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/gateways/send_progress.hpp"
 #include "runtime/server/node/box_directory.hpp"

@@ -11,7 +11,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "platform/cli/editing_console.hpp"
-#include "platform/net/connection.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "ovid/agent/address.hpp"
 #include "platform/cli/console.hpp"
-#include "platform/net/terminal.hpp"
+#include "platform/zeromq/terminal.hpp"
 #include "runtime/server/terminal/mailbox.hpp"
 #include "runtime/server/terminal/person_thread.hpp"
 

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "agents/compat/json/interface.hpp"
+#include "agents/legacy_json/interface.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "labs/chatroom/chatroom.hpp"

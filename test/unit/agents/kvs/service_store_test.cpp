@@ -5,8 +5,8 @@
 #include "../kinds/steps.hpp"
 #include <gtest/gtest.h>
 
-#include "agents/compat/json/kvs/numbered_store.hpp"
 #include "agents/kvs/redis_commands.hpp"
+#include "agents/legacy_json/kvs/numbered_store.hpp"
 
 namespace ovid::agents {
 namespace {

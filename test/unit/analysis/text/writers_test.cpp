@@ -12,7 +12,7 @@
 #include <nlohmann/json.hpp>
 #include <rapidcheck/gtest.h>
 
-#include "agents/compat/json/config/picture.hpp"
+#include "agents/legacy_json/config/picture.hpp"
 #include "analysis/feed/json.hpp"
 #include "analysis/history/drawing.hpp"
 #include "analysis/history/json_lines.hpp"

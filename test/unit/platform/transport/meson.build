@@ -3,6 +3,6 @@ test('transport',
   executable('transport_test',
     'attempts_test.cpp', 'messages_test.cpp', 'nodes.cpp', 'real_stage.cpp', 'sequences.cpp',
     'sequences_test.cpp', 'simulated_stage.cpp',
-    '../net/ports.cpp', '../net/tcp.cpp',
+    '../zeromq/ports.cpp', '../zeromq/tcp.cpp',
     override_options: test_options, link_args: test_linker, dependencies: [net_dep, sim_dep, gtest]),
   protocol: 'gtest', suite: 'net', timeout: 300)

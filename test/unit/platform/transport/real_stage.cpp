@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
-#include "../net/ports.hpp"
-#include "../net/tcp.hpp"
+#include "../zeromq/ports.hpp"
+#include "../zeromq/tcp.hpp"
 #include "stage.hpp"
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "platform/net/mesh.hpp"
+#include "platform/zeromq/mesh.hpp"
 
 namespace ovid::transport_test {
 namespace {

@@ -11,7 +11,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "platform/net/reporting_store.hpp"
+#include "platform/zeromq/reporting_store.hpp"
 
 namespace ovid::worlds_test {
 

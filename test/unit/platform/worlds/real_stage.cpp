@@ -6,8 +6,8 @@
 #include <stdexcept>
 #include <thread>
 
-#include "../net/ports.hpp"
-#include "../net/tcp.hpp"
+#include "../zeromq/ports.hpp"
+#include "../zeromq/tcp.hpp"
 #include "file_store.hpp"
 #include "player.hpp"
 #include "stage.hpp"
@@ -16,7 +16,7 @@
 
 #include "bench/child.hpp"
 #include "core/observe/text.hpp"
-#include "platform/net/loop.hpp"
+#include "platform/zeromq/loop.hpp"
 
 namespace ovid::worlds_test {
 namespace {

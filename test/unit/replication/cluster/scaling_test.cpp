@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "agents/compat/json/box/own_sending.hpp"
 #include "agents/kinds/service_spec.hpp"
+#include "agents/legacy_json/box/own_sending.hpp"
 #include "replication/cluster/box/supervisor.hpp"
 #include "verify/sim/world.hpp"
 

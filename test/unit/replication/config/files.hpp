@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "agents/compat/json/config/reader.hpp"
+#include "agents/legacy_json/config/reader.hpp"
 
 namespace ovid::config {
 

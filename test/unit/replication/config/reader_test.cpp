@@ -1,4 +1,4 @@
-#include "agents/compat/json/config/reader.hpp"
+#include "agents/legacy_json/config/reader.hpp"
 
 #include <string>
 #include <vector>

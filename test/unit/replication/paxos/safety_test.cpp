@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "agents/compat/json/replication/replica.hpp"
+#include "agents/legacy_json/replication/replica.hpp"
 #include "ovid/agent/recorder.hpp"
 
 namespace ovid::paxos::safety_test {

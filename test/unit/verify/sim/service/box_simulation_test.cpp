@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "agents/compat/json/config/reader.hpp"
-#include "agents/compat/json/kvs/numbered_store.hpp"
+#include "agents/legacy_json/config/reader.hpp"
+#include "agents/legacy_json/kvs/numbered_store.hpp"
 #include "core/base/words.hpp"
 #include "replication/config/registry.hpp"
 #include "verify/sim/faults/schedule.hpp"

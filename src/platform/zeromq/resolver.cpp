@@ -1,0 +1,124 @@
+#include "platform/zeromq/resolver.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstring>
+#include <mutex>
+#include <set>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include "core/base/cannot_start.hpp"
+#include "core/base/ip_address.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/zeromq/now.hpp"
+
+namespace ovid::net {
+namespace {
+
+Resolution resolve_blocking(const std::string& host) {
+  constexpr std::string_view kMappedIpv4 = "::ffff:";  // RFC 4291, section 2.5.5.2
+  if (base::is_ambiguous_ipv4(host)) return {.no_such_name = true};
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* first = nullptr;
+  if (const int error = getaddrinfo(host.c_str(), nullptr, &hints, &first); error != 0)
+    return {.no_such_name = error == EAI_NONAME || error == EAI_NODATA};
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(first, freeaddrinfo);
+  std::vector<std::string> addresses;
+  for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {
+    std::array<char, NI_MAXHOST> text{};
+    if (getnameinfo(each->ai_addr, each->ai_addrlen, text.data(), text.size(), nullptr, 0,
+                    NI_NUMERICHOST) != 0)
+      continue;
+    std::string address = text.data();
+    if (address.starts_with(kMappedIpv4) && address.find('.') != std::string::npos)
+      address.erase(0, kMappedIpv4.size());
+    if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+  }
+  std::stable_partition(addresses.begin(), addresses.end(), [](const std::string& each) {
+    return each.find(':') == std::string::npos;
+  });
+  return {addresses};
+}
+
+}  // namespace
+
+bool is_numeric_host(const std::string& host) {
+  in6_addr address{};
+  return inet_pton(AF_INET, host.c_str(), &address) == 1 ||
+         inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &address) == 1;
+}
+
+bool is_loopback_host(const std::string& host) {
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && is_numeric_host(host));
+}
+
+Resolution resolve(const std::string& host, base::Duration timeout) {
+  if (is_numeric_host(host)) return resolve_blocking(host);
+  Resolver resolver;
+  resolver.look_up(host);
+  pollfd finished{resolver.descriptor(), POLLIN, 0};
+  const base::Time end = now() + timeout;
+  for (base::Duration left = timeout; left.count() > 0 && finished.revents == 0; left = end - now())
+    poll(&finished, 1,
+         static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(left).count()));
+  return resolver.take()[host];
+}
+
+struct Resolver::State {
+  void finish(const std::string& host, Resolution result) {
+    const std::lock_guard lock(mutex);
+    finished[host] = std::move(result);
+    eventfd_write(event.number(), 1);
+  }
+
+  const disk::Descriptor event{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  std::set<std::string> pending;  // the owner's thread only
+  std::mutex mutex;               // guards `finished`
+  std::map<std::string, Resolution> finished;
+};
+
+Resolver::Resolver() : state_(std::make_shared<State>()) {
+  if (!state_->event) throw base::CannotStart(std::string("eventfd: ") + std::strerror(errno));
+}
+
+void Resolver::look_up(const std::string& host) {
+  if (!state_->pending.insert(host).second) return;
+  // The thread may start before the program blocks the signals that it reads from a descriptor.
+  sigset_t all;
+  sigset_t previous;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &previous);
+  try {
+    std::thread([state = state_, host] { state->finish(host, resolve_blocking(host)); }).detach();
+  } catch (const std::system_error&) {
+    state_->finish(host, {});
+  }
+  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
+}
+
+int Resolver::descriptor() const {
+  return state_->event.number();
+}
+
+std::map<std::string, Resolution> Resolver::take() {
+  if (state_->pending.empty()) return {};
+  const std::lock_guard lock(state_->mutex);
+  eventfd_t count = 0;
+  eventfd_read(descriptor(), &count);
+  for (const auto& [host, result] : state_->finished) state_->pending.erase(host);
+  return std::exchange(state_->finished, {});
+}
+
+}  // namespace ovid::net
