@@ -1,6 +1,7 @@
 #include "agents/entities/check/determinism.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -84,6 +85,46 @@ std::string difference_of(const AttemptRun& first, const AttemptRun& second,
     return {};
   return fmt::format("one run has ended with {}, and another with {}", first.result.text,
                      second.result.text);
+}
+
+Outcome DeterminismCheck::handle(const Event& event, const StoredState* state,
+                                 Environment& environment) {
+  RecordingEnvironment answers(environment);
+  Outcome first = run_handler(decorated(), event, state, answers);
+  confirm(event, state, answers, first);
+  return first;
+}
+
+AttemptRun DeterminismCheck::run_with_fakes(const TaskAttempt& attempt, const FakeStates& fakes,
+                                            Environment& environment) try {
+  RecordingEnvironment answers(environment);
+  AttemptRun first = decorated().run_with_fakes(attempt, fakes, answers);
+  if (!first.mistake.empty()) return first;
+  if (const std::string how = difference_from(attempt, fakes, answers, first); !how.empty())
+    first.mistake = "it is not deterministic: " + how;
+  return first;
+} catch (const std::exception& error) {
+  return {.mistake = error.what()};
+}
+
+bool DeterminismCheck::confirm(const Event& event, const StoredState* state,
+                               RecordingEnvironment& answers, const Outcome& first) {
+  answers.rewind();
+  return compare(event, first, run_handler(decorated(), event, state, answers));
+}
+
+bool DeterminismCheck::compare(const Event& event, const Outcome& first,
+                               const Outcome& second) const {
+  if (difference_of(first, second).empty()) return true;
+  on_difference_(event, first, second);
+  return false;
+}
+
+std::string DeterminismCheck::difference_from(const TaskAttempt& attempt, const FakeStates& fakes,
+                                              RecordingEnvironment& answers,
+                                              const AttemptRun& first) {
+  answers.rewind();
+  return difference_of(first, decorated().run_with_fakes(attempt, fakes, answers), requests_);
 }
 
 }  // namespace ovid::entities

@@ -6,11 +6,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "agents/entities/application.hpp"
+#include "agents/entities/decorator.hpp"
 
 namespace ovid::entities {
 
@@ -53,5 +56,37 @@ enum class RequestTexts : std::uint8_t { Ignored, Compared };
 /// The same for two runs of one attempt of a task.
 std::string difference_of(const AttemptRun& first, const AttemptRun& second,
                           RequestTexts requests = RequestTexts::Ignored);
+
+/// Runs each handler and each body of a task twice. A caller for which that costs too much makes
+/// the first runs itself, and has only a sample of them confirmed.
+class DeterminismCheck : public Decorator {
+ public:
+  using OnDifference =
+      std::function<void(const Event& event, const Outcome& first, const Outcome& second)>;
+
+  DeterminismCheck(std::shared_ptr<Application> code, OnDifference on_difference,
+                   RequestTexts requests = RequestTexts::Ignored)
+      : Decorator(std::move(code)), on_difference_(std::move(on_difference)), requests_(requests) {}
+
+  /// Returns the first outcome, also if the second differs.
+  Outcome handle(const Event& event, const StoredState* state, Environment& environment) override;
+  /// A difference between the two runs is a mistake, and so is an exception.
+  AttemptRun run_with_fakes(const TaskAttempt& attempt, const FakeStates& fakes,
+                            Environment& environment) override;
+
+  /// Repeats a handler with the answers of its first run, whose outcome is that of run_handler().
+  /// Returns whether the two agree, and otherwise reports them.
+  bool confirm(const Event& event, const StoredState* state, RecordingEnvironment& answers,
+               const Outcome& first);
+  /// Like confirm(), for a handler that has already run twice.
+  bool compare(const Event& event, const Outcome& first, const Outcome& second) const;
+  /// Repeats a body with the answers of its first run. Returns how the two differ, if they do.
+  std::string difference_from(const TaskAttempt& attempt, const FakeStates& fakes,
+                              RecordingEnvironment& answers, const AttemptRun& first);
+
+ private:
+  const OnDifference on_difference_;
+  const RequestTexts requests_;
+};
 
 }  // namespace ovid::entities

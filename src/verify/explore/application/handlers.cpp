@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agents/entities/check/determinism.hpp"
 #include "agents/entities/trace.hpp"
 #include "agents/entities/workload.hpp"
 #include "core/base/shown.hpp"
@@ -26,6 +25,7 @@ constexpr std::size_t kKnownOverheadBytes = 512;
 constexpr std::uint64_t kRecheckFactor = 8;
 constexpr std::uint64_t kFirstCheckInWorker = 512;
 constexpr std::size_t kDifferenceBytesMax = 400;
+constexpr const char* kNotDeterministic = "it is not deterministic";
 constexpr std::size_t kDefaultCallsMax = 1000;
 constexpr std::size_t kComparedCallsFactor = 4;
 constexpr std::size_t kComparedCallsMin = 100;
@@ -147,6 +147,10 @@ Handlers::Handlers(std::shared_ptr<entities::Application> application, std::uint
       label(std::move(name)),
       application_(std::move(application)),
       is_in_worker_(dynamic_cast<ApplicationChecks*>(application_.get()) != nullptr),
+      determinism_(application_,
+                   [this](const auto& event, const auto& first, const auto& second) {
+                     note_difference(nondeterminism_text(schema(), event, first, second));
+                   }),
       nondeterminism_(coverage.nondeterminism),
       covered_(coverage.handlers[label]) {}
 
@@ -210,11 +214,9 @@ entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item*
   if (outcome.end == entities::Outcome::End::Failed) return outcome;
   if (!known.outcome && !recorded.was_asked()) known.outcome = outcome;
   if (!is_due) return outcome;
-  recorded.rewind();
-  if (const entities::Outcome again = run_once(); !difference_of(outcome, again).empty()) {
+  if (!determinism_.confirm(event, state ? &stored : nullptr, recorded, outcome)) {
     known.outcome.reset();
-    return {entities::Outcome::End::Failed,
-            note_difference(nondeterminism_text(schema(), event, outcome, again))};
+    return {entities::Outcome::End::Failed, kNotDeterministic};
   }
   known.next_check = known.uses * kRecheckFactor;
   return outcome;
@@ -240,10 +242,11 @@ Handlers::Runs Handlers::runs_of(const Item& task, const std::string& name, std:
   // No task has the ordinal 0, so this run also shows whether the id matters.
   found.depend_on_id = !std::ranges::equal(run_as(0), found.runs, have_same_effect);
   if (const auto again = found.depend_on_id ? run_as(ordinal) : found.runs;
-      !std::ranges::equal(again, found.runs, have_same_effect))
-    return {{{.mistake = note_difference(
-                  difference_text((uses_fakes(task) ? "the task " : "the fake of ") + name,
-                                  runs_text(found.runs), runs_text(again)))}}};
+      !std::ranges::equal(again, found.runs, have_same_effect)) {
+    note_difference(difference_text((uses_fakes(task) ? "the task " : "the fake of ") + name,
+                                    runs_text(found.runs), runs_text(again)));
+    return {{{.mistake = kNotDeterministic}}};
+  }
   has_lost_attempt |= found.runs.empty() && !task.stretches.empty();
   for (const entities::AttemptRun& each : found.runs) covered_.note(task.name, each.result);
   known_bytes_ += (found.runs.size() + 1) * (key.size() + kKnownOverheadBytes);
@@ -301,9 +304,8 @@ bool Handlers::add_runs(const Item& task, const entities::TaskAttempt& attempt,
   return is_repeated;
 }
 
-std::string Handlers::note_difference(std::string report) {
+void Handlers::note_difference(std::string report) {
   if (nondeterminism_.empty()) nondeterminism_ = std::move(report);
-  return "it is not deterministic";
 }
 
 std::uint32_t Handlers::number_of(const Item& item) {

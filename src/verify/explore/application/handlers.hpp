@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agents/entities/check/application_state.hpp"
+#include "agents/entities/check/determinism.hpp"
 #include "verify/explore/model.hpp"
 
 namespace ovid::explore {
@@ -34,6 +35,7 @@ class Handlers {
   /// Borrows `coverage`, in which it notes what has run, and the first nondeterminism.
   Handlers(std::shared_ptr<entities::Application> application, std::uint32_t code_version,
            std::string name, Coverage& coverage);
+  Handlers(const Handlers&) = delete;
 
   /// Derives default_calls and default_queries from the application's schema.
   void use_default_workload();
@@ -100,11 +102,12 @@ class Handlers {
   bool add_runs(const Item& task, const entities::TaskAttempt& attempt,
                 const entities::FakeStates* fakes, entities::Environment& environment,
                 std::vector<entities::AttemptRun>& runs);
-  /// Keeps the first report, and returns the error of the step.
-  std::string note_difference(std::string report);
+  /// Keeps only the first report.
+  void note_difference(std::string report);
 
   const std::shared_ptr<entities::Application> application_;
   const bool is_in_worker_;  // RepeatedSteps then repeats its steps, and each one is costly.
+  entities::DeterminismCheck determinism_;
   std::string& nondeterminism_;
   entities::HandlerCoverage& covered_;
   std::unordered_map<std::string, Known> known_;            // by event and state

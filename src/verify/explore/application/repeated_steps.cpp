@@ -46,7 +46,39 @@ std::string step_shape(const entities::Event& event, std::string_view state,
                      static_cast<int>(outcome.end), input % kShapeSizes, output % kShapeSizes);
 }
 
+/// Runs handlers and bodies in the child that shares no global variables with their first runs.
+class InSecondChild final : public entities::Decorator {
+ public:
+  explicit InSecondChild(const std::shared_ptr<workers::WorkerApplication>& code)
+      : Decorator(code), code_(*code) {}
+
+  entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
+                           entities::Environment& environment) override {
+    return code_.handle_in(workers::WorkerApplication::Child::Second, event, state, environment);
+  }
+
+  entities::AttemptRun run_with_fakes(const entities::TaskAttempt& attempt,
+                                      const entities::FakeStates& fakes,
+                                      entities::Environment& environment) override {
+    return code_.attempt_in(workers::WorkerApplication::Child::Second, attempt, fakes, environment);
+  }
+
+ private:
+  workers::WorkerApplication& code_;
+};
+
 }  // namespace
+
+RepeatedSteps::RepeatedSteps(const std::shared_ptr<workers::WorkerApplication>& code,
+                             ApplicationChecks& checks)
+    : code_(*code),
+      checks_(checks),
+      determinism_(
+          std::make_shared<InSecondChild>(code),
+          [this](const auto& event, const auto& first, const auto& second) {
+            report(nondeterminism_text(code_.schema(), event, first, second));
+          },
+          entities::RequestTexts::Compared) {}
 
 entities::Outcome RepeatedSteps::handle(const entities::Event& event,
                                         const entities::StoredState* state,
@@ -70,15 +102,14 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     return known->second;
 
   entities::RecordingEnvironment answers(environment);
-  entities::Outcome outcome =
-      code_.handle_in(workers::WorkerApplication::Child::First, event, state, answers);
+  entities::Outcome outcome = run_handler(code_, event, state, answers);
   answers.detach();
   if (!answers.choices().empty()) inputs += fmt::format("\n{}", fmt::join(answers.choices(), " "));
   if (const agent::StepTime time = answers.peek_time(); answers.has_used_time())
     inputs += fmt::format("\n@{} {}", time.elapsed.count(), time.unix_time.count());
   const auto [known, is_new] = outcomes_.try_emplace(std::move(inputs), outcome);
   if (!is_new) {
-    compare(event, known->second, outcome);
+    determinism_.compare(event, known->second, outcome);
     return outcome;
   }
   outcomes_bytes_ += known->first.size() + cluster::encode(outcome).size() + sizeof(*known);
@@ -86,10 +117,7 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
   examine_new(step_shape(event, state ? state->json : "", outcome),
               [this, event, stored = state ? std::optional(*state) : std::nullopt, answers,
                outcome]() mutable {
-                answers.rewind();
-                compare(event, outcome,
-                        code_.handle_in(workers::WorkerApplication::Child::Second, event,
-                                        stored ? &*stored : nullptr, answers));
+                determinism_.confirm(event, stored ? &*stored : nullptr, answers, outcome);
               });
   return outcome;
 }
@@ -101,19 +129,15 @@ entities::AttemptRun RepeatedSteps::run_with_fakes(const entities::TaskAttempt& 
   entities::AttemptRun run = code_.run_with_fakes(attempt, fakes, answers);
   answers.detach();
   if (!run.mistake.empty()) return run;
-  examine_new(
-      fmt::format("{} {} {}", attempt.name, static_cast<int>(run.result.end),
-                  run.calls.size() % kShapeSizes),
-      [this, attempt, fakes, answers, run]() mutable {
-        answers.rewind();
-        const std::string difference = difference_of(
-            run,
-            code_.attempt_in(workers::WorkerApplication::Child::Second, attempt, fakes, answers),
-            entities::RequestTexts::Compared);
-        if (!difference.empty())
-          report(fmt::format("the task {} is not deterministic in a test: {}",
-                             code_.schema().shown_task(attempt.name), difference));
-      });
+  examine_new(fmt::format("{} {} {}", attempt.name, static_cast<int>(run.result.end),
+                          run.calls.size() % kShapeSizes),
+              [this, attempt, fakes, answers, run]() mutable {
+                const std::string difference =
+                    determinism_.difference_from(attempt, fakes, answers, run);
+                if (!difference.empty())
+                  report(fmt::format("the task {} is not deterministic in a test: {}",
+                                     code_.schema().shown_task(attempt.name), difference));
+              });
   return run;
 }
 
@@ -145,12 +169,6 @@ void RepeatedSteps::repeat_sample() {
   for (auto each = sample_.rbegin(); each != sample_.rend(); ++each) (*each)();
 }
 
-void RepeatedSteps::compare(const entities::Event& event, const entities::Outcome& first,
-                            const entities::Outcome& second) const {
-  if (!difference_of(first, second).empty())
-    report(nondeterminism_text(code_.schema(), event, first, second));
-}
-
 void RepeatedSteps::report(const std::string& difference) const {
   checks_.give_up(
       difference +
@@ -158,8 +176,7 @@ void RepeatedSteps::report(const std::string& difference) const {
            ? "\n  In JavaScript, avoid Date, performance.now and Math.random, and variables of a "
              "module."
            : "\n  In Go, avoid time.Now, math/rand and variables of a package, and sort the keys "
-             "of "
-             "a map before you range over it."));
+             "of a map before you range over it."));
 }
 
 }  // namespace ovid::explore

@@ -1,14 +1,15 @@
 #pragma once
 
-// Finds handlers and bodies of tasks that are not deterministic, in a worker. Ovid can neither look
-// into that program nor shift its clock, so it repeats steps: at once, to vary the order of Go's
-// maps, and later in a new process, to vary the clock and the global variables.
+// Decides which steps of a worker a DeterminismCheck repeats, and when. Ovid can neither look into
+// that program nor shift its clock, so it repeats steps at once, to vary the order of Go's maps,
+// and later in a new process, to vary the clock and the global variables.
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -23,9 +24,9 @@ namespace ovid::explore {
 /// Used on one thread. A difference ends the command, through ApplicationChecks::give_up.
 class RepeatedSteps {
  public:
-  /// Borrows its arguments.
-  RepeatedSteps(workers::WorkerApplication& code, ApplicationChecks& checks)
-      : code_(code), checks_(checks) {}
+  /// Borrows `checks`.
+  RepeatedSteps(const std::shared_ptr<workers::WorkerApplication>& code, ApplicationChecks& checks);
+  RepeatedSteps(const RepeatedSteps&) = delete;
 
   /// Runs a handler, and compares its outcome with all that the same step has had.
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
@@ -44,11 +45,10 @@ class RepeatedSteps {
 
   void examine_new(const std::string& shape, Repetition repeat);
   void report(const std::string& difference) const;
-  void compare(const entities::Event& event, const entities::Outcome& first,
-               const entities::Outcome& second) const;
 
   workers::WorkerApplication& code_;
   ApplicationChecks& checks_;
+  entities::DeterminismCheck determinism_;  // It runs the code in the second child.
   std::unordered_map<std::string, entities::Outcome> outcomes_;  // by all inputs of a step
   std::size_t outcomes_bytes_ = 0;
   std::map<std::string, std::uint64_t> steps_by_shape_;

@@ -332,7 +332,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
 
   const std::shared_ptr<workers::WorkerApplication> code_;
   const FailureReport report_;
-  RepeatedSteps steps_{*code_, *this};
+  RepeatedSteps steps_{code_, *this};
   std::vector<std::set<entities::Reading>> read_;  // by check, all that it has ever read
   std::unordered_map<std::string, Verdict> verdicts_;
   std::unordered_map<std::uint64_t, Shown> shown_;  // by the item's digest

@@ -10,7 +10,6 @@
 #include <fmt/ranges.h>
 
 #include "agents/entities/check/determinism.hpp"
-#include "agents/entities/decorator.hpp"
 #include "agents/entities/kind.hpp"
 #include "agents/entities/limits.hpp"
 #include "agents/entities/requests.hpp"
@@ -29,26 +28,25 @@ namespace {
 /// The first lookahead comes after so many steps, which then fill the last events of a report.
 constexpr std::uint64_t kForwardedUnchecked = 32;
 
-class RunTwice final : public entities::Decorator {
+/// Shows the checker each input, and fails the run if a handler is not deterministic.
+class SimulatedCode final : public entities::DeterminismCheck {
  public:
-  RunTwice(ServiceRun& run, std::shared_ptr<entities::Application> code)
-      : Decorator(std::move(code)), run_(run) {}
+  SimulatedCode(ServiceRun& run, std::shared_ptr<entities::Application> code)
+      : DeterminismCheck(std::move(code), std::bind_front(&SimulatedCode::fail, this)), run_(run) {}
 
   entities::Outcome handle(const entities::Event& event, const entities::StoredState* state,
                            entities::Environment& environment) override {
     run_.find<EntityChecker>()->note_input(event, state);
-    entities::RecordingEnvironment recording(environment);
-    entities::Outcome first = run_handler(decorated(), event, state, recording);
-    recording.rewind();
-    if (const std::string how =
-            difference_of(first, run_handler(decorated(), event, state, recording));
-        !how.empty())
-      run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
-                            step_text(schema(), event), how));
-    return first;
+    return DeterminismCheck::handle(event, state, environment);
   }
 
  private:
+  void fail(const entities::Event& event, const entities::Outcome& first,
+            const entities::Outcome& second) {
+    run_.fail(fmt::format("{} is not deterministic: from the same state, it had {}",
+                          step_text(schema(), event), difference_of(first, second)));
+  }
+
   ServiceRun& run_;
 };
 
@@ -139,13 +137,17 @@ void note_long_timers(ServiceRun& run, const entities::Schema& schema,
 
 }  // namespace
 
+std::shared_ptr<entities::Application> simulated_code(ServiceRun& run,
+                                                      std::shared_ptr<entities::Application> code) {
+  return std::make_shared<SimulatedCode>(run, std::move(code));
+}
+
 cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
   cluster::Kind simulated = app::cluster_kind(kind);
   simulated.bypasses_channels = run.scenario.is_unreliable;
   if (kind.application)
     simulated.make =
-        app::cluster_kind(entities::kind_of(kind.type.name,
-                                            std::make_shared<RunTwice>(run, kind.application),
+        app::cluster_kind(entities::kind_of(kind.type.name, simulated_code(run, kind.application),
                                             simulated.version, kind.code_hash))
             .make;
   return simulated;

@@ -3,17 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <exception>
 #include <memory>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "agents/entities/check/determinism.hpp"
 #include "agents/entities/check/task_ends.hpp"
 #include "agents/entities/relay.hpp"
 #include "agents/entities/trace.hpp"
 #include "verify/sim/faults/schedule.hpp"
+#include "verify/sim/service/checkers/entity_checker.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
 namespace ovid::harness {
@@ -60,24 +59,6 @@ constexpr base::Duration kExceptionDelay = std::chrono::milliseconds(250);
 std::string attempt_text(const entities::Schema& schema, const entities::TaskAttempt& attempt) {
   return entities::invocation_text(schema.shown_task(attempt.name), attempt.arguments) + " of " +
          text_of(schema.shown(attempt.entity));
-}
-
-/// Runs a body twice from the same states. A difference is a mistake.
-entities::AttemptRun run_body_twice(entities::Application& application,
-                                    const entities::TaskAttempt& attempt,
-                                    const entities::FakeStates& fakes,
-                                    entities::Environment& environment) try {
-  entities::RecordingEnvironment recording(environment);
-  entities::AttemptRun first = application.run_with_fakes(attempt, fakes, recording);
-  if (!first.mistake.empty()) return first;
-  recording.rewind();
-  if (const std::string how =
-          difference_of(first, application.run_with_fakes(attempt, fakes, recording));
-      !how.empty())
-    first.mistake = "it is not deterministic: " + how;
-  return first;
-} catch (const std::exception& error) {
-  return {.mistake = error.what()};
 }
 
 /// See agent_releases.hpp for the earlier versions.
@@ -320,7 +301,8 @@ void FakeTasks::configure(cluster::Settings& settings) {
                          find_kind = settings.find_kind](cluster::Relay::Parts parts) {
     const auto application =
         application_at(run_, run_.kind_of(run_.id_of(parts.agent)), find_kind(parts.type)->version);
-    auto runner = std::make_shared<Runner>(*this, process, parts.agent, application);
+    auto runner =
+        std::make_shared<Runner>(*this, process, parts.agent, simulated_code(run_, application));
     return entities::make_relay(std::move(parts), application, std::move(runner));
   };
 }
@@ -331,7 +313,7 @@ entities::TaskResult FakeTasks::run_body(const std::string& agent,
   const entities::Schema& schema = application.schema();
   entities::FakeStates& fakes = fakes_[agent];
   OutsideEnvironment environment(run_, random_);
-  entities::AttemptRun done = run_body_twice(application, attempt, fakes, environment);
+  entities::AttemptRun done = application.run_with_fakes(attempt, fakes, environment);
   done.result = checked_result(std::move(done.result));
   if (body == Body::CutOff && done.mistake.empty() && !done.calls.empty())
     done.calls.resize(1 + random_(done.calls.size()));

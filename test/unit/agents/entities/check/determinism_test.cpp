@@ -1,7 +1,11 @@
 #include "agents/entities/check/determinism.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <set>
+#include <stdexcept>
+#include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -69,6 +73,67 @@ TEST(EntityDeterminism, TwoAttemptsDifferByTheirResultsAndByWhatTheyDoToFakes) {
   EXPECT_EQ(difference_of(run, other), "Bank.pay(0x10) has left 7 in one run, and 8 in another");
   EXPECT_NE(difference_of(run, {run.result}), "");
   EXPECT_NE(difference_of(run, {{.text = "2"}, run.calls}), "");
+}
+
+/// Each run returns a choice of its environment, followed by a global variable.
+class CodeWithGlobal final : public Application {
+ public:
+  const Schema& schema() const override { return schema_; }
+  Outcome handle(const Event&, const StoredState*, Environment& environment) override {
+    return {Outcome::End::Refused, next(environment)};
+  }
+  std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
+  TaskResult fake(const TaskAttempt&, Environment&) override { return {}; }
+  AttemptRun run_with_fakes(const TaskAttempt& attempt, const FakeStates&,
+                            Environment& environment) override {
+    if (attempt.name == "throws") throw std::runtime_error("boom");
+    return {.calls = {{"Bank", "pay()", "", next(environment)}}};
+  }
+
+  int global = 0;
+  int increment = 0;
+
+ private:
+  std::string next(Environment& environment) {
+    global += increment;
+    return std::to_string(environment.choose(100)) + " " + std::to_string(global);
+  }
+
+  Schema schema_;
+};
+
+class EntityDeterminismCheck : public testing::Test {
+ protected:
+  CountingEnvironment real;
+  std::vector<std::string> reports;
+  std::shared_ptr<CodeWithGlobal> code = std::make_shared<CodeWithGlobal>();
+  DeterminismCheck check{code, [this](const Event&, const Outcome& first, const Outcome& second) {
+                           reports.push_back(first.text + ", " + second.text);
+                         }};
+};
+
+TEST_F(EntityDeterminismCheck, AHandlerMayDependOnItsEnvironmentButNotOnAGlobalVariable) {
+  EXPECT_EQ(check.handle({}, nullptr, real).text, "1 0");
+  EXPECT_TRUE(reports.empty());
+  code->increment = 1;
+  EXPECT_EQ(check.handle({}, nullptr, real).text, "2 1");
+  EXPECT_EQ(reports, std::vector<std::string>{"2 1, 2 2"});
+}
+
+TEST_F(EntityDeterminismCheck, ALaterRepetitionShowsAVariableThatHasChangedMeanwhile) {
+  RecordingEnvironment answers(real);
+  const Outcome first = run_handler(*code, {}, nullptr, answers);
+  EXPECT_TRUE(check.confirm({}, nullptr, answers, first));
+  code->global = 7;
+  EXPECT_FALSE(check.confirm({}, nullptr, answers, first));
+  EXPECT_EQ(reports, std::vector<std::string>{"1 0, 1 7"});
+}
+
+TEST_F(EntityDeterminismCheck, ABodyThatDiffersOrThrowsHasAMistake) {
+  EXPECT_EQ(check.run_with_fakes({}, {}, real).mistake, "");
+  EXPECT_EQ(check.run_with_fakes({"id", {}, "throws", "[]"}, {}, real).mistake, "boom");
+  code->increment = 1;
+  EXPECT_TRUE(check.run_with_fakes({}, {}, real).mistake.starts_with("it is not deterministic"));
 }
 
 }  // namespace
