@@ -40,9 +40,6 @@ inline constexpr std::size_t kTableChangeOverheadBytes = 16;
 inline constexpr std::size_t kLargeStateBytes = std::size_t{64} << 10;
 inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
 
-inline constexpr agent::Level kWorkflowLevel = 5;
-/// From this level on, runs have names, signals wait for room, and a state may use its reserve.
-inline constexpr agent::Level kRunsLevel = 6;
 /// An open workflow's state may exceed kJsonBytesMax by this much, for small outcomes and entries.
 inline constexpr std::size_t kWorkflowReserveBytes = std::size_t{3} << 19;
 /// The names of a workflow's hidden handlers begin with this, which no author's method can.

@@ -54,7 +54,6 @@ std::string end_notice_of(const EntityId& workflow);
 /// Returns the notice that a shard emits when the query with this text has read the time, so that
 /// its result may change without its entity. A leader of a level below kTimeNoticeLevel emits none.
 std::string time_notice_of(std::string_view call);
-inline constexpr agent::Level kTimeNoticeLevel = 6;
 
 /// These two name a handler for people, as in "Order/17/place" and "Order.place". They take stored
 /// names, and put the hidden handlers of workflows into words.

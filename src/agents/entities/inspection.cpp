@@ -383,11 +383,11 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!is_applicable(visit))
     return {Status::Invalid, "this action does not apply to these records"};
   if (visit.action != Action::List && visit.subject == Subject::Messages &&
-      step.access.level() < kTombstoneLevel)
+      step.access.level() < agent::kTombstoneLevel)
     return {Status::Unavailable,
             fmt::format("dropping sends needs level {}, and the shard is at level {}; run `ovid "
                         "upgrade` once every box has this release",
-                        kTombstoneLevel, step.access.level())};
+                        agent::kTombstoneLevel, step.access.level())};
   const Schema& schema = step.host.application->schema();
   // Other shards may have records of a removed type, so a wider visit just finds nothing here.
   if (!visit.key.empty() && !schema.type_named(visit.type) &&

@@ -10,11 +10,6 @@
 
 namespace ovid::entities {
 
-/// Below this level, a shard's leader may be of 0.5.0, and compare a retry with its idempotency key
-/// byte by byte. So shards record the arguments of such calls as they are, and gateways send them
-/// with rounded numbers.
-inline constexpr agent::Level kExactNumbersLevel = 5;
-
 /// Both texts must be numbers of JSON.
 std::strong_ordering compare_numbers(std::string_view left, std::string_view right);
 

@@ -15,7 +15,6 @@
 namespace ovid::entities {
 namespace {
 
-constexpr agent::Level kCompactReplyLevel = 5;
 /// A reply may outlast its lifetime by one generation, and every generation's sweep reads it.
 constexpr int kGenerationsPerLifetime = 16;
 /// These bound the expiry in one step to a few milliseconds, and to half of that step's bytes.
@@ -169,11 +168,11 @@ bool KeyedCall::has_room() const {
 
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
-  const std::uint64_t request = step_.access.level() >= kExactNumbersLevel
+  const std::uint64_t request = step_.access.level() >= agent::kExactNumbersLevel
                                     ? request_with(with_canonical_numbers(event_.arguments))
                                     : request_with(event_.arguments);
   RecordedReply recorded{request, reply.status, reply.text};
-  if (step_.access.level() < kCompactReplyLevel) return record_indexed(recorded);
+  if (step_.access.level() < agent::kCompactReplyLevel) return record_indexed(recorded);
   step_.records.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
 }
 

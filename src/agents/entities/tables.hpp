@@ -24,7 +24,6 @@
 
 namespace ovid::entities {
 
-inline constexpr agent::Level kTablesLevel = 5;
 /// A state has this JSON in place of each of its tables.
 inline constexpr std::string_view kTableMarker = R"("<table>")";
 

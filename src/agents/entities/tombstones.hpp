@@ -12,8 +12,6 @@
 
 namespace ovid::entities {
 
-inline constexpr agent::Level kTombstoneLevel = 5;
-
 /// The send must be in the shard's outbox, and the shard's log must have kTombstoneLevel.
 void drop_send(ShardStep& step, const Message& send);
 /// Returns whether the bytes are a tombstone that the partition has accepted, now or earlier.

@@ -43,7 +43,7 @@ void Transaction::erase_all(const std::string& prefix) {
 }
 
 void Transaction::erase_range(std::string prefix) {
-  base::check(access_->level() >= kTablesLevel, "the log can erase a range");
+  base::check(access_->level() >= agent::kTablesLevel, "the log can erase a range");
   if (changed_) changed_->erase_range(prefix);
   writes_.erase(writes_.lower_bound(prefix), writes_.lower_bound(after_prefix(prefix)));
   written_bytes_ += prefix.size();

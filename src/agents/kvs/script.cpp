@@ -73,8 +73,7 @@ class ScriptHost final : public lua::Host {
 };
 
 lua::Edition edition_at(agent::Level level) {
-  constexpr agent::Level kPortableMathLevel = 4;
-  if (level >= kPortableMathLevel) return lua::Edition::Portable;
+  if (level >= agent::kPortableMathLevel) return lua::Edition::Portable;
   return level >= agent::kStreamsLevel ? lua::Edition::Revised : lua::Edition::Original;
 }
 

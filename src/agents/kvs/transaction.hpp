@@ -24,10 +24,6 @@ namespace ovid::agents {
 /// The longest string, and the longest element of a collection, in a store of a service file.
 inline constexpr std::size_t kStoredValueBytesMax = std::size_t{1} << 20;
 
-/// From this level on, workers can take jobs from a full store and from a backlog of any size, and
-/// the counters of consumer groups allow for removed entries.
-inline constexpr agent::Level kDrainingLevel = 4;
-
 std::string reply_too_long_error(std::size_t limit);
 std::string value_too_long_error(std::size_t limit);
 

@@ -11,10 +11,56 @@ namespace ovid::agent {
 using Level = std::uint16_t;
 /// Of version 0.2.0. Every log begins at this level.
 inline constexpr Level kFirstLevel = 1;
-/// From this level on, stored records carry what a salvage needs to read them without the others.
+
+// Each name below is the level from which one feature applies, so they list what each level means.
+
+/// Stored records carry what a salvage needs to read them without the others.
 inline constexpr Level kLabeledLevel = 3;
-/// From here on the store has streams, more Lua libraries, and corrected results of scripts.
+/// The store has streams, more Lua libraries, and corrected results of scripts.
 inline constexpr Level kStreamsLevel = 3;
+/// A store may be without scripts.
+inline constexpr Level kOptionalScriptsLevel = 3;
+/// A service file may hold the switch to a new version of an agent.
+inline constexpr Level kMaxVersionLevel = 3;
+
+/// The arithmetic of scripts does not depend on the host.
+inline constexpr Level kPortableMathLevel = 4;
+/// Workers can take jobs from a full store and from a backlog of any size, and the counters of
+/// consumer groups allow for removed entries.
+inline constexpr Level kDrainingLevel = 4;
+/// A box has one budget for a whole batch, instead of one for each entry.
+inline constexpr Level kBatchBudgetLevel = 4;
+/// Groups can be paused, and so several agents can be restored together.
+inline constexpr Level kPauseLevel = 4;
+/// A grid can have keyed agents, and so applications.
+inline constexpr Level kKeyedLevel = 4;
+
+/// Applications can have workflows.
+inline constexpr Level kWorkflowLevel = 5;
+/// Entities can have tables, and the log can erase a range.
+inline constexpr Level kTablesLevel = 5;
+/// An operator can drop a send, which leaves a tombstone in the outbox.
+inline constexpr Level kTombstoneLevel = 5;
+/// The reply for an idempotency key has a compact record.
+inline constexpr Level kCompactReplyLevel = 5;
+/// Calls with an idempotency key keep the exact digits of their numbers. Below this level, a
+/// shard's leader may be of 0.5.0, and compare a retry with its idempotency key byte by byte. So
+/// shards record the arguments of such calls as they are, and gateways send them with rounded
+/// numbers.
+inline constexpr Level kExactNumbersLevel = 5;
+/// Applications have the attribute `handler_seconds`.
+inline constexpr Level kHandlerTimeLevel = 5;
+/// A box goes on with the tasks of a shard that it has lost, for the attribute `drain_seconds`.
+inline constexpr Level kDrainLevel = 5;
+/// Programs that support this level count the age of images, whatever the level of their grid.
+inline constexpr Level kImageAgeLevel = 5;
+
+/// The runs of workflows have names, signals wait for room, and a state may use its reserve.
+inline constexpr Level kRunsLevel = 6;
+/// A shard emits a notice when a query has read the time.
+inline constexpr Level kTimeNoticeLevel = 6;
+/// A leader whose program supports this level drops withdrawn calls, whatever its grid's level.
+inline constexpr Level kWithdrawalLevel = 6;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.

@@ -23,9 +23,6 @@
 namespace ovid::app {
 namespace {
 
-/// Programs that support this level count the age of images, whatever the level of their grid.
-constexpr cluster::Level kImageAgeLevel = 5;
-
 rpc::Restore request_for(const RestoreOrder& order, std::uint64_t token) {
   const RestoredAgent& first = order.agents.front();
   rpc::Restore request{{token}, first.agent, first.type, order.delete_data};
@@ -175,8 +172,9 @@ void prepare_for_restore(const std::string& type, cluster::Image& image) {
 }
 
 bool counts_age_of_images(const Survey& survey) {
-  return std::ranges::all_of(
-      survey.reports, [](const auto& each) { return each.second.levels.max >= kImageAgeLevel; });
+  return std::ranges::all_of(survey.reports, [](const auto& each) {
+    return each.second.levels.max >= agent::kImageAgeLevel;
+  });
 }
 
 std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order) {

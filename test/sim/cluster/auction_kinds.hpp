@@ -79,7 +79,7 @@ class AuctionStep {
     } else {
       outcome_ = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
       // Below level 6, a box parks the send, which only new code runs again.
-      if (environment_.level() < entities::kRunsLevel) outcome_ = {.text = "null"};
+      if (environment_.level() < agent::kRunsLevel) outcome_ = {.text = "null"};
     }
   }
 
@@ -112,8 +112,8 @@ class AuctionStep {
     } else {
       const entities::Continuation reply{entities::kReplyMethod, context()};
       // Only a named run may leave a call behind.
-      const bool calls = kind == 3 && environment_.level() >= entities::kRunsLevel &&
-                         outcome_.sends_before_restart;
+      const bool calls =
+          kind == 3 && environment_.level() >= agent::kRunsLevel && outcome_.sends_before_restart;
       record_["journal"] = {{{"kind", calls ? "call" : "task"}},
                             {{"kind", "first"}, {"name", "0"}}};
       if (calls)

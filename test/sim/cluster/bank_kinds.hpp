@@ -128,7 +128,7 @@ class Bank final : public entities::Application {
     else
       handle_escrow(event, own, environment, outcome);
     const bool has_ledger =
-        event.entity.type == "Account" && environment.level() >= entities::kTablesLevel;
+        event.entity.type == "Account" && environment.level() >= agent::kTablesLevel;
     if (has_ledger) keep_ledger(event, own, Ledger(state, outcome));
     outcome.state = fmt::format(R"({{"cents":{},"clearing":{},"paid":{}{}}})", own.cents,
                                 own.clearing, own.paid, has_ledger ? R"(,"ledger":"<table>")" : "");

@@ -71,7 +71,7 @@ bool spell_for_level(entities::Call& call, const OperatorOptions& options) {
   if (rounded == call.arguments) return true;
   const Survey survey = GridClient(options.file, options.key).survey();
   if (!survey.layout.spec.agents.contains(options.agent)) return false;
-  if (survey.layout.level < entities::kExactNumbersLevel) call.arguments = std::move(rounded);
+  if (survey.layout.level < agent::kExactNumbersLevel) call.arguments = std::move(rounded);
   return true;
 }
 

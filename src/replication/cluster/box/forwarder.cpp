@@ -144,7 +144,7 @@ void Forwarder::flush() {
 void Forwarder::flush_withdrawals() {
   const Withdrawal withdrawal{group_, box_.incarnation, std::exchange(withdrawn_, {})};
   if (const auto leader = box_.up.find(leader_->box);
-      leader != box_.up.end() && leader->second.levels.max >= Withdrawal::kLevel)
+      leader != box_.up.end() && leader->second.levels.max >= agent::kWithdrawalLevel)
     box_.post(leader_->box, tagged(withdrawal));
 }
 

@@ -35,7 +35,7 @@ const Machine* Relays::machine_of(GroupId group) const {
 base::Duration Relays::drain_time(const std::string& agent, const std::string& type) const {
   const Layout& layout = box_.latest;
   const auto spec = layout.spec.agents.find(agent);
-  if (box_.stopping || layout.level < kDrainLevel || spec == layout.spec.agents.end() ||
+  if (box_.stopping || layout.level < agent::kDrainLevel || spec == layout.spec.agents.end() ||
       spec->second.type != type || layout.is_restoring(agent))
     return {};
   return drain_time_of(spec->second.attributes);

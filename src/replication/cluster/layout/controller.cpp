@@ -430,7 +430,8 @@ Layout abort_change(Layout layout) {
 Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
                      bool delete_data, std::uint64_t token) {
   const bool pauses = data.size() > 1;
-  base::check(!pauses || layout.level >= kPauseLevel, "every box knows how to pause a group");
+  base::check(!pauses || layout.level >= agent::kPauseLevel,
+              "every box knows how to pause a group");
   const auto is_replaced = [&](const auto& group) { return data.contains(group.second.agent); };
   // An application may repeat what it did after its backup, so an operator resumes it.
   const auto stays_paused = [&](const std::string& agent) {

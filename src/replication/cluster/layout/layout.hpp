@@ -36,10 +36,6 @@ using Version = std::uint64_t;
 /// Of the code of an agent. Every group begins at the first.
 using AgentVersion = std::uint32_t;
 inline constexpr AgentVersion kFirstAgentVersion = 1;
-/// From this level on, a service file may hold the switch to a new version.
-inline constexpr Level kMaxVersionLevel = 3;
-/// From this level on, groups can be paused, and so several agents can be restored together.
-inline constexpr Level kPauseLevel = 4;
 
 /// The agent name of the controller group. No file can use it.
 inline constexpr const char* kController = "(controller)";
@@ -54,8 +50,6 @@ enum class Logging : std::uint8_t {
 inline bool logs_effects(Logging logging) {
   return logging == Logging::Effects || logging == Logging::Keyed;
 }
-/// From this level on, a grid can have keyed agents.
-inline constexpr Level kKeyedLevel = 4;
 
 struct RouteTarget {
   std::string agent;

@@ -113,10 +113,10 @@ void check_peer_routes(const Spec& now, const Spec& then, std::vector<std::strin
 /// A majority that has not heard of a lower limit could switch regardless.
 void check_max_versions(const Layout& layout, const Spec& target, const Reports& reports,
                         std::vector<std::string>& found) {
-  if (!target.max_versions.empty() && layout.level < kMaxVersionLevel)
+  if (!target.max_versions.empty() && layout.level < agent::kMaxVersionLevel)
     found.push_back(fmt::format(
         "`max_version` needs level {}, but the grid is at level {}; run `ovid upgrade` first",
-        kMaxVersionLevel, layout.level));
+        agent::kMaxVersionLevel, layout.level));
   for (const auto& [id, plan] : layout.groups) {
     const auto wanted = target.max_versions.find(plan.agent);
     if (wanted == target.max_versions.end()) continue;
@@ -282,13 +282,14 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
   std::vector<std::string> found;
   check_peer_routes(layout.spec, change.target, found);
   for (const auto& [name, agent] : change.target.agents)
-    if (agent.logging == Logging::Keyed && layout.level < kKeyedLevel)
+    if (agent.logging == Logging::Keyed && layout.level < agent::kKeyedLevel)
       found.push_back(
           fmt::format("{} is an application, which needs level {}; run `ovid upgrade` first", name,
-                      kKeyedLevel));
+                      agent::kKeyedLevel));
   for (const auto& [name, agent] : change.target.agents)
-    for (const auto& [attribute, level] : {std::pair(kHandlerTimeAttribute, kHandlerTimeLevel),
-                                           std::pair(kDrainTimeAttribute, kDrainLevel)})
+    for (const auto& [attribute, level] :
+         {std::pair(kHandlerTimeAttribute, agent::kHandlerTimeLevel),
+          std::pair(kDrainTimeAttribute, agent::kDrainLevel)})
       if (agent.logging == Logging::Keyed && agent.attributes.has(attribute) &&
           layout.level < level)
         found.push_back(

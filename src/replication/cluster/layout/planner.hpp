@@ -11,9 +11,8 @@
 
 namespace ovid::cluster {
 
-/// An attribute of applications, which a box knows from this level on.
+/// An attribute of applications, which a box knows from kHandlerTimeLevel on.
 inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
-inline constexpr Level kHandlerTimeLevel = 5;
 
 inline constexpr const char* kChangeRunning =
     "another change is running; wait for it, or stop it with `ovid apply --abort`";

@@ -22,7 +22,6 @@ namespace ovid::cluster {
 
 /// This attribute says for how long a box goes on with the tasks of a shard that it has lost.
 inline constexpr const char* kDrainTimeAttribute = "drain_seconds";
-inline constexpr Level kDrainLevel = 5;
 /// The result of a task that ends just in time has this much longer to reach its shard.
 inline constexpr base::Duration kDrainMargin = std::chrono::seconds(3);
 

@@ -34,11 +34,11 @@ std::string restore_refusal(const Layout& layout, const AgentImages& data) {
   for (const auto& [agent, images] : data)
     for (const Image& each : images)
       if (each.level > layout.level) return data_too_new(each.level, layout.level);
-  if (data.size() < 2 || layout.level >= kPauseLevel) return {};
+  if (data.size() < 2 || layout.level >= agent::kPauseLevel) return {};
   return fmt::format(
       "restoring several agents together needs level {}, but the grid is at level {}; run "
       "`ovid upgrade` first",
-      kPauseLevel, layout.level);
+      agent::kPauseLevel, layout.level);
 }
 
 std::string restore_refusal(const Layout& layout, const Reports& reports, const AgentImages& data,

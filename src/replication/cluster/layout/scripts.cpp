@@ -29,7 +29,8 @@ bool needs_scripts(const Layout& layout, const Change& change, const std::string
   const bool exists = std::ranges::any_of(change.goals, [&](const auto& goal) {
     return goal.second.agent == agent && layout.groups.contains(goal.first);
   });
-  return layout.level < kOptionalScriptsLevel || (exists && !layout.scripts_off.contains(agent));
+  return layout.level < agent::kOptionalScriptsLevel ||
+         (exists && !layout.scripts_off.contains(agent));
 }
 
 std::string hosting_refusal(const std::string& box, const std::string& agent,
@@ -61,7 +62,7 @@ std::map<std::string, std::string> script_obstacles(const Layout& layout, const 
 
 void decide_scripts(Layout& layout, const std::string& agent, const Reports& reports) {
   layout.scripts_off.erase(agent);
-  if (layout.level < kOptionalScriptsLevel) return;
+  if (layout.level < agent::kOptionalScriptsLevel) return;
   for (const auto& [id, plan] : layout.groups)
     for (const BoxNumber box : plan.boxes)
       if (plan.agent == agent && reported_obstacle(reports, box, agent) != nullptr)

@@ -12,9 +12,6 @@
 
 namespace ovid::cluster {
 
-/// Below this level, every store runs scripts.
-inline constexpr Level kOptionalScriptsLevel = 3;
-
 /// Report::script_obstacles of this box under this layout. Tests Lua only if the grid has a store.
 std::map<std::string, std::string> script_obstacles(const Layout& layout, const Settings& box);
 

@@ -13,16 +13,13 @@
 
 namespace ovid::cluster {
 
-/// Below this level, the budget is reset for each entry.
-inline constexpr Level kBatchBudgetLevel = 4;
-
 /// Snapshots are taken between batches, so they need none of this.
 class BatchCosts {
  public:
   /// Call it once for each entry of calls, and add the cost of the entry's steps to the result.
   /// `batch` is any number that tells consecutive batches apart, or 0 for an entry without one.
   base::Duration& spent_by(BoxNumber box, std::uint64_t batch, Level level) {
-    if (std::exchange(batch_, batch) != batch || batch == 0 || level < kBatchBudgetLevel)
+    if (std::exchange(batch_, batch) != batch || batch == 0 || level < agent::kBatchBudgetLevel)
       spent_.clear();
     return spent_[box];
   }

@@ -67,7 +67,6 @@ struct Confirm {
 /// more. It drops those that are still in its queue.
 struct Withdrawal {
   static constexpr std::string_view kName = "withdraw";
-  static constexpr Level kLevel = 6;  ///< The leader's program must support it.
   GroupId group = 0;
   std::uint64_t incarnation = 0;
   std::set<std::uint64_t> numbers{};

@@ -235,7 +235,7 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
   if (!call.arguments.starts_with('{'))
     return response_for(kBadRequest,
                         "the body is an array; expected a JSON object, with the arguments by name");
-  if (!call.idempotency_key.empty() && level < entities::kExactNumbersLevel)
+  if (!call.idempotency_key.empty() && level < agent::kExactNumbersLevel)
     call.arguments = entities::with_rounded_numbers(call.arguments);
   // The leader may run other code than this box, in which the method changes the entity.
   call.is_query = invocation.is_query;

@@ -172,7 +172,7 @@ void SharedQueries::end_read(Query& query, cluster::Result result) {
   if (has_changed || has_failed)
     std::ranges::set_difference(query.listeners, query.joining,
                                 std::inserter(query.recipients, query.recipients.end()));
-  if (calls_.level() < entities::kTimeNoticeLevel) poll_later(query);
+  if (calls_.level() < agent::kTimeNoticeLevel) poll_later(query);
   if (has_failed) polls_.set(query.id, now_ + kReadRetryDelay);
   query.state = State::Delivering;
   delivering_.push_back(query.id);

@@ -66,8 +66,8 @@ std::string file_objection(const std::vector<config::Configuration>& parsed, age
       return fmt::format("gateway {}: {} level {}; upgrade all boxes, and run `ovid upgrade`",
                          each.name, what, needed);
     };
-    if (level < cluster::kKeyedLevel && each.protocol == "http")
-      return objection("HTTP needs", cluster::kKeyedLevel);
+    if (level < agent::kKeyedLevel && each.protocol == "http")
+      return objection("HTTP needs", agent::kKeyedLevel);
     if (level < agent::kStreamsLevel && (!each.tls_cert_file.empty() || !each.announce.empty()))
       return objection("TLS and `announce` need", agent::kStreamsLevel);
   }

@@ -160,7 +160,7 @@ TEST_F(HostedTables, AQueryMustNotChangeATable) {
 }
 
 TEST_F(HostedTables, BelowTheirLevelACallFailsAndASendWaits) {
-  shard.log_level = kTablesLevel - 1;
+  shard.log_level = agent::kTablesLevel - 1;
   EXPECT_TRUE(change(shard, {entry(1)}).starts_with("failed tables need level 5"));
   EXPECT_EQ(shard.stored.bytes(), 0U);
   EXPECT_EQ(change(shard, {}, "a", true), "ok null");
@@ -168,7 +168,7 @@ TEST_F(HostedTables, BelowTheirLevelACallFailsAndASendWaits) {
   EXPECT_EQ(shard.request(std::string_view(delivery_of({"add"}))), "ok 1");
   shard.advance(std::chrono::seconds(30));
   EXPECT_EQ(usage_of(shard.stored, Space::Entry).entries, 0U);
-  shard.log_level = kTablesLevel;
+  shard.log_level = agent::kTablesLevel;
   shard.advance(std::chrono::seconds(30));
   EXPECT_EQ(shown(), "t[2]=0@1 ");
 }

@@ -87,7 +87,7 @@ TEST_F(EntityDrops, TheReceiverTakesTheFirstOfASendAndItsTombstoneInTheirTurn) {
 }
 
 TEST_F(EntityDrops, OfSendsNeedLevel5ButThoseOfTimersDoNot) {
-  shard.log_level = kTombstoneLevel - 1;
+  shard.log_level = agent::kTombstoneLevel - 1;
   const auto reply = parse_reply(
       shard.request(Visit{.subject = Visit::Subject::Messages, .action = Visit::Action::Drop}));
   EXPECT_EQ(reply->status, Status::Unavailable);

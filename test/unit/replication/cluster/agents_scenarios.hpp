@@ -145,7 +145,7 @@ OVID_SCENARIO(an_abort_resumes_the_agents_that_have_been_restored) {
 OVID_SCENARIO(a_survey_foresees_why_a_box_refuses_a_restore) {
   const app::RestoreOrder order{
       {{"x", "probe", BranchGrid::backup("1 0")}, {"y", "probe", BranchGrid::backup("2 0")}}};
-  BranchGrid older({2, cluster::kPauseLevel - 1});
+  BranchGrid older({2, agent::kPauseLevel - 1});
   contains(foreseen_refusal(older.survey(), order), "`ovid upgrade`");
   contains(error_of([&] { older.begin_restore(); }), "`ovid upgrade`");
   BranchGrid grid;

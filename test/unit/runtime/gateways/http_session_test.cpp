@@ -293,7 +293,7 @@ TEST(HttpWorkflows, TheResultWaitsOnlyForTheEndAndHiddenHandlersAreNotFound) {
     Request request;
     request.method = "GET";
     request.target = target;
-    return invocation_of(request, {&kTripSchema, 1}, entities::kWorkflowLevel);
+    return invocation_of(request, {&kTripSchema, 1}, agent::kWorkflowLevel);
   };
   EXPECT_EQ(std::get<Invocation>(route("/Trip/a/result?wait=1")).notice,
             entities::end_notice_of({"Trip", "a"}));

@@ -46,7 +46,7 @@ TEST_F(HttpStream, EscapesWhatSomeClientsTakeForTheEndOfALine) {
 
 TEST_F(HttpStream, IsPolledOnlyWhileItsQueryReadsTheTime) {
   const std::string notice = entities::time_notice_of("Order/17/result?query");
-  calls.reached = entities::kTimeNoticeLevel;
+  calls.reached = agent::kTimeNoticeLevel;
   send(stream_request());
   reply("ok 1");
   calls.notify({.text = entities::time_notice_of("Order/17/since?query")});

@@ -78,7 +78,7 @@ class AttemptChecker final : public Plugin {
   }
 
   void note_settings(const cluster::Layout& layout, const std::string& agent) {
-    if (layout.level < cluster::kDrainLevel || layout.is_restoring(agent) ||
+    if (layout.level < agent::kDrainLevel || layout.is_restoring(agent) ||
         app::awaits_resumption(layout, agent))
       undrained_at_[agent] = run_.world().now();
     const auto spec = layout.spec.agents.find(agent);
