@@ -16,8 +16,9 @@ import ovid
 import pytest
 from ovid._application import Application
 from ovid._native import End
+from ovid._importing import LoadError
 from ovid._json_form import Form
-from ovid._kind import Kind, LoadError
+from ovid._kind import Kind
 
 
 @dataclasses.dataclass

@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo
 import ovid
 import pytest
 from ovid._application import Application
-from ovid._kind import LoadError
+from ovid._importing import LoadError
 from ovid._native import End
 from support import ROOT, TIMEOUT
 

@@ -12,9 +12,7 @@ from ._codec import Payload, T, encode
 from ._native import FIRST_CALL_PORT, MESSAGE_BYTES_MAX, TIMER_NS_MAX, VALUE_BYTES_MAX, hash_slot
 from ._peer import Directory, Peer
 from ._step import Context, StepError, encode_at_most
-
-if TYPE_CHECKING:
-    from ._world import Caller
+from ._world import Caller
 
 
 class Message(Payload):
@@ -165,7 +163,7 @@ class Agent:
         return False
 
     @staticmethod
-    def workload(caller: "Caller") -> Iterable[object]:
+    def workload(caller: Caller) -> Iterable[object]:
         """Yields the requests of one simulated caller.
 
         By default these are unique words, and there are none if a route leads to the agent.

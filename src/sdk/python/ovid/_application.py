@@ -19,8 +19,8 @@ from ._fake import FakeType, fake_type
 from ._features import STOPPING_LEVEL
 from ._hazards import isolated
 from ._import_record import ImportRecord
+from ._importing import LoadError, import_module
 from ._json_form import description_of, to_json
-from ._kind import Kind, LoadError, import_module, names_agent
 from ._module_variables import (Variable, changed_among, dependence_text, initial_values,
                                 repeating_choices, variables_of)
 from ._native import Access, End, Question
@@ -305,8 +305,3 @@ class Application:
         running.run(Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout), arguments)
         with storage_of(environment, self.warn):
             return running.outcome()
-
-
-def load(path: str, directory: str) -> Kind | Application:
-    """Returns what ``python:PATH`` names."""
-    return Kind(path, directory) if names_agent(path, directory) else Application(path, directory)

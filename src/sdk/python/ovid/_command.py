@@ -6,6 +6,7 @@ from typing import Any
 
 from . import _coverage, _launch, _native
 from ._errors import explain, write
+from ._importing import MissingGuard
 from ._runtime import Runtime
 
 
@@ -43,7 +44,7 @@ def run(arguments: list[str]) -> int:
     try:
         runtime = Runtime(simulating, replaying)
         status = _native.run_program(list(map(os.fsencode, arguments)), runtime)
-    except _launch.MissingGuard as error:
+    except MissingGuard as error:
         write(2, f"ovid: {error}\n")
         return 2
     except Exception as error:

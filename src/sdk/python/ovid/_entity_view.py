@@ -3,8 +3,9 @@ import dataclasses
 import enum
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
+from ._application import Application
 from ._codec import DecodeError
 from ._entity_step import Step, check_key, handler_of
 from ._entity_type import freeze
@@ -14,9 +15,6 @@ from ._native import Access, ItemKind, Tables
 from ._signature import InvalidCall, Signature
 from ._task import TaskFunction
 from ._workflow_type import entity_type
-
-if TYPE_CHECKING:
-    from ._application import Application
 
 # The type, key, method, JSON, version, the sender's type and key, the reply, and an entity's tables
 # if it has written any; see items_of().
@@ -65,7 +63,7 @@ def _default_item(type_name: str, key: str) -> _Item:
     return type_name, key, "", b"{}", 0, "", "", b"", None
 
 
-def _call(application: "Application", item: _Item) -> Invocation:
+def _call(application: Application, item: _Item) -> Invocation:
     """A call that the code before an upgrade has recorded is history, and need not fit any more."""
     type_name, key, name, text, _, _, _, reply, _ = item
     owner = application.types[type_name]
@@ -85,7 +83,7 @@ def _call(application: "Application", item: _Item) -> Invocation:
                       result)
 
 
-def _pending(application: "Application", kind: ItemKind, item: _Item) -> Invocation:
+def _pending(application: Application, kind: ItemKind, item: _Item) -> Invocation:
     type_name, key, name, text, _, sender_type, sender_key, _, _ = item
     try:
         if not (owner := application.types.get(type_name)):
@@ -107,7 +105,7 @@ def _by_name(signature: Signature, arguments: bytes) -> dict[str, Any]:
     return dict(zip((each.name for each in signature.parameters), signature.decode(arguments)))
 
 
-def _decode(application: "Application", kind: ItemKind, item: _Item) -> Any:
+def _decode(application: Application, kind: ItemKind, item: _Item) -> Any:
     """Returns the entity, fake or Invocation. Checks share those that nothing can change."""
     if (decoded := _decoded.get((application, kind, item))) is not None:
         return decoded
@@ -132,7 +130,7 @@ def _decode(application: "Application", kind: ItemKind, item: _Item) -> Any:
 class _Entities(dict[str, Any]):
     """Has the entities that exist. As for a query, any other key has the defaults."""
 
-    def __init__(self, application: "Application", type_name: str, items: list[_Item]) -> None:
+    def __init__(self, application: Application, type_name: str, items: list[_Item]) -> None:
         super().__init__({item[1]: _decode(application, ItemKind.ENTITY, item) for item in items})
         self._application, self._type_name = application, type_name
 
@@ -149,7 +147,7 @@ class EntityView:
         self.is_incomplete = False  # A reader has returned None, so no verdict counts.
         self._owners: dict[type, tuple[Application, Reader]] = {}
 
-    def add(self, name: str, application: "Application", read: Reader) -> None:
+    def add(self, name: str, application: Application, read: Reader) -> None:
         self.applications[name] = application, read
         self._owners.clear()
 
@@ -197,7 +195,7 @@ class EntityView:
         return [_decode(each, ItemKind.TASK, item) for each, item in self._for(ItemKind.TASK, None)
                 if task is None or each.tasks.get(item[2]) is task]
 
-    def _for(self, kind: ItemKind, method: object) -> Iterator[tuple["Application", _Item]]:
+    def _for(self, kind: ItemKind, method: object) -> Iterator[tuple[Application, _Item]]:
         """Yields the items of a method, or for None all but those of hidden handlers."""
         if method is None:
             return ((each, item) for each, read in self.applications.values()
@@ -207,7 +205,7 @@ class EntityView:
         items = self._read(read, kind, entity_type(handler.owner).stored_name)
         return ((application, item) for item in items if item[2] == handler.stored_name)
 
-    def _owner(self, cls: type) -> tuple["Application", Reader]:
+    def _owner(self, cls: type) -> tuple[Application, Reader]:
         if isinstance(cls, type) and (known := self._owners.get(cls)):
             return known
         names = [name for name, (each, _) in self.applications.items() if cls in each.classes

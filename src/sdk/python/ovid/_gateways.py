@@ -9,7 +9,7 @@ import ssl
 import time
 import uuid
 from collections.abc import Generator, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
@@ -25,9 +25,6 @@ from ._task import Refused
 from ._transport import Attempt, Misdirected, Transport
 from ._waits import Steps, Wait
 
-if TYPE_CHECKING:
-    from ._streams import StreamSource
-
 # Like `Steps`, but it also yields the JSON of each result, and None for "not yet".
 Events = Generator[Wait | str | None, None, None]
 
@@ -39,6 +36,10 @@ _ANSWERS: dict[str, type[Exception]] = {
     "refused": Refused, "not-yet": NotYet, "handler-failed": HandlerFailed}
 _FAILURES: dict[str, type[Exception]] = {
     "not-executed": NotExecuted, "outcome-unknown": OutcomeUnknown}
+
+
+class _Closable(Protocol):
+    def close(self) -> None: ...
 
 
 def _takes_only_text(schema: Any) -> bool:
@@ -149,7 +150,7 @@ class Gateways(Transport):
         self.places = len(self._addresses)
         self._process = 0  # the one that has chosen `preferred`
         self._queries: set[str] = set()  # the labels that calls by name have found to be queries
-        self._streams: WeakValueDictionary[int, StreamSource] = WeakValueDictionary()
+        self._streams: WeakValueDictionary[int, _Closable] = WeakValueDictionary()
         self._is_closed = False
 
     def __str__(self) -> str:
@@ -177,7 +178,7 @@ class Gateways(Transport):
         elif not request.waits_for_end:
             request.is_http_query |= request.label in self._queries
 
-    def prepare_stream(self, request: Request, source: "StreamSource") -> None:
+    def prepare_stream(self, request: Request, source: _Closable) -> None:
         """Like `prepare`. `close` will also close the source."""
         self.prepare(request)
         if request.handler and not request.is_http_query:

@@ -5,7 +5,6 @@ import importlib.machinery
 import importlib.util
 import inspect
 import os
-import sys
 import types
 import typing
 from typing import Any
@@ -16,7 +15,7 @@ from ._codec import encode, received
 from ._durable import fields_of, set_defaults
 from ._errors import explain
 from ._handlers import Handlers
-from ._launch import MissingGuard
+from ._importing import LoadError, import_module
 from ._native import FIRST_CALL_PORT
 from ._peer import Directory
 from ._source import hash_of, sources_of_class, version_of
@@ -27,34 +26,6 @@ from ._world import Invariant, is_lazy
 _ATTRIBUTE_TYPES = {0: str, 1: int, 2: bool, 3: list[str], 4: list[int], 6: float, 7: list[float]}
 _FROM_TEXT: dict[int, Any] = {6: float, 7: lambda texts: list(map(float, texts))}
 _HANDLERS = ("on_start", "on_message", "on_timer", "on_reach", "import_keys", "drop_keys")
-
-
-class LoadError(Exception):
-    """The type names no usable class or module."""
-
-
-def import_module(name: str, wanted: str, directory: str) -> types.ModuleType:
-    """Imports a module, and does so again if it lacks the variable `wanted`."""
-    top = name.partition(".")[0]
-    importlib.invalidate_caches()
-    beside = importlib.machinery.PathFinder.find_spec(top, [directory])
-    if beside and (top == "ovid" or top in sys.stdlib_module_names):
-        raise LoadError(f"{top} is also the name of a library module; rename yours")
-    if beside and beside.origin and beside.origin.endswith(".py") and os.path.exists(beside.origin):
-        with open(beside.origin, "rb") as source:
-            if source.read(2) in (b"\xff\xfe", b"\xfe\xff"):
-                raise LoadError(f"{beside.origin} is in UTF-16; save it as UTF-8")
-    if beside and not hasattr(sys.modules.get(name), wanted):
-        sys.modules.pop(name, None)  # `ovid apply` may name a class that is newer than this process
-    try:
-        __import__(name)
-    except ModuleNotFoundError as error:
-        if error.name in (name, top):
-            raise LoadError(f"no module {name} in {directory} or on sys.path") from None
-        raise
-    except MissingGuard as error:
-        raise LoadError(str(error)) from None
-    return sys.modules[name]
 
 
 def names_agent(path: str, directory: str) -> bool:

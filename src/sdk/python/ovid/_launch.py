@@ -16,16 +16,13 @@ from pathlib import Path
 from typing import Any
 
 from ._declarations import Description, Origin
+from ._importing import MissingGuard
 from ._world import Invariant, Workload
 
 COMMAND = [sys.executable, "-P", "-m", "ovid"]
 WORKER_VARIABLE = "OVID_WORKER"  # set in a worker process; see workers.cpp
 TEST_VARIABLE = "OVID_TEST"  # the file of a TestCode
 in_command = False  # this process is an `ovid` command, which imports the modules of agents
-
-
-class MissingGuard(BaseException):
-    """A module starts a simulation when it is imported. No `except Exception` may hide that."""
 
 
 def module_of(cls: type) -> str:

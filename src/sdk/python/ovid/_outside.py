@@ -5,19 +5,26 @@ import os
 import threading
 import types
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, NoReturn, Protocol
 
 from ._step import StepError
-
-if TYPE_CHECKING:
-    from ._attempt import Attempt
 
 _TASKS_VARIABLE = "OVID_RUNS_TASKS"  # It reaches the processes that a task starts.
 _FUNCTIONS = (types.FunctionType, types.MethodType, types.BuiltinFunctionType, type,
               functools.partial, type(functools.cache(len)))
 _MISSING = object()
 _is_real = _TASKS_VARIABLE in os.environ
-attempt: "Attempt | None" = None  # the one that is running against fakes
+
+
+class FakedAttempt(Protocol):
+    """An attempt of a task in a test, which answers in place of the outside services."""
+
+    def member(self, service: "Service", name: str) -> Any: ...
+
+    def fail(self, deed: str) -> NoReturn: ...
+
+
+attempt: FakedAttempt | None = None  # the one that is running
 
 
 def use_real_services() -> None:

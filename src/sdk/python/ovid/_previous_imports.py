@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ._application import Application
-from ._kind import LoadError
+from ._importing import LoadError
 
 _PACKAGE = Path(__file__).resolve().parent
 _STANDARD_LIBRARY = Path(os.__file__).resolve().parent

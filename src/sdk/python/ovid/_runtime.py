@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _native
-from ._application import Application, load
+from ._application import Application
 from ._checks import Checks
 from ._codec import remember_decoded
 from ._declarations import redirect_declarations
@@ -17,7 +17,8 @@ from ._entity_view import Reader
 from ._errors import exit_now, explain, give_up, handler_stack, write
 from ._hidden_state import Entropy, HiddenState
 from ._host import Host
-from ._kind import Kind, LoadError
+from ._importing import LoadError
+from ._kind import Kind, names_agent
 from ._launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode, enter_environment
 from ._needs import Needs
 from ._previous_imports import previous_command
@@ -34,6 +35,11 @@ def _called(name: str, agents: list[str]) -> list[str]:
         return [name]
     numbered = (f"{name}{number}" for number in itertools.count(1))
     return list(itertools.takewhile(agents.__contains__, numbered))
+
+
+def _load(path: str, directory: str) -> Kind | Application:
+    """Returns what ``python:PATH`` names."""
+    return Kind(path, directory) if names_agent(path, directory) else Application(path, directory)
 
 
 def _redacted(text: str) -> str:
@@ -89,7 +95,7 @@ class Runtime:
         redirect_declarations(None)
         try:
             path, earlier = name.removeprefix("python:"), set(sys.modules)
-            loaded = load(path, self._directory)
+            loaded = _load(path, self._directory)
             self._needs[name] = functools.cache(functools.partial(
                 Needs, path, loaded.sources, sys.modules.keys() - earlier, self._directory,
                 self._library_path))

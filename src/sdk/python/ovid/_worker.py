@@ -20,7 +20,7 @@ from ._errors import explain, write
 from ._features import Features
 from ._handler_worker import HandlerWorker
 from ._import_record import reproduced
-from ._kind import LoadError
+from ._importing import LoadError
 from ._previous_imports import PreviousImports
 from ._task_worker import TaskWorker
 

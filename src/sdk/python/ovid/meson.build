@@ -41,6 +41,7 @@ package_files = [
   '_host.py',
   '_http_connection.py',
   '_import_record.py',
+  '_importing.py',
   '_journal.py',
   '_json_form.py',
   '_kind.py',
