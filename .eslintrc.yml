@@ -7,7 +7,7 @@ rules:
   prefer-const: error
 overrides:
   # These scripts are concatenated into one page and share their top-level names.
-  - files: [src/analysis/view/page/*.js, src/app/commands/operate/page/*.js]
+  - files: [src/analysis/view/page/*.js, src/app/commands/status/page/*.js]
     rules:
       no-undef: 'off'
       no-unused-vars: [error, {vars: local}]

@@ -8,6 +8,7 @@ subdir('app/commands/chat')
 subdir('app/commands/config')
 subdir('app/commands/deploy')
 subdir('app/commands/doctor')
+subdir('app/commands/entities')
 subdir('app/commands/explore')
 subdir('app/commands/grid')
 subdir('app/commands/inspect')
@@ -18,6 +19,7 @@ subdir('app/commands/monitor')
 subdir('app/commands/new')
 subdir('app/commands/operate')
 subdir('app/commands/sim')
+subdir('app/commands/status')
 subdir('app/launch')
 subdir('bench')
 subdir('platform/cli')
@@ -258,9 +260,9 @@ stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
     'verify/explore/stepper/page/stepper.js'],
   command: [join_page, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
-status_page = custom_target(input: 'app/commands/operate/page/status.html',
+status_page = custom_target(input: 'app/commands/status/page/status.html',
   output: 'status_html.cpp', depend_files: status_page_files,
-  command: [join_page, 'app/commands/operate/status_page.hpp', 'ovid::app::kStatusPage'])
+  command: [join_page, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
 web = static_library('ovid_web', stepper_page, status_page, 'verify/explore/stepper/server.cpp',
   'platform/web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
@@ -273,6 +275,7 @@ maelstrom = static_library('ovid_maelstrom', analysis_transactions_files, maelst
   override_options: warm, dependencies: [core_dep, nlohmann_json])
 tools = static_library('ovid_tools', server_security_files, app_commands_deploy_files,
   app_commands_explore_files, app_commands_keys_files, app_commands_operate_files,
+  app_commands_entities_files, app_commands_status_files,
   override_options: cold, dependencies: [net_dep, nlohmann_json, tomlplusplus])
 
 # These make the program without its main function, so that tests and libovid can use it. The linker

@@ -7,9 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "app/commands/entities/entities_options.hpp"
 #include "app/commands/labs/paxos_compare.hpp"
 #include "app/commands/labs/paxos_config.hpp"
 #include "app/commands/monitor/feed_file.hpp"
+#include "app/commands/status/status_options.hpp"
 #include "app/features_command.hpp"
 #include "app/launch/lab_commands.hpp"
 #include "platform/cli/commands.hpp"

@@ -71,7 +71,10 @@ _BELOW_COMMANDS = {*_BELOW_SERVER, *_SERVER}
 _COMMANDS = {
     **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
         "chat", "replication/config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new")},
-    "app/commands/operate": {*_BELOW_COMMANDS, "platform/web"},
+    "app/commands/operate": _BELOW_COMMANDS,
+    "app/commands/entities": {*_BELOW_COMMANDS, "app/commands/operate"},
+    "app/commands/status": {*_BELOW_COMMANDS, "app/commands/entities", "app/commands/operate",
+                            "platform/web"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
     "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "verify/explore",
                              "verify/explore/stepper", "verify/maelstrom"},

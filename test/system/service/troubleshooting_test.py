@@ -44,7 +44,8 @@ REPORTERS = ["box_status(", "replica_status(", "print_status(", "Survey::obstacl
              "TableReader::charge(", "Validity::warning("]
 # The files whose sentences about applications reach an operator, mostly through a box's log.
 REPORTING_FILES = [
-    "app/commands/operate/entit*.cpp", "agents/entities/attempts.cpp", "agents/entities/host.cpp",
+    "app/commands/entities/entities_command.cpp", "app/commands/entities/entity_*.cpp",
+    "agents/entities/attempts.cpp", "agents/entities/host.cpp",
     "agents/entities/shard_step.cpp", "agents/entities/task_*.cpp",
     "agents/entities/workflow_steps.cpp", "runtime/gateways/gateways.cpp",
     "runtime/gateways/tcp_gateway.cpp", "runtime/operator/applications.cpp",

@@ -9,12 +9,8 @@
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
-#include "app/commands/operate/entities_command.hpp"
-#include "app/commands/operate/entity_tables.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/resume_command.hpp"
-#include "app/commands/operate/rollout_status.hpp"
-#include "app/commands/operate/status_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -24,15 +20,6 @@
 
 namespace ovid::app {
 namespace {
-
-constexpr double kOperatorSecondsMax = 86'400;
-
-void declare_service(CLI::App& command, OperatorOptions& options,
-                     int (*run)(const OperatorOptions&)) {
-  options.run = run;
-  add_text(command, "file", "FILE", options.file, "service file").required();
-  add_text(command, "--key", "PATH", options.key, kKeyOptionHelp);
-}
 
 /// Reads AGENT SOURCE..., or AGENT=SOURCE... Returns a usage error, or an empty string.
 std::string parse_restored(OperatorOptions& options) {
@@ -59,6 +46,13 @@ std::string parse_restored(OperatorOptions& options) {
 
 }  // namespace
 
+void declare_service(CLI::App& command, OperatorOptions& options,
+                     int (*run)(const OperatorOptions&)) {
+  options.run = run;
+  add_text(command, "file", "FILE", options.file, "service file").required();
+  add_text(command, "--key", "PATH", options.key, kKeyOptionHelp);
+}
+
 void declare_call(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_call);
   add_text(command, "agent", "AGENT", options.agent, "agent to call").required();
@@ -75,80 +69,9 @@ void declare_call(CLI::App& command, OperatorOptions& options) {
            "seconds that the agent may take to reply");
 }
 
-void declare_entities(CLI::App& command, OperatorOptions& options) {
-  declare_service(command, options, run_entities);
-  add_text(command, "agent", "AGENT", options.agent, "the application").required();
-  add(command, "action", "ACTION",
-      take_choice(options.action, {{"keys", EntitiesAction::Keys},
-                                   {"show", EntitiesAction::Show},
-                                   {"parked", EntitiesAction::Parked},
-                                   {"tasks", EntitiesAction::Tasks},
-                                   {"sends", EntitiesAction::Sends},
-                                   {"timers", EntitiesAction::Timers},
-                                   {"workflows", EntitiesAction::Workflows},
-                                   {"retry", EntitiesAction::Retry},
-                                   {"refuse", EntitiesAction::Refuse},
-                                   {"drop", EntitiesAction::Drop},
-                                   {"terminate", EntitiesAction::Terminate},
-                                   {"forget", EntitiesAction::Forget}}),
-      "list keys, parked, tasks, sends, timers or open workflows; show; retry; refuse a task; "
-      "drop; terminate open workflows; forget finished ones")
-      .required();
-  add_text(command, "subject", "WHAT", options.subject, "TYPE, TYPE/KEY, or an id from a list");
-  add_flag(command, "--all", options.all, "retry, refuse or drop for all entities");
-  add_text(command, "--reason", "TEXT", options.reason,
-           "the reason for refusing a task, or for terminating a workflow");
-  add_flag(command, "--sends", options.sends, "drop pending sends instead of parked events");
-  add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
-  add_text(command, "--method", "NAME", options.method,
-           "only the sends or timers of this METHOD or TYPE.METHOD");
-  add_text(command, "--table", "NAME", options.table, "show only this table of the entity");
-  add_text(command, "--start", "KEY", options.start,
-           "with --table: begin at this key, which is JSON or plain text");
-  add(
-      command, "--limit", fmt::format("0..{}", kShownEntriesMax),
-      [&options](const std::string& called, const std::vector<std::string>& texts) {
-        take_integer(options.limit.emplace(), 0, kShownEntriesMax)(called, texts);
-      },
-      "the most entries to show of a table")
-      .shown_default(fmt::format("{}; with --table, {}", kFirstEntries, kEntriesPerPage));
-  add_flag(command, "--reverse", options.reverse, "show tables in descending order");
-  add_flag(command, "--json", options.json, "print JSON");
-  add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
-}
-
 void declare_resume(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_resume);
   add_text(command, "agent", "AGENT", options.agent, "the application").required();
-}
-
-void declare_status(CLI::App& command, OperatorOptions& options) {
-  declare_service(command, options, run_status);
-  add_flag(command, "--json", options.json, "print one JSON object");
-  add_real(command, "--wait", options.wait_seconds, 0, kOperatorSecondsMax,
-           "seconds to wait for a healthy result");
-  add_text(command, "--box", "BOX", options.box, "probe only this box");
-  add(command, "--probe", "live|ready",
-      take_choice(options.probe, {{"live", ProbeKind::Live}, {"ready", ProbeKind::Ready}}),
-      "with --box; live: the box responds; ready: its replicas vote and have leaders")
-      .shown_default("ready");
-  add_flag(command, "--serve", options.serve, "serve a live, read-only page for a browser");
-  add_integer(command, "--port", options.port, 0, 65535, "port of --serve, on 127.0.0.1")
-      .shown_default("any free one");
-  add_text(command, "--baseline", "FILE", options.baseline,
-           "an earlier output of --json; fail only for problems that are new since then");
-  add_real(command, "--settle", options.settle_seconds, 0, kOperatorSecondsMax,
-           "with --baseline: seconds for which no new problem may appear");
-  add(command, "--rollout", "plan|baseline|watch|report",
-      take_choice(options.rollout, {{"plan", RolloutQuery::Plan},
-                                    {"baseline", RolloutQuery::Record},
-                                    {"watch", RolloutQuery::Watch},
-                                    {"report", RolloutQuery::Report}}),
-      "for rollout.sh: compare the grid with the file and its code");
-  add_texts(command, "--restarted", "BOX", options.restarted,
-            "with --rollout watch: these boxes must run that code, and have caught up");
-  add_text(command, "--stopping", "BOX", options.stopping,
-           "with --rollout watch: no majority may depend on this box");
 }
 
 void declare_apply(CLI::App& command, OperatorOptions& options) {
@@ -192,13 +115,7 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
 
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
                                                                const AgentKinds& kinds) {
-  if (options.probe != ProbeKind::None && options.box.empty()) return "--probe requires --box";
-  if (options.json && !options.box.empty()) return "--json and --box are mutually exclusive";
-  if (options.serve && (options.json || options.wait_seconds > 0 || !options.box.empty()))
-    return "--serve excludes --json, --wait and --box";
-  if (!options.serve && options.port != 0) return "--port needs --serve";
   if (options.offline && !options.dry_run) return "--offline needs --dry-run";
-  if (std::string error = rollout_usage_error(options); !error.empty()) return error;
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
   for (std::string_view names = options.skip_call; !names.empty();) {
     const auto [name, rest] = base::halves_of(names, ',');
@@ -211,8 +128,8 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
   }
   if (options.run == run_restore)
     if (std::string error = parse_restored(options); !error.empty()) return error;
-  if (options.run == run_entities)
-    if (std::string error = entities_usage_error(options); !error.empty()) return error;
+  if (options.usage_error)
+    if (std::string error = options.usage_error(options); !error.empty()) return error;
   options.kinds = kinds;
   return options;
 }

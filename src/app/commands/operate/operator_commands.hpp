@@ -14,6 +14,8 @@
 
 namespace ovid::app {
 
+inline constexpr double kOperatorSecondsMax = 86'400;
+
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
 enum class RolloutQuery : std::uint8_t { None, Plan, Record, Watch, Report };
 enum class EntitiesAction : std::uint8_t {
@@ -40,6 +42,8 @@ struct AgentSources {
 struct OperatorOptions {
   /// Returns the exit status, or throws base::CannotStart.
   int (*run)(const OperatorOptions&) = nullptr;
+  /// If it is set, it returns why the command's options do not fit together, or an empty string.
+  std::string (*usage_error)(const OperatorOptions&) = nullptr;
   AgentKinds kinds{};
   std::string file{};
   std::string key{};
@@ -89,10 +93,11 @@ struct OperatorOptions {
   bool offline = false;
 };
 
+/// Declares what all these commands have: the service file and the operator's key.
+void declare_service(CLI::App& command, OperatorOptions& options,
+                     int (*run)(const OperatorOptions&));
 void declare_call(CLI::App& command, OperatorOptions& options);
-void declare_entities(CLI::App& command, OperatorOptions& options);
 void declare_resume(CLI::App& command, OperatorOptions& options);
-void declare_status(CLI::App& command, OperatorOptions& options);
 void declare_apply(CLI::App& command, OperatorOptions& options);
 void declare_upgrade(CLI::App& command, OperatorOptions& options);
 void declare_backup(CLI::App& command, OperatorOptions& options);

@@ -1,10 +1,10 @@
-#include "app/commands/operate/delivery_pause.hpp"
+#include "app/commands/entities/delivery_pause.hpp"
 
 #include <chrono>
 #include <utility>
 
 #include "agents/entities/requests.hpp"
-#include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/entities/entity_pages.hpp"
 #include "platform/zeromq/now.hpp"
 
 namespace ovid::app {

@@ -1,4 +1,4 @@
-#include "app/commands/operate/status_command.hpp"
+#include "app/commands/status/status_command.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
-#include "app/commands/operate/rollout_status.hpp"
-#include "app/commands/operate/status_page.hpp"
-#include "app/commands/operate/status_report.hpp"
+#include "app/commands/status/rollout_status.hpp"
+#include "app/commands/status/status_page.hpp"
+#include "app/commands/status/status_report.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/zeromq/now.hpp"

@@ -1,4 +1,4 @@
-#include "app/commands/operate/request_rates.hpp"
+#include "app/commands/status/request_rates.hpp"
 
 #include <chrono>
 #include <utility>

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "app/commands/operate/status_report.hpp"
+#include "app/commands/status/status_report.hpp"
 #include "runtime/operator/rollout.hpp"
 
 namespace ovid::app {

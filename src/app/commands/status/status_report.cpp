@@ -1,4 +1,4 @@
-#include "app/commands/operate/status_report.hpp"
+#include "app/commands/status/status_report.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/operate/method_report.hpp"
-#include "app/commands/operate/rollout_status.hpp"
+#include "app/commands/status/method_report.hpp"
+#include "app/commands/status/rollout_status.hpp"
 #include "core/base/shown.hpp"
 #include "platform/os/invocation.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"

@@ -1,4 +1,4 @@
-#include "app/commands/operate/status_page.hpp"
+#include "app/commands/status/status_page.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -16,11 +16,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "app/commands/operate/entities_command.hpp"
-#include "app/commands/operate/entity_list.hpp"
-#include "app/commands/operate/method_report.hpp"
-#include "app/commands/operate/request_rates.hpp"
-#include "app/commands/operate/status_report.hpp"
+#include "app/commands/entities/entities_command.hpp"
+#include "app/commands/entities/entity_list.hpp"
+#include "app/commands/status/method_report.hpp"
+#include "app/commands/status/request_rates.hpp"
+#include "app/commands/status/status_report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agents/entities/requests.hpp"
-#include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/entities/entity_pages.hpp"
 #include "app/commands/operate/operator_commands.hpp"
 
 namespace ovid::app {

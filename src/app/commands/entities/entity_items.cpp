@@ -1,4 +1,4 @@
-#include "app/commands/operate/entity_items.hpp"
+#include "app/commands/entities/entity_items.hpp"
 
 #include <chrono>
 #include <ctime>

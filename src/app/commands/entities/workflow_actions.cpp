@@ -1,4 +1,4 @@
-#include "app/commands/operate/workflow_actions.hpp"
+#include "app/commands/entities/workflow_actions.hpp"
 
 #include <cstddef>
 #include <set>
@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/entities/workflow_report.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "app/commands/operate/workflow_report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"

@@ -1,4 +1,4 @@
-#include "app/commands/operate/entity_list.hpp"
+#include "app/commands/entities/entity_list.hpp"
 
 #include <cstdint>
 #include <stdexcept>
@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/requests.hpp"
-#include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/entities/entity_pages.hpp"
 #include "runtime/server/service/call_client.hpp"
 
 namespace ovid::app {

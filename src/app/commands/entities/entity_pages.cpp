@@ -1,4 +1,4 @@
-#include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/entities/entity_pages.hpp"
 
 #include <utility>
 #include <variant>

@@ -1,4 +1,4 @@
-#include "app/commands/operate/entity_tables.hpp"
+#include "app/commands/entities/entity_tables.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -10,7 +10,7 @@
 
 #include "agents/entities/json_parts.hpp"
 #include "agents/entities/table_messages.hpp"
-#include "app/commands/operate/entity_items.hpp"
+#include "app/commands/entities/entity_items.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/os/invocation.hpp"

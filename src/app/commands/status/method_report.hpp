@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "app/commands/operate/status_report.hpp"
+#include "app/commands/status/status_report.hpp"
 #include "runtime/operator/method_health.hpp"
 
 namespace ovid::app {

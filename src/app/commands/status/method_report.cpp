@@ -1,4 +1,4 @@
-#include "app/commands/operate/method_report.hpp"
+#include "app/commands/status/method_report.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "app/commands/operate/entities_command.hpp"
+#include "app/commands/entities/entities_command.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,13 +15,13 @@
 #include <fmt/format.h>
 
 #include "agents/entities/requests.hpp"
-#include "app/commands/operate/delivery_pause.hpp"
-#include "app/commands/operate/entity_items.hpp"
-#include "app/commands/operate/entity_pages.hpp"
-#include "app/commands/operate/entity_tables.hpp"
+#include "app/commands/entities/delivery_pause.hpp"
+#include "app/commands/entities/entity_items.hpp"
+#include "app/commands/entities/entity_pages.hpp"
+#include "app/commands/entities/entity_tables.hpp"
+#include "app/commands/entities/workflow_actions.hpp"
+#include "app/commands/entities/workflow_report.hpp"
 #include "app/commands/operate/progress.hpp"
-#include "app/commands/operate/workflow_actions.hpp"
-#include "app/commands/operate/workflow_report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/numbers.hpp"

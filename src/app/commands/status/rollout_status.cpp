@@ -1,4 +1,4 @@
-#include "app/commands/operate/rollout_status.hpp"
+#include "app/commands/status/rollout_status.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 
 #include "agents/kinds/service_spec.hpp"
-#include "app/commands/operate/entity_pages.hpp"
+#include "app/commands/entities/entity_pages.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "core/base/cannot_start.hpp"

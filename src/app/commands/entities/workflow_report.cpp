@@ -1,4 +1,4 @@
-#include "app/commands/operate/workflow_report.hpp"
+#include "app/commands/entities/workflow_report.hpp"
 
 #include <cstddef>
 #include <string_view>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "app/commands/operate/entity_items.hpp"
+#include "app/commands/entities/entity_items.hpp"
 
 namespace ovid::app {
 
