@@ -7,11 +7,13 @@ from operator import attrgetter
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
-from . import _native, _step
-from ._codec import Payload, T, encode
+from . import _native
+from ._codec import Payload, T, encode, encode_at_most
+from ._context import (APPEND, CANCEL_TIMER, CHECKPOINT, COUNT, LOG, SEND, SET_TIMER, Context,
+                       StepSeconds)
 from ._native import FIRST_CALL_PORT, MESSAGE_BYTES_MAX, TIMER_NS_MAX, VALUE_BYTES_MAX, hash_slot
 from ._peer import Directory, Peer
-from ._step import Context, StepError, encode_at_most
+from ._step import StepError, severity_of
 from ._world import Caller
 
 
@@ -109,10 +111,10 @@ class Agent:
     durable: ClassVar[bool] = True
     """False if the agent never saves anything. A single replica then needs no disk."""
 
-    now = _step.StepSeconds(0)
+    now = StepSeconds(0)
     """Seconds since an arbitrary origin, for timeouts and leases. Constant during a step."""
 
-    unix_time = _step.StepSeconds(1)
+    unix_time = StepSeconds(1)
     """Seconds since 1970. Like `now`, it is equal on all replicas and never decreases."""
 
     _ovid = Context("")  # replaced before on_start
@@ -189,7 +191,7 @@ class Agent:
             if context.held:
                 context.send(number, data)
             else:
-                effects.append((_step.SEND, data, number))
+                effects.append((SEND, data, number))
 
     def __routes_to(self, route: Any) -> list[int]:
         directory, routes, numbers = self._ovid.directory, type(self).routes, []
@@ -244,31 +246,31 @@ class Agent:
             if context.last_timer not in context.timer_names:
                 context.timer_ids[name] = context.last_timer
                 context.timer_names[context.last_timer] = name
-        effects.append((_step.SET_TIMER, context.timer_ids[name], first, last))
+        effects.append((SET_TIMER, context.timer_ids[name], first, last))
 
     def cancel_timer(self, name: Hashable) -> None:
         """Cancels the timer, if it is set."""
         effects = self._ovid.current()
         if (number := self._ovid.timer_ids.pop(name, None)) is not None:
             del self._ovid.timer_names[number]
-            effects.append((_step.CANCEL_TIMER, number))
+            effects.append((CANCEL_TIMER, number))
 
     def append(self, value: object) -> None:
         """Adds a value to the saved state. Later messages leave only when it is durable."""
-        self.__save(_step.APPEND, value)
+        self.__save(APPEND, value)
 
     def checkpoint(self, value: object) -> None:
         """Replaces all saved state. Later messages leave only when it is durable."""
-        self.__save(_step.CHECKPOINT, value)
+        self.__save(CHECKPOINT, value)
 
     def log(self, text: object,
             level: Literal["debug", "info", "warning", "error"] = "info") -> None:
         """Writes a line to the log of the box, or to the trace of a simulation."""
-        self._ovid.current(False).append((_step.LOG, encode(str(text)), _step.severity_of(level)))
+        self._ovid.current(False).append((LOG, encode(str(text)), severity_of(level)))
 
     def count_state(self, name: str) -> None:
         """Counts a visit to a rare state, for ``ovid sim --coverage``."""
-        self._ovid.current(False).append((_step.COUNT, name.encode()))
+        self._ovid.current(False).append((COUNT, name.encode()))
 
     @property
     def random(self) -> Random:

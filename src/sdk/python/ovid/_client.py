@@ -6,9 +6,8 @@ from collections.abc import Callable
 
 from . import _native
 from ._call_errors import NotExecuted, OutcomeUnknown
-from ._codec import Payload, received
+from ._codec import Payload, received, encode_at_most
 from ._entity_client import ApplicationClient
-from ._step import encode_at_most
 
 
 def _agents_in(file: str) -> list[str]:

@@ -209,6 +209,13 @@ def encode(value: object) -> bytes:
     return _to_json(_plain(value)).encode()
 
 
+def encode_at_most(value: object, bytes_max: int) -> bytes:
+    data = encode(value)
+    if len(data) > bytes_max:
+        raise ValueError(f"{len(data)} bytes exceed the limit of {bytes_max}")
+    return data
+
+
 @functools.cache
 def json_writer(hint: Any) -> Callable[[Any], str]:
     """Like `_writer`, but returns JSON, and writes the commonest values directly."""

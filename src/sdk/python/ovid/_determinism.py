@@ -8,7 +8,7 @@ from collections.abc import Callable
 from datetime import date, datetime, timezone, tzinfo
 from typing import Any
 
-from ._step import COUNT, FAIL, LOG, Effect
+from ._context import COUNT, FAIL, LOG, Effect
 
 # The agent, the number of the step since its start, the handler, its arguments, and the effects.
 Step = tuple[str, int, str, tuple[Any, ...], list[Effect]]

@@ -19,9 +19,10 @@ from typing import Annotated, Any, NamedTuple
 from ._agent import Agent, Saved
 from ._annotations import _parts
 from ._codec import DecodeError, T, _from_json, _reader, _to_json, json_writer
+from ._context import APPEND, CHECKPOINT, Effect
 from ._copying import IMMUTABLE, NotPlain, copier
 from ._native import VALUE_BYTES_MAX
-from ._step import APPEND, CHECKPOINT, Effect, StepError
+from ._step import StepError
 
 Durable = Annotated[T, "ovid.Durable"]
 """In the body of an agent's class, ``term: ovid.Durable[int] = 0`` declares a field that is saved

@@ -13,8 +13,8 @@ from typing import Any
 
 from ._agent import Agent, Message
 from ._codec import Payload
+from ._context import Context
 from ._outside import Outside
-from ._step import Context
 
 _SCALARS = {int, str, bytes, bool, float, complex, type(None), range}
 _IMMUTABLE = (numbers.Number, str, bytes, tuple, frozenset, Payload, datetime.date,

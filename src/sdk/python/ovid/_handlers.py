@@ -10,8 +10,8 @@ from typing import Any, NamedTuple, TypeVar
 from ._agent import Agent, Message
 from ._annotations import RECORDS, choices_of
 from ._codec import DecodeError, decode, decode_message
+from ._context import Context
 from ._native import FIRST_CALL_PORT
-from ._step import Context
 from ._world import is_lazy
 
 Method = TypeVar("Method", bound=Callable[..., None])

@@ -5,6 +5,7 @@ from typing import Any, Protocol
 from . import _describe
 from ._agent import Agent, Keys, Saved
 from ._codec import Payload, encode
+from ._context import APPEND, FAIL, Context, Effect
 from ._determinism import Step
 from ._durable import Store
 from ._errors import explain, write
@@ -12,7 +13,6 @@ from ._handlers import is_default
 from ._kind import Kind
 from ._native import FIRST_CALL_PORT
 from ._replicas import Replicas
-from ._step import APPEND, FAIL, Context, Effect
 
 
 class Observer(Protocol):

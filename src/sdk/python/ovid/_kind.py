@@ -12,6 +12,7 @@ from typing import Any
 from ._agent import Agent, ShardedAgent
 from ._annotations import resolve
 from ._codec import encode, received
+from ._context import Context
 from ._durable import fields_of, set_defaults
 from ._errors import explain
 from ._handlers import Handlers
@@ -19,7 +20,6 @@ from ._importing import LoadError, import_module
 from ._native import FIRST_CALL_PORT
 from ._peer import Directory
 from ._source import hash_of, sources_of_class, version_of
-from ._step import Context
 from ._world import Invariant, is_lazy
 
 # As in config::AttributeKind.

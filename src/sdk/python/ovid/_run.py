@@ -3,7 +3,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._application import Application
-from ._codec import Payload
+from ._codec import Payload, encode_at_most
 from ._determinism import Step
 from ._entity_view import EntityView, NoCalls, Reader
 from ._errors import explain
@@ -11,7 +11,6 @@ from ._host import Host
 from ._native import MESSAGE_BYTES_MAX
 from ._replicas import Replicas
 from ._results import require_condition
-from ._step import encode_at_most
 from ._world import Call, Caller, Invariant, Workload, World
 
 ByPort = list[tuple[int, bytes]]

@@ -16,6 +16,7 @@ package_files = [
   '_command.py',
   '_comparisons.py', '_module_variables.py',
   '_constants.py',
+  '_context.py',
   '_copying.py',
   '_coverage.py',
   '_declarations.py',
