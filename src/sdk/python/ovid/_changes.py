@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
 from ._annotations import _fields
-from ._codec import _FORMATS, _SCALARS, _SEQUENCES
+from ._conversion import _FORMATS, _SCALARS, _SEQUENCES
 from ._errors import write
 from ._features import ZONES_LEVEL
 

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Set
 from typing import Any
 
 from ._annotations import _UNIONS, RECORDS, _fields, _parts
-from ._codec import Payload, _read_peer
+from ._codec import Payload
+from ._conversion import _read_peer
 
 _NONE = type(None)
 _DEPTH_MAX = 12

@@ -18,8 +18,9 @@ from typing import Annotated, Any, NamedTuple
 
 from ._agent import Agent, Saved
 from ._annotations import _parts
-from ._codec import DecodeError, T, _from_json, _reader, _to_json, json_writer
+from ._codec import DecodeError, T, _from_json, json_writer
 from ._context import APPEND, CHECKPOINT, Effect
+from ._conversion import _reader, _to_json
 from ._copying import IMMUTABLE, NotPlain, copier
 from ._native import VALUE_BYTES_MAX
 from ._step import StepError

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._application import Application, Outcome
-from ._codec import _to_json
+from ._conversion import _to_json
 from ._entity_step import Environment
 from ._errors import handler_stack, write
 from ._features import Features

@@ -1,8 +1,8 @@
 """The JSON that entities store and exchange, and its JSON Schema.
 
-It is a dialect of the JSON of _codec.py. For the sake of other languages, numbers are finite, and a
-dataclass is wrapped in an object with its name only where a union needs that. Text is not escaped,
-a stored time keeps its zone, and pydantic's models are supported.
+It is a dialect of the JSON of _conversion.py. For the sake of other languages, numbers are finite,
+and a dataclass is wrapped in an object with its name only where a union needs that. Text is not
+escaped, a stored time keeps its zone, and pydantic's models are supported.
 """
 import dataclasses
 import enum
@@ -22,8 +22,9 @@ from typing import Any
 
 from ._annotations import _UNIONS, _fields, _has_fields, _is_typed_dict, _parts, _required_keys
 from ._changes import CHANGED_VALUE, changes, is_model, storage, warn_of_changes, without_zones
-from ._codec import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, Dialect, Reader, Writer, _json_writer,
-                     _plain, _read_formatted, _reader, _structured, _to_json, _writer)
+from ._conversion import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, Dialect, Reader, Writer,
+                          _json_writer, _plain, _read_formatted, _reader, _structured, _to_json,
+                          _writer)
 from ._features import ZONES_LEVEL
 from ._models import Model, model_schema
 from ._times import ZONED, zone_suffixes, zoned_time

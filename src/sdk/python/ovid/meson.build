@@ -17,6 +17,7 @@ package_files = [
   '_comparisons.py', '_module_variables.py',
   '_constants.py',
   '_context.py',
+  '_conversion.py',
   '_copying.py',
   '_coverage.py',
   '_declarations.py',
