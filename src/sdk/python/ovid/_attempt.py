@@ -21,6 +21,7 @@ from ._fake import FakeType, fake_type
 from ._hazards import isolated, outside_deed
 from ._native import Question
 from ._outside import Outside, Service
+from ._package import is_in_package
 from ._task import Task, TaskFunction
 from ._task_result import TaskResult, raised, returned
 
@@ -83,7 +84,7 @@ def _place_in(variables: dict[str, Any]) -> str:
     for frame, line in traceback.walk_stack(sys._getframe()):
         file = frame.f_code.co_filename
         if file.startswith(directory) and "-packages" + os.sep not in file[len(directory):] and (
-                frame.f_globals.get("__package__") != __package__):
+                not is_in_package(frame)):
             return f" ({os.path.basename(file)}:{line})"
     return ""
 

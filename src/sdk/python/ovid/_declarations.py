@@ -11,6 +11,8 @@ import types
 from collections.abc import Callable, Collection
 from typing import Any, NamedTuple, TypeVar
 
+from ._package import is_in_package
+
 Declared = TypeVar("Declared")  # an Invariant or a Condition
 
 
@@ -59,7 +61,7 @@ def _is_imported(variables: dict[str, Any]) -> bool:
 def declare(check: Declared) -> Declared:
     """Records a check that the user's code has just made, and sets its `origin`."""
     caller = sys._getframe(1)
-    while caller.f_back and caller.f_globals.get("__package__") == __package__:
+    while caller.f_back and is_in_package(caller):
         caller = caller.f_back
     place = f"{os.path.basename(caller.f_code.co_filename)}:{caller.f_lineno}"
     if _report_late:

@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from . import _coverage, _native
+from ._package import DIRECTORY
 
-_INTERNAL = (os.path.dirname(__file__) + os.sep, "<frozen ", "<ovid>")
+_INTERNAL = (DIRECTORY, "<frozen ", "<ovid>")
 _TRACEBACK_CHARACTERS_MAX = 16384
 can_debug = True  # Quitting the debugger ends this process. A box's worker has no debugger.
 

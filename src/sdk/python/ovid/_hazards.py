@@ -22,13 +22,13 @@ from datetime import date
 from typing import Any, ParamSpec, TypeVar
 
 from ._entity_step import Step
+from ._package import DIRECTORY
 from ._step import StepError, severity_of
 
 _Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
-_PACKAGE = os.path.dirname(__file__) + os.sep
 _STANDARD = os.path.dirname(random.__file__) + os.sep
-_WRAPPERS = (_PACKAGE + "_determinism.py", _PACKAGE + "_hidden_state.py")  # of clocks, in a search
+_WRAPPERS = (DIRECTORY + "_determinism.py", DIRECTORY + "_hidden_state.py")  # of clocks, in a search
 _CALLERS = ("apply", "_resume")
 _OUTSIDE_EVENTS = {
     **dict.fromkeys(("socket.__new__", "socket.bind", "socket.connect", "socket.sendto",
@@ -161,7 +161,7 @@ def _is_logging(name: str) -> bool:
 
 def _is_authors(frame: types.FrameType) -> bool:
     file = frame.f_code.co_filename
-    return not file.startswith((_PACKAGE, _STANDARD, "<")) and "-packages" + os.sep not in file
+    return not file.startswith((DIRECTORY, _STANDARD, "<")) and "-packages" + os.sep not in file
 
 
 @functools.cache
@@ -200,7 +200,7 @@ def _report(frame: types.FrameType | None, deed: str, remedy: str,
             spares_loggers: bool = True) -> None:
     frames: list[types.FrameType] = []
     while frame and ((file := frame.f_code.co_filename) in _WRAPPERS
-                     or not file.startswith(_PACKAGE)):
+                     or not file.startswith(DIRECTORY)):
         frames += [] if file in _WRAPPERS else [frame]
         frame = frame.f_back
     # A handler may be part of an installed package. Ovid calls it from one of these functions.

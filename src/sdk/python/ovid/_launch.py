@@ -17,6 +17,7 @@ from typing import Any
 
 from ._declarations import Description, Origin
 from ._importing import MissingGuard
+from ._package import DIRECTORY
 from ._world import Invariant, Workload
 
 COMMAND = [sys.executable, "-P", "-m", "ovid"]
@@ -48,7 +49,7 @@ def importable_name(name: str, what: str = "the application") -> str:
 
 def _native_program() -> Path | None:
     """Returns the program that hands over to this package; pip's installations have none."""
-    packages = Path(__file__).resolve().parents[1]
+    packages = Path(DIRECTORY).resolve().parent
     if packages.match("src/sdk/python"):
         return packages.parents[2] / "ovid"
     if packages.match("src/python"):  # A copy of the build directory may have resolved the link.
@@ -82,7 +83,7 @@ def enter_environment(directory: str) -> str:
     python = f"{directory}/bin/python{sys.version_info.major}.{sys.version_info.minor}"
     if not os.access(python, os.X_OK):
         return f"there is no {python}; create that virtual environment with {sys.executable}"
-    package = str(Path(__file__).resolve().parents[1])
+    package = str(Path(DIRECTORY).resolve().parent)
     for name, first in ("PATH", f"{directory}/bin"), ("PYTHONPATH", package):
         os.environ[name] = os.pathsep.join(filter(None, (first, os.environ.get(name))))
     os.environ["VIRTUAL_ENV"] = directory

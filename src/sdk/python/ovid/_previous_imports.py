@@ -9,8 +9,9 @@ from typing import Any
 
 from ._application import Application
 from ._importing import LoadError
+from ._package import DIRECTORY
 
-_PACKAGE = Path(__file__).resolve().parent
+_PACKAGE = Path(DIRECTORY).resolve()
 _STANDARD_LIBRARY = Path(os.__file__).resolve().parent
 
 
@@ -33,7 +34,7 @@ def previous_command(new: Application, path: list[str], directory: str, module: 
              "tree": str(file.parents[new.path.count(".") + (file.stem == "__init__")]),
              "path": [os.path.abspath(each) for each in path]}
     # The variable must not lead to a new module while the interpreter starts.
-    packages = str(Path(__file__).absolute().parents[1])
+    packages = str(Path(DIRECTORY).absolute().parent)
     return ["/bin/sh", "-c", 'export PYTHONPATH="$0" && exec "$@"', packages,
             python if has_environment else sys.executable,
             "-P", "-m", "ovid._worker", directory, module, json.dumps(setup)]

@@ -20,6 +20,7 @@ from ._journal import Entry, Journal, Outcome
 from ._json_form import Form, to_json
 from ._native import Question
 from ._outcomes import CANCEL, REPLY, TIMEOUT, Cancelled, GaveUp, TimedOut, outcome_of, value_of
+from ._package import DIRECTORY
 from ._signature import MissingArgument
 from ._step import StepError
 from ._task import Refused, TaskFunction
@@ -28,7 +29,6 @@ R = TypeVar("R", covariant=True)
 Time = float | timedelta | date
 _Steps = Generator["Replay", None, Any]
 _Place = tuple[str, int]  # a file and a line
-_PACKAGE = os.path.dirname(__file__) + os.sep
 _UNWINDINGS_MAX = 1000
 _NAMES_SHOWN_MAX = 4
 _AWAITS_MAX = 20_000  # A loop over handles that have ended adds no entry to the journal.
@@ -47,7 +47,7 @@ class _Unwinding(BaseException):
 def _place(depth: int = 2) -> _Place:
     """Returns where the author's code has called into this package, at least so many frames up."""
     frame = sys._getframe(depth)
-    while frame.f_back and frame.f_code.co_filename.startswith(_PACKAGE):
+    while frame.f_back and frame.f_code.co_filename.startswith(DIRECTORY):
         frame = frame.f_back
     return frame.f_code.co_filename, frame.f_lineno
 

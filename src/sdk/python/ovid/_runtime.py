@@ -37,7 +37,7 @@ def _called(name: str, agents: list[str]) -> list[str]:
     return list(itertools.takewhile(agents.__contains__, numbered))
 
 
-def _load(path: str, directory: str) -> Kind | Application:
+def load(path: str, directory: str) -> Kind | Application:
     """Returns what ``python:PATH`` names."""
     return Kind(path, directory) if names_agent(path, directory) else Application(path, directory)
 
@@ -95,7 +95,7 @@ class Runtime:
         redirect_declarations(None)
         try:
             path, earlier = name.removeprefix("python:"), set(sys.modules)
-            loaded = _load(path, self._directory)
+            loaded = load(path, self._directory)
             self._needs[name] = functools.cache(functools.partial(
                 Needs, path, loaded.sources, sys.modules.keys() - earlier, self._directory,
                 self._library_path))

@@ -54,6 +54,7 @@ package_files = [
   '_outcomes.py',
   '_outside.py',
   '_own_modules.py',
+  '_package.py',
   '_peer.py',
   '_previous_imports.py',
   '_pytest.py',
