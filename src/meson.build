@@ -1,3 +1,5 @@
+join_text = [find_program('python3'), '-B', files('join.py'), '@INPUT@', '@OUTPUT@']
+
 # Each directory lists its own sources.
 subdir('analysis/feed')
 subdir('analysis/history')
@@ -142,13 +144,11 @@ page_files = files(
   'analysis/view/page/search.js',
   'analysis/view/page/states.js',
 )
-join_page = [find_program('python3'), '-B',
-  files('analysis/view/page/join.py'), '@INPUT@', '@OUTPUT@']
 page = custom_target(input: 'analysis/view/page/page.html', output: 'page.cpp',
-  depend_files: page_files, command: [join_page, 'analysis/view/page.hpp', 'ovid::view::kPage'])
+  depend_files: page_files, command: [join_text, 'analysis/view/page.hpp', 'ovid::view::kPage'])
 sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
   output: 'sequence_page.cpp', depend_files: 'analysis/view/page/sequence.js',
-  command: [join_page, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
+  command: [join_text, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
 analysis = static_library('ovid_analysis', page, sequence_page, analysis_feed_files, analysis_view_files,
   override_options: warm, dependencies: [core_dep, nlohmann_json])
 view_dep = declare_dependency(link_with: [analysis, feed], dependencies: core_dep)
@@ -259,10 +259,10 @@ stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
   depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
     'verify/explore/stepper/page/stepper.js'],
-  command: [join_page, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
+  command: [join_text, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 status_page = custom_target(input: 'app/commands/status/page/status.html',
   output: 'status_html.cpp', depend_files: status_page_files,
-  command: [join_page, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
+  command: [join_text, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
 web = static_library('ovid_web', stepper_page, status_page, 'verify/explore/stepper/server.cpp',
   'platform/web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],

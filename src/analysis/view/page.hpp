@@ -1,5 +1,5 @@
 #pragma once
-// The page that shows a run in a browser. Its program is in src/view/page; join.py there puts the
+// The page that shows a run in a browser. Its program is in `page`; src/join.py puts the
 // files into one, which is part of this program.
 
 #include <string>

@@ -12,8 +12,4 @@ namespace ovid::app {
 std::string install_script(const Deployment& deployment, const std::string& box,
                            const DeployedFiles& settings);
 
-/// Returns the shell function `sets_secret DIRECTORY NAME`. It succeeds if the files in that
-/// directory of a box give the secret a value that is not empty.
-std::string sets_secret_function();
-
 }  // namespace ovid::app

@@ -5,5 +5,18 @@ app_commands_deploy_files = files(
   'output_directory.cpp',
   'project_files.cpp',
   'rollout.cpp',
+  'scripts.cpp',
   'systemd.cpp',
 )
+sourced = files('scripts/rollout_settings.sh', 'scripts/rollout_steps.sh', 'scripts/sets_secret.sh')
+foreach name, constant : {
+  'check_secrets': 'kCheckSecretsScript',
+  'install': 'kInstallScript',
+  'install_exporter': 'kExporterInstallScript',
+  'rollout_kubernetes': 'kKubernetesRolloutScript',
+  'rollout_systemd': 'kSystemdRolloutScript',
+}
+  app_commands_deploy_files += custom_target(input: 'scripts' / name + '.sh',
+    output: name + '_sh.cpp', depend_files: sourced,
+    command: [join_text, 'app/commands/deploy/scripts.hpp', 'ovid::app::' + constant])
+endforeach

@@ -1,7 +1,7 @@
-"""Puts the page into one C++ source: join.py PAGE.html OUTPUT.cpp HEADER CONSTANT
+"""Puts a page or a shell script into one C++ source: join.py INPUT OUTPUT.cpp HEADER CONSTANT
 
-The files that PAGE.html names with <link rel="stylesheet" ...> and <script src=...> stand in their
-places afterwards.
+The files that a page names with <link rel="stylesheet" ...> and <script src=...> stand in their
+places afterwards, and so do those that a script names with `. ./FILE.sh`.
 """
 import pathlib
 import re
@@ -17,6 +17,9 @@ def join(page: pathlib.Path) -> str:
     def text(name: str) -> str:
         return (page.parent / name).read_text(encoding="utf-8")
 
+    if page.suffix == ".sh":
+        script = re.sub(r"\A# shellcheck shell=.*\n", "", text(page.name))
+        return re.sub(r"(?m)^\. \./(\w+\.sh)\n", lambda part: join(page.parent / part[1]), script)
     joined = re.sub(r'<link rel="stylesheet" href="([^"]+)">',
                     lambda link: f"<style>\n{text(link[1])}</style>", text(page.name))
     return re.sub(r'<script src="([^"]+)"></script>',

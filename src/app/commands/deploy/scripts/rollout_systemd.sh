@@ -1,0 +1,112 @@
+#!/bin/sh
+# Rolls out this release of @SERVICE@, one box at a time. `ovid deploy` has written this script.
+set -eu
+
+. ./rollout_settings.sh
+
+host_of() {
+  @HOST_CASES@
+}
+
+run_ovid() {
+  @PROGRAM@ "$@"
+}
+
+boxes='@BOXES@'
+
+# This command gets a host, the directory of its box, and the names of the secrets.
+# shellcheck disable=SC2016 # The host expands it.
+secrets_check=@CHECK@
+copy_host='' copy=''
+
+# Runs ssh with the given arguments. The lock is not passed on, since ssh may leave a process.
+remote() {
+  # shellcheck disable=SC2086 # The variable holds a command and its options.
+  ${ROLLOUT_SSH:-ssh} "$@" 9>&-
+}
+
+# Runs a command on the host of a box, where sudo can ask for a password if there is a terminal.
+on_host() {
+  if [ -t 0 ]; then
+    remote -t "$(host_of "$1")" "$2"
+  else
+    remote "$(host_of "$1")" "$2" </dev/null
+  fi
+}
+
+# Works on a copy of the release, so that another `ovid deploy` cannot change it midway.
+prepare() {
+  mkdir "$work/boxes"
+  for box in $boxes; do cp -R "$here/$box" "$work/boxes"; done
+  cp -R "$work/boxes/${boxes%% *}/etc" "$work/code"
+  [ "$file" = service.toml ] || cp "$work/code/service.toml" "$work/code/$file"
+  chmod -R u+x "$work/code"
+  # The code is the release's own, but its libraries are those of this machine.
+  if [ -e "$project/node_modules" ] && [ ! -e "$work/code/node_modules" ]; then
+    ln -s "$project/node_modules" "$work/code"
+  fi
+  store=$kept
+}
+
+operator() (
+  cd "$work/code"
+  export OVID_KEY="$key"
+  run_ovid "$@" </dev/null 9>&-
+)
+
+# The operator commands run here, so they use the kept files in place.
+upload() { :; }
+download() { :; }
+
+is_reachable() {
+  on_host "$1" true
+}
+
+is_running() {
+  on_host "$1" "systemctl is-active --quiet ovid@$service-$1.service"
+}
+
+# A host that cannot be checked is left to its own step, which may skip it.
+has_secrets() {
+  verdict=0
+  sed -nE 's/^(start|revive|restart) //p' "$work/plan" >"$work/planned"
+  while read -r box <&7; do
+    status=0
+    on_host "$box" "$secrets_check '$(host_of "$box")' /etc/ovid/$service-$box $secrets" 7<&- ||
+      status=$?
+    case $status in
+    0) ;;
+    3) verdict=1 ;;
+    *) echo "warning: the secrets of box $box cannot be checked" >&2 ;;
+    esac
+  done 7<"$work/planned"
+  return $verdict
+}
+
+# The copy contains the keys of the box, so it is private, and is deleted whatever happens.
+install_box() {
+  copy_host=$(host_of "$1")
+  copy=$(remote "$copy_host" 'mktemp -d' </dev/null | tail -n 1) && [ -n "$copy" ] &&
+    tar -C "$work/boxes/$1" -cf - . | remote "$copy_host" "tar -C '$copy' -xmf -" &&
+    on_host "$1" "trap \"rm -rf '$copy'\" EXIT; sudo sh '$copy/install.sh' --before-restart" &&
+    copy=''
+}
+
+restart_box() {
+  on_host "$1" "sudo systemctl restart ovid@$service-$1.service"
+}
+
+# This ends a loop of restarts first. install.sh then starts the box.
+start_box() {
+  on_host "$1" "sudo systemctl stop ovid@$service-$1.service" && install_box "$1"
+}
+
+show_log() {
+  on_host "$1" "sudo journalctl --no-pager -n 15 -u ovid@$service-$1.service"
+}
+
+clean_up() {
+  [ -z "$copy" ] || remote "$copy_host" "rm -rf '$copy'" </dev/null
+}
+
+. ./rollout_steps.sh
