@@ -1,6 +1,6 @@
 #pragma once
 
-// Adapts an ovid._application.Application to the interface through which entities run.
+// Adapts the Application of ovid._applications to the interface through which entities run.
 
 #include <memory>
 

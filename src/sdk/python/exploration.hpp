@@ -1,6 +1,6 @@
 #pragma once
 
-// Connects the explorer to ovid/_search.py.
+// Connects the explorer to ovid/_testing/search.py.
 
 #include <cstdint>
 #include <map>
@@ -14,14 +14,14 @@
 
 namespace ovid::python {
 
-/// Returns the items of one kind, as ovid/_entity_view.py reads them. `type` is a stored name, or
-/// empty for all types.
+/// Returns the items of one kind, as ovid/_checks/entity_view.py reads them. `type` is a stored
+/// name, or empty for all types.
 py::list items_of(const entities::ApplicationState& state, int kind, std::string_view type);
 
 /// Its methods take the GIL.
 class PythonLanguage : public explore::Language {
  public:
-  /// `runtime` is an ovid._runtime.Runtime.
+  /// `runtime` is an ovid._command.runtime.Runtime.
   explicit PythonLanguage(Reference runtime) : bound_(std::move(runtime)) {}
 
   void watch_sometimes(const explore::Model& model) override;

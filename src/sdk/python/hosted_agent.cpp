@@ -15,7 +15,7 @@
 namespace ovid::python {
 namespace {
 
-/// As in ovid/_step.py.
+/// As in ovid/_agents/context.py.
 enum class Code : std::uint8_t {
   Send,
   SetTimer,

@@ -1,7 +1,7 @@
 #pragma once
 
-// Adapts an ovid._host.Host to the agent contract. Events are copied into Python and effects come
-// back as a list of values, so Python never holds a pointer that could outlive a step.
+// Adapts an ovid._agents.host.Host to the agent contract. Events are copied into Python and effects
+// come back as a list of values, so Python never holds a pointer that could outlive a step.
 
 #include <memory>
 

@@ -29,7 +29,7 @@
 namespace ovid::python {
 namespace {
 
-/// `kind` is an ovid._kind.Kind.
+/// `kind` is an ovid._agents.kind.Kind.
 config::AgentType type_of(const std::string& name, const Reference& kind) {
   using Limits = std::numeric_limits<std::int64_t>;
   using Rules = std::vector<std::tuple<std::string, int, bool>>;
@@ -151,7 +151,7 @@ class Loader final : public app::Interpreter, public app::PreviousPython, public
     const Gil gil;  // throughout, so that each step takes it cheaply
     py::module_::import("gc").attr("freeze")();
     tasks();
-    py::module_::import("ovid._coverage").attr("save")();
+    py::module_::import("ovid._base.coverage").attr("save")();
   }
 
   Checked check_seed(std::uint64_t seed, const Run& run) override {

@@ -7,8 +7,8 @@
 
 namespace ovid::python {
 
-/// The built-in kinds, and the "python:" kinds that an ovid._runtime.Runtime loads. Call it with
-/// the GIL, and destroy the result without.
+/// The built-in kinds, and the "python:" kinds that an ovid._command.runtime.Runtime loads. Call it
+/// with the GIL, and destroy the result without.
 app::AgentKinds kinds_with_python(const py::object& runtime);
 
 }  // namespace ovid::python

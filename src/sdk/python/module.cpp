@@ -17,7 +17,7 @@
 #include "ovid/agent/peers.hpp"
 #include "ovid/app/program.hpp"
 #include "platform/os/environment.hpp"
-#include "platform/os/version.hpp"
+#include "platform/cli/version.hpp"
 #include "runtime/server/service/call_client.hpp"
 #include "sdk/python/application.hpp"
 #include "sdk/python/hosted_agent.hpp"
@@ -33,7 +33,8 @@ int run_program(std::vector<std::string> arguments, const py::object& runtime) {
   if (started.test_and_set()) throw std::runtime_error("a process runs one ovid command");
   static char name[] = "ovid";
   program_invocation_short_name = name;
-  static auto path = py::module_::import("ovid._launch").attr("program")().cast<std::string>();
+  static auto path =
+      py::module_::import("ovid._testing.launch").attr("program")().cast<std::string>();
   program_invocation_name = path.data();
   prctl(PR_SET_NAME, name);
   std::vector<char*> argv{name};

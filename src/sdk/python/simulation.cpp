@@ -20,7 +20,7 @@
 namespace ovid::python {
 namespace {
 
-/// Reports each logical step to an ovid._run.Run, and to the kind's own invariants.
+/// Reports each logical step to an ovid._testing.run.Run, and to the kind's own invariants.
 class PythonInvariants final : public agent::Promises,
                                public agent::Liveness,
                                public agent::Caveats,

@@ -7,8 +7,8 @@
 
 namespace ovid::python {
 
-/// `runtime` is an ovid._runtime.Runtime. The kind keeps its own invariants, and its own workload
-/// unless Python has one.
+/// `runtime` is an ovid._command.runtime.Runtime. The kind keeps its own invariants, and its own
+/// workload unless Python has one.
 void add_python_checks(app::AgentKind& kind, const Reference& runtime);
 
 }  // namespace ovid::python

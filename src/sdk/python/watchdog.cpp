@@ -19,7 +19,7 @@ constexpr int kEndlessTicks = 40;
 void print_handler_stack() {
   const Gil gil;
   try {
-    py::module_::import("ovid._errors").attr("print_handler_stack")();
+    py::module_::import("ovid._base.errors").attr("print_handler_stack")();
   } catch (py::error_already_set& error) {
     error.discard_as_unraisable("the watchdog");
   }

@@ -11,7 +11,7 @@ import types
 import ovid
 import pytest
 import specifications
-from ovid._fingerprint import NotComparable, fingerprint
+from ovid._testing.fingerprint import NotComparable, fingerprint
 from stepper_test import ask, serving
 from subjects import Adder, Gossip, Racer, Register, Relay, Sleeper
 

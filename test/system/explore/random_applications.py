@@ -59,7 +59,7 @@ def charge(task: ovid.Task, n: int) -> int:
 LOGGER = """
 def log(world, *seen):
     if not hasattr(world, "log"):
-        is_search = isinstance(world._running.__self__, ovid._search.Search)
+        is_search = isinstance(world._running.__self__, ovid._testing.search.Search)
         world.log = is_search and open("worlds.log", "w", buffering=1)
     if world.log:
         print(repr(seen), file=world.log)

@@ -4,7 +4,7 @@ import types
 
 import ovid
 import pytest
-from ovid._codec import encode
+from ovid._values.codec import encode
 
 pytestmark = pytest.mark.skipif(sys.version_info < (3, 12), reason="needs Python 3.12")
 

@@ -5,9 +5,9 @@ import re
 import subprocess
 import sys
 
-import ovid
 import pytest
-from ovid import _results
+from ovid._checks import results
+from ovid._checks.world import Invariant
 from support import TIMEOUT
 
 SERVICE = 'name = "s"\nboxes.a = "127.0.0.1:5401"\n[agents.node]\ntype = "python:app.Node"\n'
@@ -234,7 +234,7 @@ RESULTS = [  # A check, and whether it is a mistake as an invariant and as a pre
 @pytest.mark.filterwarnings("ignore:coroutine")
 @pytest.mark.parametrize("check, as_invariant, as_predicate", RESULTS)
 def test_only_results_that_are_never_false_are_mistakes(check, as_invariant, as_predicate):
-    assert [bool(_results._mistake(ovid._world.Invariant(check, False), check("wow"), none_passes))
+    assert [bool(results._mistake(Invariant(check, False), check("wow"), none_passes))
             for none_passes in (True, False)] == [as_invariant, as_predicate]
 
 

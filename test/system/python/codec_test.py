@@ -5,7 +5,7 @@ from typing import Any, Literal, NamedTuple, NewType, Sequence
 
 import ovid
 import pytest
-from ovid._codec import encode, received
+from ovid._values.codec import encode, received
 
 
 class Colour(enum.Enum):

@@ -10,7 +10,7 @@ import venv
 import ovid
 import pytest
 import support
-from ovid import _runtime
+from ovid._command import runtime
 from support import ROOT
 from support.service import Service
 
@@ -66,7 +66,7 @@ def load(tmp_path, monkeypatch):
                 "import collections, dataclasses, datetime, ovid\nfrom typing import *\n"
                 + textwrap.dedent(text))
         importlib.invalidate_caches()
-        return _runtime.load(path, str(tmp_path))
+        return runtime.load(path, str(tmp_path))
 
     yield write_and_load
     forget()

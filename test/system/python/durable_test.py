@@ -4,8 +4,8 @@ from dataclasses import dataclass
 
 import ovid
 import pytest
-from ovid._context import CHECKPOINT, SEND
-from ovid._durable import Store, fields_of, set_defaults
+from ovid._agents.context import CHECKPOINT, SEND
+from ovid._agents.durable import Store, fields_of, set_defaults
 from support import ROOT
 
 

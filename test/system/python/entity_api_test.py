@@ -14,11 +14,11 @@ from unittest.mock import ANY
 
 import ovid
 import pytest
-from ovid._application import Application
+from ovid._agents.kind import Kind
+from ovid._applications.application import Application
+from ovid._base.importing import LoadError
 from ovid._native import End
-from ovid._importing import LoadError
-from ovid._json_form import Form
-from ovid._kind import Kind
+from ovid._values.json_form import Form
 
 
 @dataclasses.dataclass

@@ -14,12 +14,12 @@ from typing import Any, Protocol
 
 import ovid
 import pytest
-from ovid import _search
-from ovid._application import Application
-from ovid._entity_view import EntityView
-from ovid._fingerprint import fingerprint
+from ovid._applications.application import Application
+from ovid._checks.entity_view import EntityView
+from ovid._checks.world import Invariant
 from ovid._native import ItemKind, Question, TaskEnd
-from ovid._world import Invariant
+from ovid._testing.fingerprint import fingerprint
+from ovid._testing.search import Condition, Search, watchers
 
 
 class Declined(Exception):
@@ -484,13 +484,13 @@ def test_no_verdict_counts_if_the_state_lacks_what_a_check_reads(monkeypatch):
     def none(world):
         return not world.calls_to(Customer.bill)
 
-    monkeypatch.setattr(_search, "give_up", pytest.fail)
-    raising, vacuous = (_search.Condition(Invariant(each, False), False) for each in (first, none))
+    monkeypatch.setattr("ovid._testing.search.give_up", pytest.fail)
+    raising, vacuous = (Condition(Invariant(each, False), False) for each in (first, none))
     notes, shown = [], [None]
-    watched = _search.watchers([raising, vacuous], lambda name, holds: notes.append(holds))
+    watched = watchers([raising, vacuous], lambda name, holds: notes.append(holds))
     for invariants in [], [Invariant(first, False), Invariant(first, True)]:
         shown[0] = None
-        search = _search.Search(
+        search = Search(
             ["app"], invariants, [dataclasses.replace(raising, is_constraint=True)], watched,
             [dataclasses.replace(raising, leads_to=raising.predicate)], None)
         search.add_application("app", APPLICATION, lambda *reading: shown[0])

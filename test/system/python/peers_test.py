@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import ovid
 import pytest
 from members import Asker, Greeter, Older
-from ovid._codec import encode
+from ovid._values.codec import encode
 from support import wait_until
 
 GREETERS = {"type": "python:members.Greeter", "instances": 3}

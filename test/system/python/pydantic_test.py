@@ -7,8 +7,8 @@ from zoneinfo import ZoneInfo
 
 import ovid
 import pytest
-from ovid._json_form import Form
-from ovid._signature import InvalidCall
+from ovid._entities.signature import InvalidCall
+from ovid._values.json_form import Form
 
 REASON = "it needs pydantic 2, which newest_python.py has in suite long"
 pydantic = pytest.importorskip("pydantic", reason=REASON)

@@ -12,7 +12,7 @@ from typing import Annotated, Any, NewType
 
 import ovid
 import pytest
-from ovid._application import Application
+from ovid._applications.application import Application
 from ovid._native import End, Question, Tables
 
 MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/tables.md"

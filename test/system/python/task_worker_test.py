@@ -12,8 +12,8 @@ import sys
 
 import ovid
 import pytest
-from ovid import _own_modules
-from ovid._import_record import ImportRecord
+from ovid._applications import own_modules
+from ovid._applications.import_record import ImportRecord
 from support import TIMEOUT
 
 FEATURES = ["cancel_tasks", "task_limits", "retry_after", "unstorable_results"]
@@ -305,7 +305,7 @@ def test_late_imports_get_the_modules_of_the_box(tmp_path):
 
 
 def test_a_task_waits_for_a_module_that_the_box_has_not_kept(tmp_path, monkeypatch):
-    monkeypatch.setattr(_own_modules, "_DIRECTORIES_MAX", 2)
+    monkeypatch.setattr(own_modules, "_DIRECTORIES_MAX", 2)
     large = OLD + " " * 2**20
     sources = sources_of_box(tmp_path, {
         "same.py": large, "changed.py": large, "deleted.py": large, "a/x.py": OLD, "b/same.py": OLD,
@@ -334,7 +334,7 @@ def test_only_its_own_change_stops_a_module_in_an_unlisted_directory(tmp_path):
     write(root := tmp_path / "v", dict.fromkeys(["lib-1.2/a.py", "lib-1.2/b.py", "one/c.py"], OLD))
     for name, target in ("two", "one"), ("out", "../outside"), ("linked.py", "../file.py"):
         (root / name).symlink_to(target)
-    files = _own_modules.take_snapshot(str(root)).files
+    files = own_modules.take_snapshot(str(root)).files
     assert {name for name, source in files.items() if source} == {"one/c.py"}
     with Worker(root, sources=sources_of_box(root, {})) as worker:
         write(root, dict.fromkeys(["lib-1.2/log", "two/log", "out/log", "lib-1.2/b.py",
@@ -383,7 +383,7 @@ def test_a_box_keeps_no_libraries_and_survives_odd_directories(tmp_path):
                                    "node_modules/f.py", "site-packages/g.py", "\udce9.py"], ""))
     (tmp_path / "cycle").symlink_to(".")
     (tmp_path / "dangling.py").symlink_to("nowhere")
-    assert set(_own_modules.take_snapshot(str(tmp_path)).files) == {"a.py", "\udce9.py"}
+    assert set(own_modules.take_snapshot(str(tmp_path)).files) == {"a.py", "\udce9.py"}
 
 
 OUTSIDE = '''

@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 
 import ovid
 import pytest
-from ovid import _codec, _describe
+from ovid._values import codec
+from ovid._values import describe
 from support import ROOT
 
 
@@ -123,11 +124,11 @@ class Rich:
 
 
 def test_messages_read_as_they_were_written():
-    data = _codec.encode(Rich(Point(1, 2), frozenset({2, 1}), {(1, 2): b"\0"}))
-    shown = _describe.message(data)
+    data = codec.encode(Rich(Point(1, 2), frozenset({2, 1}), {(1, 2): b"\0"}))
+    shown = describe.message(data)
     assert shown == rb"Rich(at=Point(x=1, y=2), seen={1, 2}, by={(1, 2): b'\x00'})"
     for other in (b'{"', b'{"a":{"b":1}}', b"\xff", b'{"Rich":{"by":7,"seen":[[]]}}' * 2):
-        assert _describe.message(other) == other
+        assert describe.message(other) == other
 
 
 @dataclass
@@ -136,7 +137,7 @@ class Leads:
 
 
 def test_a_peer_in_a_message_has_its_name():
-    assert _describe.message(_codec.encode(Leads(ovid.Peer(2, "node")))) == b"Leads(leader=node2)"
+    assert describe.message(codec.encode(Leads(ovid.Peer(2, "node")))) == b"Leads(leader=node2)"
 
 
 def test_fields_have_no_addresses_and_survive_cycles_and_broken_reprs():
@@ -149,6 +150,6 @@ def test_fields_have_no_addresses_and_survive_cycles_and_broken_reprs():
 
     agent, inner = Holder(), Holder()
     agent.inner, inner.owner, agent.broken, agent.log = inner, agent, Broken(), list(range(20))
-    fields = dict(_describe.fields(agent))
+    fields = dict(describe.fields(agent))
     assert fields[b"inner"] == b"Holder(owner=...)" and fields[b"broken"] == b"Broken()"
     assert fields[b"log[8]"] == b"8"

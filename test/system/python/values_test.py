@@ -17,13 +17,13 @@ from zoneinfo import ZoneInfo
 
 import ovid
 import pytest
-from ovid._changes import Storage
-from ovid._entity_step import Step
-from ovid._request import request_of
-from ovid._workflow_type import entity_type
-from ovid._json_form import MISMATCHES, Form, from_json, to_json
-from ovid._signature import InvalidCall
-from ovid._task_result import returned
+from ovid._applications.task_result import returned
+from ovid._clients.request import request_of
+from ovid._entities.entity_step import Step
+from ovid._entities.signature import InvalidCall
+from ovid._values.changes import Storage
+from ovid._values.json_form import MISMATCHES, Form, from_json, to_json
+from ovid._workflows.workflow_type import entity_type
 
 BERLIN = ZoneInfo("Europe/Berlin")
 NINE = datetime(2031, 3, 29, 9, tzinfo=BERLIN)
@@ -484,5 +484,5 @@ def test_a_model_of_pydantic_1_is_explained():
 
 def test_the_package_does_not_import_pydantic(tmp_path):
     (tmp_path / "pydantic.py").write_text("raise SystemExit(1)")
-    subprocess.run([sys.executable, "-c", "import ovid._worker; ovid._json_form.Form(list[int])"],
-                   cwd=tmp_path, check=True)
+    code = "import ovid._worker.__main__; ovid._values.json_form.Form(list[int])"
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)

@@ -4,7 +4,7 @@ import json
 
 import ovid
 import pytest
-from ovid._source import hash_of, sources_of_class, version_of
+from ovid._base.source import hash_of, sources_of_class, version_of
 from support import wait_until
 
 COUNTER = '''

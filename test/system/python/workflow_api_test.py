@@ -16,8 +16,8 @@ from zoneinfo import ZoneInfo
 
 import ovid
 import pytest
-from ovid._application import Application
-from ovid._importing import LoadError
+from ovid._applications.application import Application
+from ovid._base.importing import LoadError
 from ovid._native import End
 from support import ROOT, TIMEOUT
 

@@ -25,4 +25,8 @@ else:
         globals().update({name: getattr(_api, name)
                           for name in (*_api.__all__, "__all__", "__version__")})
         return sorted(globals())
+
+    from ._public_modules import AliasFinder
+    AliasFinder(__dir__).install()
+    del AliasFinder
 del TYPE_CHECKING

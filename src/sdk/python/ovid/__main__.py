@@ -10,10 +10,11 @@ def main() -> int:
         os.execve(sys.executable, [sys.executable, "-P", "-m", "ovid", *sys.argv[1:]],
                   {**os.environ, "PYTHONHASHSEED": "0", "PYTHONOPTIMIZE": ""})
     gc.disable()
-    from . import _api, _command  # noqa: F401  # All of the package precedes the user's modules.
+    from . import _api  # noqa: F401  # All of the package precedes the user's modules.
+    from ._command import command
     gc.freeze()  # The modules stay, so no collection needs to visit them, not even the last one.
     gc.enable()
-    return _command.run(sys.argv[1:])
+    return command.run(sys.argv[1:])
 
 
 if __name__ == "__main__":

@@ -1,32 +1,34 @@
 """The public names of the package, which __init__.py loads when the first one is used."""
-from ._agent import Agent, Keys, Message, Saved, ShardedAgent
-from ._call_errors import CallError, HandlerFailed, NotExecuted, OutcomeUnknown
-from ._client import Client
-from ._cluster import Cluster, cluster
-from ._codec import DecodeError, Payload
-from ._durable import Durable
-from ._entity_view import Invocation
-from ._entity import Entity, NotYet, Started, public, query, stored_as
-from ._entity_client import ApplicationClient, AsyncApplicationClient, connect, connect_async
-from ._explore import Exploration, explore
-from ._fake import Fake, outside
-from ._handlers import on
+from ._agents.agent import Agent, Keys, Message, Saved, ShardedAgent
+from ._agents.durable import Durable
+from ._agents.handlers import on
+from ._base.call_errors import CallError, HandlerFailed, NotExecuted, OutcomeUnknown
+from ._base.step import StepError
+from ._checks.entity_view import Invocation
+from ._checks.world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
+                            invariant)
+from ._clients.client import Client
+from ._clients.entity_client import (ApplicationClient, AsyncApplicationClient, connect,
+                                     connect_async)
+from ._clients.streams import AsyncStream, Stream
+from ._clients.workflow_status import WorkflowStatus
+from ._entities.entity import Entity, NotYet, Started, public, query, stored_as
+from ._entities.fake import Fake, outside
+from ._entities.signature import InvalidCall
+from ._entities.table import Table
+from ._entities.task import Refused, RetryAfter, Task, TaskFunction, task
 from ._native import VERSION
-from ._peer import Peer
-from ._outcomes import Cancelled, GaveUp, TimedOut
-from ._replay import Handle
-from ._sandbox import Sandbox
-from ._search import constraint, leads_to, sometimes
-from ._signature import InvalidCall
-from ._simulate import SimulationFailure, simulate
-from ._step import StepError
-from ._streams import AsyncStream, Stream
-from ._table import Table
-from ._task import Refused, RetryAfter, Task, TaskFunction, task
-from ._workflow import Workflow, signal
-from ._workflow_status import WorkflowStatus
-from ._world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
-                     invariant)
+from ._public_modules import assign_aliases
+from ._testing.cluster import Cluster, cluster
+from ._testing.explore import Exploration, explore
+from ._testing.sandbox import Sandbox
+from ._testing.search import constraint, leads_to, sometimes
+from ._testing.simulate import SimulationFailure, simulate
+from ._values.codec import DecodeError, Payload
+from ._values.peer import Peer
+from ._workflows.outcomes import Cancelled, GaveUp, TimedOut
+from ._workflows.replay import Handle
+from ._workflows.workflow import Workflow, signal
 
 __version__ = VERSION
 __all__ = [
@@ -41,3 +43,4 @@ __all__ = [
     "AsyncApplicationClient", "AsyncStream", "Stream", "connect", "connect_async",
     "WorkflowStatus",
 ]
+assign_aliases(globals()[name] for name in __all__)

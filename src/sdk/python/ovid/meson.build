@@ -1,113 +1,56 @@
-package_files = [
-  '__init__.py',
-  '__main__.py',
-  '_agent.py',
-  '_annotations.py',
-  '_api.py',
-  '_application.py',
-  '_attempt.py',
-  '_await_places.py',
-  '_call_errors.py',
-  '_changes.py',
-  '_checks.py',
-  '_client.py',
-  '_cluster.py',
-  '_codec.py',
-  '_command.py',
-  '_comparisons.py', '_module_variables.py',
-  '_constants.py',
-  '_context.py',
-  '_conversion.py',
-  '_copying.py',
-  '_coverage.py',
-  '_declarations.py',
-  '_describe.py',
-  '_determinism.py',
-  '_durable.py',
-  '_entity.py',
-  '_entity_client.py',
-  '_entity_step.py',
-  '_entity_type.py',
-  '_entity_view.py',
-  '_errors.py',
-  '_event_loop.py',
-  '_explore.py',
-  '_fake.py',
-  '_features.py',
-  '_fingerprint.py',
-  '_gateways.py',
-  '_handler_worker.py',
-  '_handlers.py',
-  '_hazards.py',
-  '_hidden_state.py',
-  '_host.py',
-  '_http_connection.py',
-  '_import_record.py',
-  '_importing.py',
-  '_journal.py',
-  '_json_form.py',
-  '_kind.py',
-  '_launch.py',
-  '_native.pyi',
-  '_models.py',
-  '_needs.py',
-  '_outcomes.py',
-  '_outside.py',
-  '_own_modules.py',
-  '_package.py',
-  '_peer.py',
-  '_previous_imports.py',
-  '_pytest.py',
-  '_refusal_classes.py',
-  '_replay.py',
-  '_replicas.py',
-  '_request.py',
-  '_results.py',
-  '_retries.py',
-  '_retry_budget.py',
-  '_run.py',
-  '_runtime.py',
-  '_sandbox.py',
-  '_search.py',
-  '_signature.py',
-  '_simulate.py',
-  '_source.py',
-  '_step.py',
-  '_streams.py',
-  '_table.py',
-  '_task.py',
-  '_task_result.py',
-  '_task_worker.py',
-  '_test_worker.py',
-  '_times.py',
-  '_transport.py',
-  '_waits.py',
-  '_worker.py',
-  '_workflow.py',
-  '_workflow_status.py',
-  '_workflow_type.py',
-  '_world.py',
-  'py.typed',
-]
-# src/app/python_handover.cpp and _launch.py know this path.
-private_dir = 'lib/ovid/python/ovid'
+# The modules of each subpackage. test/rules/python_imports.py has the order of the subpackages.
+subpackages = {
+  '_base': ['call_errors', 'coverage', 'errors', 'features', 'importing', 'package', 'source',
+    'step'],
+  '_values': ['annotations', 'changes', 'codec', 'conversion', 'copying', 'describe', 'json_form',
+    'models', 'peer', 'times'],
+  '_entities': ['entity', 'entity_step', 'entity_type', 'event_loop', 'fake', 'hazards', 'outside',
+    'refusal_classes', 'signature', 'table', 'task'],
+  '_workflows': ['await_places', 'journal', 'module_variables', 'outcomes', 'replay', 'workflow',
+    'workflow_type'],
+  '_applications': ['application', 'attempt', 'comparisons', 'constants', 'import_record',
+    'own_modules', 'task_result'],
+  '_clients': ['client', 'entity_client', 'gateways', 'http_connection', 'request', 'retries',
+    'retry_budget', 'streams', 'transport', 'waits', 'workflow_status'],
+  '_checks': ['declarations', 'entity_view', 'results', 'world'],
+  '_agents': ['agent', 'context', 'determinism', 'durable', 'handlers', 'host', 'kind', 'replicas'],
+  '_testing': ['checks', 'cluster', 'explore', 'fingerprint', 'hidden_state', 'launch', 'run',
+    'sandbox', 'search', 'simulate'],
+  '_worker': ['__main__', 'handler_worker', 'previous_imports', 'task_worker', 'test_worker'],
+  '_command': ['command', 'needs', 'runtime'],
+}
+package_files = {
+  'ovid': ['__init__.py', '__main__.py', '_api.py', '_native.pyi', '_public_modules.py',
+    '_pytest.py', 'py.typed'],
+}
+foreach subpackage, modules : subpackages
+  names = []
+  foreach name : ['__init__'] + modules
+    names += subpackage / name + '.py'
+  endforeach
+  package_files += {'ovid' / subpackage: names}
+endforeach
+
+# src/app/python_handover.cpp and _testing/launch.py know this path.
+private_dir = 'lib/ovid/python'
 python_package += package_python.extension_module('_native', python_files,
   link_whole: libraries,
   # meson-python ignores the option `strip`.
   link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
   dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],
-  install: true, kwargs: get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir})
-if get_option('wheel')
-  package_python.install_sources(package_files, subdir: 'ovid', pure: false)
-else
-  copies = []
-  foreach name : package_files
-    copies += custom_target(input: name, output: name, build_by_default: true,
-      command: ['cp', '@INPUT@', '@OUTPUT@'], install: true, install_dir: private_dir)
-  endforeach
-  # The tests start thousands of interpreters with -B, and each would compile the package again.
-  python_package += copies
-  python_package += custom_target(output: 'bytecode.stamp', depends: copies,
-    capture: true, build_by_default: true, command: [package_python, '-m', 'compileall', '-qf',
-      '--invalidation-mode', 'checked-hash', '@OUTDIR@'])
+  install: true,
+  kwargs: get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir / 'ovid'})
+package_sources = []
+foreach directory, names : package_files
+  package_sources += names
+  if get_option('wheel')
+    package_python.install_sources(names, subdir: directory, pure: false)
+  else
+    install_data(names, install_dir: private_dir / directory)
+  endif
+endforeach
+if not get_option('wheel')
+  python_package += custom_target(input: package_sources, output: 'copies.stamp', capture: true,
+    build_by_default: true, command: [package_python, '-B', files('../copy_package.py'),
+      meson.current_source_dir(), '@OUTDIR@', '@INPUT@'])
 endif

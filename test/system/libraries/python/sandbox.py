@@ -7,7 +7,7 @@ from typing import Any
 import ovid
 import traps
 from flow import Flow
-from ovid._application import Application
+from ovid._applications.application import Application
 from subject import TASKS, FakeLedger, Shelf, Subject, post
 
 

@@ -1,0 +1,1 @@
+"""Agent classes, and the host that steps their objects."""

@@ -1,0 +1,1 @@
+"""Loads the module of an application, describes it, and runs its handlers and tasks."""

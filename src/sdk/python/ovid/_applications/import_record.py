@@ -1,0 +1,76 @@
+"""Lets a worker import an application just as its box did, even after the files have changed."""
+import contextlib
+import importlib.machinery
+import json
+import os
+import pathlib
+import sys
+from collections.abc import Iterator
+
+from .._base.source import LIBRARY_DIRECTORIES, Source, pinned
+from .own_modules import KeptLoader, OwnModules, Snapshot, take_snapshot
+
+
+class ImportRecord:
+    """Create it before the import, which may change the environment and the working directory."""
+
+    def __init__(self, directory: str) -> None:
+        self._directory = directory
+        self._earlier_modules = set(sys.modules)
+        self._environment = dict(os.environ)
+        self._working_directory = "."
+        with contextlib.suppress(OSError):
+            self._working_directory = os.getcwd()
+        self._snapshot: Snapshot | None = None
+
+    def keep_directory(self) -> None:
+        """Reads the modules that might be imported later. Only a box needs to take that time."""
+        self._snapshot = take_snapshot(self._directory)
+
+    def _with_imported(self, sources: dict[str, Source]) -> dict[str, Source]:
+        """Returns these sources, and the directory's modules that were imported by name."""
+        sources = dict(sources)
+        for name in sys.modules.keys() - self._earlier_modules - sources.keys():
+            with contextlib.suppress(AttributeError, KeyError, OSError, TypeError):
+                path = pathlib.Path(vars(sys.modules[name])["__spec__"].origin)
+                if (path.suffix == ".py" and path.is_relative_to(self._directory)
+                        and LIBRARY_DIRECTORIES.isdisjoint(path.parts)
+                        and vars(sys.modules[name])["__spec__"].name == name):
+                    sources[name] = Source(path, path.read_bytes())
+        return sources
+
+    def pack(self, sources: dict[str, Source]) -> str:
+        """Returns text for `reproduced`, with these sources and those imported by name."""
+        sources = self._with_imported(sources)
+        return json.dumps([self._environment, self._working_directory,
+                           {name: (str(path), code.decode("latin-1"))
+                            for name, (path, code) in sources.items()}, self._snapshot])
+
+
+class _PinnedFinder:
+    def find_spec(self, name: str, path: object = None,
+                  target: object = None) -> importlib.machinery.ModuleSpec | None:
+        if name not in pinned:
+            return None
+        return KeptLoader(name, str(pinned[name].path), pinned[name].code).spec()
+
+
+@contextlib.contextmanager
+def reproduced(packed: str | None) -> Iterator[None]:
+    """Within this context, an import repeats the one that an ImportRecord has seen.
+
+    Later imports get the box's modules too, or raise OtherCode.
+    """
+    if packed is None:  # A box of 0.5.0 tells its task worker nothing.
+        yield
+        return
+    environment, working_directory, modules, snapshot = [*json.loads(packed), None][:4]
+    os.environ.clear()
+    os.environ.update(environment)
+    with contextlib.suppress(OSError):
+        os.chdir(working_directory)
+    pinned.update((name, Source(pathlib.Path(path), code.encode("latin-1")))
+                  for name, (path, code) in modules.items())
+    sys.meta_path.insert(sys.meta_path.index(importlib.machinery.PathFinder), _PinnedFinder())
+    with OwnModules(Snapshot(*snapshot)).installed() if snapshot else contextlib.nullcontext():
+        yield

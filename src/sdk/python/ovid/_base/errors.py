@@ -1,0 +1,98 @@
+"""Shows exceptions with the user's frames and without those of this package."""
+import os
+import sys
+import threading
+import traceback
+from collections.abc import Callable, Iterable
+from typing import Any, NoReturn
+
+from .. import _native
+from . import coverage
+from .package import DIRECTORY
+
+_INTERNAL = (DIRECTORY, "<frozen ", "<ovid>")
+_TRACEBACK_CHARACTERS_MAX = 16384
+can_debug = True  # Quitting the debugger ends this process. A box's worker has no debugger.
+
+
+def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
+    return traceback.StackSummary(each for each in frames
+                                  if not each.filename.startswith(_INTERNAL))
+
+
+def text_of(error: BaseException, read: Callable[[Any], object] = str) -> str:
+    """Returns str(error) with its surrogates escaped, even if the class has a broken __str__."""
+    try:
+        return str.encode(str(read(error)), errors="backslashreplace").decode()
+    except BaseException:
+        return "<exception str() failed>"
+
+
+def reason_of(refusal: BaseException) -> str:
+    """Returns the `reason` of a Refused, which a subclass may override. It never raises."""
+    return text_of(refusal, lambda each: each.reason)
+
+
+def explain(error: BaseException) -> tuple[str, str]:
+    """Returns one line that names the place, and the traceback. It never raises."""
+    name: str = vars(type)["__name__"].__get__(type(error))  # A metaclass cannot intercept this.
+    if name == "BdbQuit" and can_debug:
+        exit_now(1)
+    try:
+        return _explained(error)
+    except BaseException:
+        return f"{name:.300}: {text_of(error):.300}", ""
+
+
+def _explained(error: BaseException) -> tuple[str, str]:
+    shown = traceback.TracebackException.from_exception(error)
+    for link in (chain := [shown]):  # It grows meanwhile, and never has a cycle.
+        link.stack = _users(link.stack)
+        chain += filter(None, (link.__cause__, link.__context__))
+    places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
+                                        if each.filename != "<string>"]  # generated code
+    text = str(shown).partition("\n")[0].replace("\0", "\\x00")  # a NUL would end it in C++
+    if isinstance(error, SyntaxError) and error.filename:
+        text, places = error.msg, [(error.filename, error.lineno)]
+    if not text or not isinstance(error, AssertionError):
+        text = f"{type(error).__name__}: {text}".removesuffix(": ")
+    text = text[:300] + "".join(f" ({os.path.basename(file)}:{line})" for file, line in places[-1:])
+    return text.encode(errors="backslashreplace").decode(), "".join(shown.format())
+
+
+def shortened(trace: str) -> str:
+    """Keeps the end of a traceback. A long line is cut first, so that it displaces no frames."""
+    return "".join(f"{line:.1000}\n" for line in trace.splitlines())[-_TRACEBACK_CHARACTERS_MAX:]
+
+
+def write(descriptor: int, text: str) -> None:
+    """Bypasses sys.stdout and sys.stderr, which agents may have replaced, and escapes controls."""
+    text = "".join(c if c.isprintable() or c in "\n\t" else repr(c)[1:-1] for c in text)
+    _native.flush()
+    try:
+        with open(descriptor, "wb", closefd=False) as stream:
+            stream.write(text.encode())
+    except OSError:
+        pass  # a box keeps running when its log is closed
+
+
+def exit_now(status: int) -> NoReturn:
+    """Exits from a call out of C++, where SystemExit would count as an agent's exception."""
+    _native.flush()
+    coverage.save()
+    os._exit(status)
+
+
+def give_up(problem: str) -> NoReturn:
+    """Ends a simulation or an exploration with a failure that has no counterexample."""
+    coverage.save()
+    _native.give_up(problem.rstrip().encode(errors="backslashreplace"))
+
+
+def handler_stack() -> str:
+    frame = sys._current_frames()[threading.main_thread().ident or 0]
+    return "".join(_users(traceback.extract_stack(frame)).format())
+
+
+def print_handler_stack() -> None:
+    write(2, handler_stack())

@@ -1,0 +1,1 @@
+"""Invariants and workloads, and what they see of a run."""

@@ -1,0 +1,1 @@
+"""Calls the agents and the entities of a running service."""

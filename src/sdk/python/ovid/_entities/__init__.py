@@ -1,0 +1,1 @@
+"""Entities with their tables and tasks, and the steps of their handlers."""

@@ -1,0 +1,224 @@
+"""Keeps handlers apart, and notices code that would give another result in a replay.
+
+Such a *hazard* fails a test. A box only warns of it, because earlier releases have accepted it.
+"""
+import ast
+import contextvars
+import decimal
+import dis
+import functools
+import itertools
+import linecache
+import os
+import random
+import re
+import socket
+import sys
+import threading
+import time
+import types
+from collections.abc import Callable
+from datetime import date
+from typing import Any, ParamSpec, TypeVar
+
+from .._base.package import DIRECTORY
+from .._base.step import StepError, severity_of
+from .entity_step import Step
+
+_Parameters = ParamSpec("_Parameters")
+_Result = TypeVar("_Result")
+_STANDARD = os.path.dirname(random.__file__) + os.sep
+# These wrap the clocks in a search.
+_WRAPPERS = (DIRECTORY + "_agents/determinism.py", DIRECTORY + "_testing/hidden_state.py")
+_CALLERS = ("apply", "_resume")
+_OUTSIDE_EVENTS = {
+    **dict.fromkeys(("socket.__new__", "socket.bind", "socket.connect", "socket.sendto",
+                     "socket.sendmsg"), "opened a socket"),
+    **dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname", "socket.gethostbyaddr",
+                     "socket.getnameinfo"), "looked up a host for a socket"),
+    **dict.fromkeys(("subprocess.Popen", "os.system", "os.exec", "os.fork", "os.forkpty",
+                     "os.posix_spawn", "os.spawn", "_posixsubprocess.fork_exec"),
+                    "started a process")}
+_CLOCKS = {name + unit for unit in ("", "_ns")
+           for name in ("time", "monotonic", "perf_counter", "process_time", "clock_gettime")}
+# Each of these reads the clock only if it gets this many arguments.
+_DEFAULTING_CLOCKS = {"localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0, "strftime": 1}
+_DATES = ("now", "utcnow", "today")
+_SUSPECTS = frozenset({*_CLOCKS, *_DEFAULTING_CLOCKS, *_DATES, "sleep", "send", "sendall", "random",
+                       "getrandbits", "urandom"})
+_WORD = re.compile("[A-Z]?[a-z]+|[A-Z]+")
+_LOGGING_WORDS = {"log", "logger", "logging", "structlog", "loguru", "print", "stderr", "stdout",
+                  "debug", "trace"}
+_HARMLESS_MODULES = ("importlib", "threading", "queue")  # Their readings of the clock stay inside.
+_USE_A_TASK = "only a task may reach the network or other programs, so move that into one"
+_tested: list[tuple[Step, list[threading.Thread]]] = []  # with the threads that it has not started
+_warned: set[str] = set()
+_running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("running")
+
+
+def outside_deed(event: str, arguments: tuple[Any, ...]) -> str | None:
+    """Words an audit event by which code leaves its process."""
+    # Each event loop makes a pair of Unix sockets. Any other must connect or bind to be useful.
+    is_local = event == "socket.__new__" and arguments[1] == socket.AF_UNIX
+    return None if is_local else _OUTSIDE_EVENTS.get(event)
+
+
+def isolated(step: Step, function: Callable[[], _Result], is_replay: bool = False) -> _Result:
+    """Runs a handler or a replay with its own context variables and decimal settings."""
+    if step.is_tested or is_replay:
+        _install_audit_hook()
+    return contextvars.copy_context().run(_run, step, function, is_replay)
+
+
+def _run(step: Step, function: Callable[[], _Result], is_replay: bool) -> _Result:
+    decimal.setcontext(decimal.getcontext().copy())
+    _running.set((step, is_replay))
+    if step.is_tested:
+        _tested.append((step, threading.enumerate()))
+    try:
+        return function()
+    finally:
+        if step.is_tested:
+            _tested.remove(next(each for each in _tested if each[0] is step))
+        if step.hazard:  # The handler may have caught it.
+            raise step.hazard
+
+
+def watch_calls() -> None:
+    """Inspects each call of a built-in function, under whatever name, until `stop_watching`."""
+    if sys.getprofile() is None:
+        sys.setprofile(_inspect_call)
+
+
+def stop_watching() -> None:
+    if sys.getprofile() is _inspect_call:
+        sys.setprofile(None)
+
+
+def unwatched(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+    """Spares a costly function of Ovid's own the slowdown of `watch_calls`."""
+    def call(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
+        if sys.getprofile() is not _inspect_call:
+            return function(*args, **kwargs)
+        sys.setprofile(None)
+        try:
+            return function(*args, **kwargs)
+        finally:
+            sys.setprofile(_inspect_call)
+
+    return call
+
+
+@functools.cache
+def _install_audit_hook() -> None:
+    """A hook cannot be removed, and slows the interpreter, so it is added only when needed."""
+    sys.addaudithook(_audit)
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in _OUTSIDE_EVENTS and (deed := outside_deed(event, arguments)):
+        step, is_replay = _running.get((None, False))
+        if not step:
+            _check_thread(deed)
+        elif step.is_tested or is_replay:
+            _report(sys._getframe(1), deed, _USE_A_TASK, spares_loggers=not step.is_tested)
+
+
+def _check_thread(deed: str) -> None:
+    """Fails the test of the handler that has started the current thread, if one has."""
+    for step, earlier in _tested[:]:
+        if threading.current_thread() not in earlier:
+            step.hazard = StepError(f"a thread of the handler has {deed}; {_USE_A_TASK}")
+            raise step.hazard
+
+
+def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
+    if event != "c_call" or (name := function.__name__) not in _SUSPECTS:
+        return
+    owner = getattr(function, "__self__", None)
+    if owner is time and name == "sleep":
+        _report(frame, "blocked in time.sleep", "write `await self.sleep(seconds)`")
+    elif (owner is time and (name in _CLOCKS or _argument_count(frame) == _DEFAULTING_CLOCKS[name])
+          or name in _DATES and isinstance(owner, type) and issubclass(owner, date)):
+        _report(frame, f"read the system's clock with {owner.__name__}.{name}",
+                "each replay would get another time, so use self.unix_time or self.now, or "
+                "self.log for a line of the log")
+    elif function is os.urandom or owner is getattr(random.random, "__self__", random):
+        _report(frame, "drawn a random number or a UUID",
+                "each replay would get another one, so use self.random or a task")
+    elif isinstance(owner, socket.socket):
+        _report(frame, "written to a socket", _USE_A_TASK,
+                spares_loggers=not _running.get()[0].is_tested)
+
+
+def _argument_count(frame: types.FrameType) -> int | None:
+    operation, count = frame.f_code.co_code[frame.f_lasti:frame.f_lasti + 2]
+    return count if dis.opname[operation] in ("CALL", "PRECALL") else None
+
+
+def _is_logging(name: str) -> bool:
+    return not _LOGGING_WORDS.isdisjoint(map(str.lower, _WORD.findall(name)))
+
+
+def _is_authors(frame: types.FrameType) -> bool:
+    file = frame.f_code.co_filename
+    return not file.startswith((DIRECTORY, _STANDARD, "<")) and "-packages" + os.sep not in file
+
+
+@functools.cache
+def _logging_statements(file: str) -> list[tuple[tuple[int, int], tuple[int, int]]]:
+    """Returns where each statement that calls a logger begins and ends, by line and column."""
+    try:
+        nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
+    except (SyntaxError, ValueError):  # The file has changed since its import.
+        return []
+    spans = []
+    for node in (each for each in nodes if isinstance(each, ast.Expr)):
+        call = node.value.value if isinstance(node.value, ast.Await) else node.value
+        callee = ast.unparse(call.func) if isinstance(call, ast.Call) else ""
+        if _is_logging(callee) and not callee.endswith((".append", ".add")):
+            spans.append(((node.lineno, node.col_offset),
+                          (node.end_lineno or 0, node.end_col_offset or 0)))
+    return spans
+
+
+def _serves_logger(frames: list[types.FrameType]) -> bool:
+    """Returns whether one of the callers, which are innermost first, prints or logs."""
+    def logs(frame: types.FrameType) -> bool:
+        if not _is_authors(frame):
+            module = frame.f_globals.get("__name__", "")
+            return module.partition(".")[0] in _HARMLESS_MODULES or _is_logging(module)
+        code = frame.f_code
+        line, _, column, _ = next(itertools.islice(code.co_positions(), frame.f_lasti // 2, None))
+        return "Logger." in code.co_qualname or any(
+            begin <= (line or 0, column or 0) < end
+            for begin, end in _logging_statements(code.co_filename))
+
+    return any(map(logs, frames))
+
+
+def _report(frame: types.FrameType | None, deed: str, remedy: str,
+            spares_loggers: bool = True) -> None:
+    frames: list[types.FrameType] = []
+    while frame and ((file := frame.f_code.co_filename) in _WRAPPERS
+                     or not file.startswith(DIRECTORY)):
+        frames += [] if file in _WRAPPERS else [frame]
+        frame = frame.f_back
+    # A handler may be part of an installed package. Ovid calls it from one of these functions.
+    is_handlers = any(map(_is_authors, frames)) or frame and frame.f_code.co_name in _CALLERS
+    if not frames or not is_handlers or spares_loggers and _serves_logger(frames):
+        return
+    place = next(filter(_is_authors, frames), frames[-1])
+    note_hazard(_running.get()[0],
+                f"{frames[-1].f_code.co_qualname} has {deed} "
+                f"({os.path.basename(place.f_code.co_filename)}:{place.f_lineno}); {remedy}")
+
+
+def note_hazard(step: Step, text: str) -> None:
+    """Raises in a test. Otherwise it warns, once in each process."""
+    if step.is_tested:
+        step.hazard = step.hazard or StepError(text)
+        raise step.hazard
+    if text not in _warned:
+        _warned.add(text)
+        step.write_log(severity_of("warning"), text)

@@ -1,0 +1,1 @@
+"""Converts values to JSON and to bytes, and back."""

@@ -1,0 +1,1 @@
+"""Workflows, their journals, and the replay of their functions."""
