@@ -37,11 +37,22 @@ type WorkflowContext struct {
 	timedOut   func() string // describes what the latest timeout has waited for
 	stack      []uintptr     // is that of the current use
 
-	results     []reflect.Value // are the function's, if it has returned
-	hasStopped  bool            // After a suspension or a failure, all uses are muted.
-	isPanicking bool            // whether the function has stopped within a panic
-	mutedUses   int
+	state     replayState     // Only stop changes it.
+	results   []reflect.Value // are the function's, if it has returned
+	mutedUses int
 }
+
+// A replayState is one of those in Ovid's docs/internals/workflows.md. Unless a replay is running,
+// all uses of its context are muted.
+type replayState int
+
+const (
+	replayRunning replayState = iota
+	replayWaiting
+	replayFailed
+	replayUnwinding // A panic is ending the function, so an await must return.
+	replayEnded
+)
 
 // A handle is the entry of a task, a call or a child in one replay.
 type handle struct {
@@ -95,7 +106,7 @@ func (c *WorkflowContext) replay(args reflect.Value) error {
 	blocked := watch(<-name, done)
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.hasEnded = true; c.failure == nil {
+	if c.stop(replayEnded, nil); c.failure == nil {
 		return blocked
 	}
 	return c.failure
@@ -109,9 +120,10 @@ func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, do
 		value := recover()
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
-		if c.results = results; results == nil && (!c.hasStopped || c.isPanicking && value != nil) {
+		c.results = results
+		if c.state == replayRunning && results == nil || c.state == replayUnwinding && value != nil {
 			failure := &tracedError{fmt.Sprintf("panic: a value of type %T", value), traceback()}
-			c.failure = failure
+			c.stop(replayFailed, failure)
 			if text, ok := describePanic(value); ok {
 				failure.text = "panic: " + text
 			}
@@ -181,57 +193,63 @@ func blockingError(dump string) error {
 		"ctx.Sleep and ovid.Receive, so move other waiting to a task", place)
 }
 
-// do runs one use of the context, unless the replay has stopped. It returns whether the use comes
-// from the function's goroutine. A panic of the use fails the step, and ends that goroutine.
-func (c *WorkflowContext) do(what string, use func()) (isOwn bool) {
+// do runs one use of the context, unless the replay has stopped. A panic of the use fails the step,
+// and ends the function. The result says whether the caller may end its goroutine. Another one
+// than the function's must go on, because the function may be waiting for it, and so must a panic.
+func (c *WorkflowContext) do(what string, use func()) (mayExit bool) {
 	defer c.enter(what).Unlock()
 	c.stack = callers(c.stack)
-	isOwn = isReplay(c.stack)
+	isOwn := isReplay(c.stack)
 	switch {
-	case !isOwn && c.failure == nil:
-		c.stop(fmt.Errorf("%s was used in another goroutine (%s), but a workflow has one thread of "+
-			"control; start all the work, and then use ovid.Gather or ovid.First", what, c.site()))
-	case c.hasStopped:
+	case !isOwn && (c.state == replayRunning || c.state == replayWaiting):
+		c.stop(replayFailed, fmt.Errorf("%s was used in another goroutine (%s), but a workflow has "+
+			"one thread of control; start all the work, and then use ovid.Gather or ovid.First",
+			what, c.site()))
+	case c.state != replayRunning:
 		if c.mutedUses++; c.mutedUses > mutedUsesMax {
 			runtime.Goexit()
 		}
 	default:
 		defer func() {
 			if value := recover(); value != nil {
-				c.stop(&tracedError{fmt.Sprintf("%v (%s)", value, c.site()), traceback()})
+				c.stop(replayFailed, &tracedError{fmt.Sprintf("%v (%s)", value, c.site()), traceback()})
 				runtime.Goexit()
 			}
 		}()
 		use()
 	}
-	return isOwn
+	return isOwn && c.state != replayUnwinding
 }
 
-// await is like do, for a use that may call suspend. After a stop, it ends the function. Another
-// goroutine goes on, because the function may be waiting for it, and so does a panic.
+// await is like do, for a use that may call suspend. After a stop, it ends the function.
 func (c *WorkflowContext) await(what string, use func() error) error {
 	err, isLive := errStopped, false
-	isOwn := c.do(what, func() {
+	mayExit := c.do(what, func() {
 		if c.awaits++; c.awaits > awaitsMax {
 			panic(fmt.Sprintf("it has awaited %d times in one step", awaitsMax))
 		}
 		err, isLive = use(), true
 	})
-	if !isLive && isOwn && !c.isPanicking {
+	if !isLive && mayExit {
 		runtime.Goexit()
 	}
 	return err
 }
 
-func (c *WorkflowContext) stop(failure error) { c.hasStopped, c.failure = true, failure }
+// stop moves the replay to a later state. A failure that is not nil becomes that of the step.
+func (c *WorkflowContext) stop(state replayState, failure error) {
+	c.state, c.hasEnded = state, state == replayEnded
+	if failure != nil {
+		c.failure = failure
+	}
+}
 
 // suspend saves the fields, and ends the function. It returns only within a panic, which
 // runtime.Goexit would swallow.
 func (c *WorkflowContext) suspend(describe func() string) error {
 	if isPanicking(c.stack) {
-		c.isPanicking = true
-		c.stop(fmt.Errorf("a deferred function awaits after a panic (%s); a panic is a bug, so let "+
-			"it fail the step, and compensate only for an error", c.site()))
+		c.stop(replayUnwinding, fmt.Errorf("a deferred function awaits after a panic (%s); a panic "+
+			"is a bug, so let it fail the step, and compensate only for an error", c.site()))
 		return errStopped
 	}
 	if c.restart != nil {
@@ -248,7 +266,7 @@ func (c *WorkflowContext) suspend(describe func() string) error {
 		c.step.effects.Awaited = &awaited
 	}
 	c.record.Awaits = c.awaits
-	c.stop(nil)
+	c.stop(replayWaiting, nil)
 	runtime.Goexit()
 	return nil
 }

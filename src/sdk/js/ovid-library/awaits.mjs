@@ -18,6 +18,9 @@ const ONE_AWAIT = `await each async helper, and in place of Promise.all and race
 const OWNER = Symbol("the Thread that has created this promise");
 const { nextTick } = process; // A test framework may replace it later.
 
+/** These are the states of a replay in Ovid's docs/internals/workflows.md that occur here. */
+const State = Object.freeze({ RUNNING: "running", FAILED: "failed", ENDED: "ended" });
+
 let current; // This is the Thread whose code runs now.
 let job; // This is the promise of the running microtask.
 let newest; // This is the latest promise that this microtask has derived from another.
@@ -76,7 +79,7 @@ export class Thread {
   #label;
   #replayed;
   #isTraced;
-  #isOver = false;
+  #state = State.RUNNING; // Only markFailed and #end change it.
   #mistakes = 0;
   #open = [];
   #unawaited = new Map(); // This has the site of each wait and promise that nothing has awaited.
@@ -89,6 +92,20 @@ export class Thread {
     this.#label = label;
     this.#replayed = replayed;
     this.#isTraced = isTraced;
+    if (step.mistake) this.markFailed();
+  }
+
+  /** The step has the error. */
+  markFailed() {
+    if (this.#state === State.RUNNING) this.#state = State.FAILED;
+  }
+
+  #end() {
+    this.#state = State.ENDED;
+    // The failure of a forgotten helper must not end the process of a test.
+    for (const each of [...this.#unawaited.keys(), ...this.#unheard]) {
+      if (each instanceof Promise) each.catch(() => {});
+    }
   }
 
   /** Returns whether the code that runs now has never run before. */
@@ -108,9 +125,9 @@ export class Thread {
 
   /** Throws unless the code that runs now is this thread's. */
   checkUse(what) {
-    if (current === this && !this.#isOver) return;
+    if (current === this && this.#state !== State.ENDED) return;
     const error = new TypeError(`${what} is used outside of the step of ${this.#label}`);
-    (current ?? this).step.mistake ??= error;
+    (current ?? this).step.noteMistake(error);
     throw error;
   }
 
@@ -120,9 +137,9 @@ export class Thread {
    */
   guarded(action, fallback = undefined) {
     try {
-      if (!this.step.mistake) return action();
+      if (this.#state !== State.FAILED) return action();
     } catch (error) {
-      this.step.mistake = error;
+      this.step.noteMistake(error);
     }
     if (++this.#mistakes > MISTAKES_MAX) throw this.step.mistake;
     return fallback;
@@ -135,7 +152,7 @@ export class Thread {
   }
 
   notePromise(promise, parent) {
-    if (this.#isOver) return;
+    if (this.#state === State.ENDED) return;
     if (!parent) return void this.#unawaited.set(promise, this.site());
     this.#unawaited.delete(parent);
     this.#unheard.delete(parent);
@@ -188,11 +205,7 @@ export class Thread {
         this.#answer(open);
       }
     } finally {
-      this.#isOver = true;
-      // The failure of a forgotten helper must not end the process of a test.
-      for (const each of [...this.#unawaited.keys(), ...this.#unheard]) {
-        if (each instanceof Promise) each.catch(() => {});
-      }
+      this.#end();
     }
   }
 
@@ -220,7 +233,8 @@ export class Thread {
 
   /** Throws unless the function has ended properly, or has exactly one open await. */
   #check(end) {
-    if (this.step.mistake || this.step.hazard) throw this.step.mistake ?? this.step.hazard;
+    if (this.#state === State.FAILED) throw this.step.mistake;
+    if (this.step.hazard) throw this.step.hazard;
     const named = ({ wait, site }) => `${wait.describe()}${this.placeOf(site)}`;
     const [open, second] = this.#open;
     if (second) {

@@ -117,13 +117,19 @@ export class Step {
   codeVersion;
   level;
   replay; // This is set while the workflow's function runs.
-  mistake; // This error fails a replay, whatever the function catches.
+  mistake; // This error of noteMistake fails a replay, whatever the function catches.
   sendsBeforeRestart; // This is a number if the workflow has restarted.
   awaited; // This describes a new await. It is empty if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
   constructor(key, { now, unixTime, random, names, replyTo, isTested } = {}) {
     Object.assign(this, { key, now, unixTime, random, names, replyTo, isTested });
+  }
+
+  /** Fails the running replay, and any later one of this step. */
+  noteMistake(error) {
+    this.mistake ??= error;
+    this.replay?.thread.markFailed();
   }
 }
 
@@ -132,7 +138,7 @@ export const steps = new WeakMap();
 function refuseLateUse(entity, message) {
   const error = new TypeError(message);
   if (steps.has(entity)) steps.get(entity).lateUse ??= error;
-  if (running) running.mistake ??= error;
+  running?.noteMistake(error);
   throw error;
 }
 

@@ -1,4 +1,5 @@
 """Runs the function of a workflow against its journal, and turns new entries into effects."""
+import enum
 import functools
 import os
 import random
@@ -38,6 +39,20 @@ _muted_random = random.Random(0)
 _FOREIGN = ("a workflow can await only its own handles, sleep, receive, gather and first; use "
             "those in place of asyncio's, and a task for other work")
 _UNRETURNED = "restart needs `return` before it"
+
+
+class _State(enum.Enum):
+    """The states of a replay, which Ovid's docs/internals/workflows.md describes."""
+
+    RUNNING = enum.auto()
+    WAITING = enum.auto()
+    FAILED = enum.auto()
+    UNWINDING = enum.auto()
+    ENDED = enum.auto()
+
+
+# A replay tests its state at each use, and a global is faster to read than a member of an enum.
+_RUNNING, _WAITING, _FAILED, _UNWINDING, _ENDED = tuple(_State)
 
 
 class _Unwinding(BaseException):
@@ -211,23 +226,24 @@ class Replay(Reading):
 
     An await that cannot go on yields this object. The fields are then copied, and the function is
     unwound while the replay is muted: effects do nothing, and every await yields again.
+
+    Only `_stop_at`, `mistake` and `_unwind` change the state.
     """
 
-    __slots__ = ("unawaited", "is_muted", "is_abandoned", "_step", "_awaits", "_logged_awaits",
-                 "_known", "_unread", "_mistake", "_stop", "_restart", "_tasks", "_winner")
+    __slots__ = ("unawaited", "_state", "_awaited", "_error", "_step", "_awaits", "_logged_awaits",
+                 "_known", "_unread", "_restart", "_tasks", "_winner")
 
     def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
         super().__init__(step, journal, start)
         self.environment, self.read_only = self._ask, False
         self.unawaited: list[_Awaitable] = []
-        self.is_muted = False
-        self.is_abandoned = False  # The function would not end, so this stays muted for ever.
+        self._state = _RUNNING
+        self._awaited: str | None  # WAITING has this; it is None unless the await is new.
+        self._error: BaseException  # FAILED has this.
         self._step = step
         self._awaits, self._logged_awaits = 0, journal.awaits
         self._known = len(journal.entries)  # Entries from this position on are new.
         self._unread: dict[int, tuple[str, _Place]] = {}  # by position
-        self._mistake: BaseException | None = None
-        self._stop: str | None = None  # what the function waits for; empty if that is not new
         self._restart: tuple[weakref.ref[Restart], _Place] | None = None
         self._tasks: dict[int, TaskFunction[..., Any]] = {}  # by position
         self._winner: tuple[int, object] = 0, None  # with the number of its await
@@ -246,7 +262,7 @@ class Replay(Reading):
             self._unwind(coroutine)
             if asyncio:
                 asyncio._set_running_loop(loop)
-            if self.is_abandoned:
+            if self._state is not _ENDED:
                 raise StepError(_at(
                     f"{self.start.label} catches the end of a replay in a loop; write `except "
                     "ovid.Refused` in place of a bare `except` or `except BaseException`",
@@ -262,8 +278,8 @@ class Replay(Reading):
             self._check_end(refusal)
             return outcome_of(refusal, self._has_level())
         except Exception as error:
-            if self._mistake:  # The function may have turned it into another error.
-                raise self._mistake
+            if self._state is _FAILED:  # The function may have turned it into another error.
+                raise self._error
             if isinstance(error, GaveUp):
                 error.args = ("the work may have happened, so the function must handle "
                               f"ovid.GaveUp: {error}",)
@@ -273,7 +289,7 @@ class Replay(Reading):
             if self.journal.passed < self._known:
                 raise self.journal.disagreement(_at("waits before it", _place_of(coroutine)))
             self.journal.awaits = self._awaits
-            self._step.awaited = self._stop or None
+            self._step.awaited = self._awaited
             return None
         self._check_end(value)
         return value if type(value) is Restart else {"result": self.start.stored_result(value)}
@@ -296,8 +312,8 @@ class Replay(Reading):
                                          "once every box has this release"))
 
     def _check_stop(self) -> None:
-        if self._mistake:
-            raise self._mistake
+        if self._state is _FAILED:
+            raise self._error
         for each in self.unawaited:
             raise StepError(_at(f"{each.name} is never awaited; write `await` before it",
                                 each.place))
@@ -305,7 +321,7 @@ class Replay(Reading):
             raise StepError(_at(_UNRETURNED, self._restart[1]))
 
     def _check_end(self, value: object) -> None:
-        if self._stop is not None:
+        if self._state is _WAITING:
             self._refuse_second_await()
         self._check_stop()
         if self._restart and self._restart[0]() is not value:
@@ -320,22 +336,25 @@ class Replay(Reading):
                             "handle.cancel()")
 
     def _unwind(self, coroutine: Any) -> None:
-        """`close` would turn a muted await in a helper's `finally` into a RuntimeError."""
-        self.is_muted = True
+        """Leaves the replay UNWINDING for ever if the function will not end.
+
+        `close` would turn a muted await in a helper's `finally` into a RuntimeError.
+        """
+        self._state = _UNWINDING
         for _ in range(_UNWINDINGS_MAX):
             if coroutine.cr_frame is None:
-                self.environment, self.is_muted = None, False
+                self._state, self.environment = _ENDED, None
                 self.unawaited.clear()
                 return
             try:
                 coroutine.throw(_Unwinding)
             except (Exception, _Unwinding):
                 pass
-        self.is_abandoned = True
 
     def mistake(self, error: BaseException) -> BaseException:
         """Returns the error, which fails the step even if the function catches it."""
-        self._mistake = self._mistake or error
+        if self._state in (_RUNNING, _WAITING):
+            self._state, self._error = _FAILED, error
         return error
 
     def _refuse_second_await(self) -> None:
@@ -345,12 +364,12 @@ class Replay(Reading):
     def check(self, action: str, changes_state: bool = True) -> Environment:
         if self.environment is None:
             raise StepError(self.reported(f"a workflow can use {action} only during its step"))
-        if self._stop is not None and not self.is_muted:
+        if self._state is _WAITING:
             self._refuse_second_await()
         return self.environment
 
     def write_log(self, severity: int, text: str) -> None:
-        if self._awaits >= self._logged_awaits and not self.is_muted:
+        if self._awaits >= self._logged_awaits and self._state is not _UNWINDING:
             super().write_log(severity, text)
 
     def _take(self, entry: Entry, arguments: Sequence[str] = ()) -> Entry:
@@ -360,7 +379,7 @@ class Replay(Reading):
             raise self.mistake(error)
 
     def _ask(self, question: Question, count: int) -> int:
-        if self.is_muted:  # A constant could keep a loop from ending.
+        if self._state is _UNWINDING:  # A constant could keep a loop from ending.
             return _muted_random.randrange(count) if count else 0
         new: Entry = {"kind": _KIND_OF_QUESTION[question]}
         if is_draw := question == Question.CHOOSE:
@@ -379,7 +398,7 @@ class Replay(Reading):
     @unwatched
     def run(self, task: TaskFunction[..., Any], values: Sequence[Any],
             named: Mapping[str, Any]) -> Handle[Any]:
-        if self.is_muted:
+        if self._state is _UNWINDING:
             return Handle(self, -1, "", self.start.returned)
         try:
             self.check_task(task)
@@ -398,7 +417,7 @@ class Replay(Reading):
     def send(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> None:
         self.check("send")
-        if not self.is_muted:
+        if self._state is not _UNWINDING:
             try:
                 self._send("send", self.target("send", method), key, values, named, "")
             except Exception as error:
@@ -407,7 +426,7 @@ class Replay(Reading):
     @unwatched
     def call(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> Handle[Any]:
-        if self.is_muted:
+        if self._state is _UNWINDING:
             return Handle(self, -1, "", self.start.returned)
         try:
             handler = handler_of(method)
@@ -435,7 +454,7 @@ class Replay(Reading):
 
     def cancel(self, handle: Handle[Any]) -> None:
         self.check("cancel")
-        if self.is_muted:
+        if self._state is _UNWINDING:
             return
         self._require_level("cancelling a handle")
         position, step = handle._position, self._step
@@ -453,7 +472,7 @@ class Replay(Reading):
 
     def restart(self, values: Sequence[Any], named: Mapping[str, Any]) -> Restart:
         try:
-            if self._restart and not self.is_muted:
+            if self._restart and self._state is not _UNWINDING:
                 raise StepError(_UNRETURNED)
             restart = Restart(self.start.signature.encode(values, named))
         except Exception as error:
@@ -473,7 +492,7 @@ class Replay(Reading):
     def _begin(self, name: str, handles: Sequence[Handle[Any]] = ()) -> bool:
         """Returns false if the await must yield at once."""
         self.check(name)
-        if self.is_muted or self._mistake:
+        if self._state is not _RUNNING:
             return False
         for each in handles:
             if type(each) is not Handle or each._replay is not self:
@@ -493,7 +512,9 @@ class Replay(Reading):
     def _stop_at(self, describe: Callable[[], str]) -> "Replay":
         stop_watching()
         is_new = self._awaits != self._logged_awaits or self.journal.passed > self._known
-        self._stop = _at(describe(), _place()) if is_new else ""
+        self._awaited = _at(describe(), _place()) if is_new else None
+        if self._state is _RUNNING:
+            self._state = _WAITING
         return self
 
     def _settle(self, name: str, handles: Sequence[Handle[Any]]) -> _Steps:
