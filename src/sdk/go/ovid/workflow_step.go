@@ -229,8 +229,7 @@ func (s *workflowStep) save() (err error) {
 }
 
 func (s *workflowStep) warn(format string, args ...any) {
-	s.Logf(Warning, "the workflow %s/%s %s", s.owner.name, s.request.EntityKey,
-		fmt.Sprintf(format, args...))
+	s.Logf(Warning, "the workflow "+format, args...)
 }
 
 func (s *workflowStep) setHiddenTimer(method, arguments string, seconds float64) {

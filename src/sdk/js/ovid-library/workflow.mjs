@@ -206,7 +206,10 @@ class Start extends Event {
 
   record(step, args) {
     const { journal } = step;
-    if (journal.hasStarted) throw new Refused("the workflow has already started");
+    if (journal.hasStarted) {
+      const name = `${step.names.nameOf(this.type.Class)}/${step.key}`;
+      throw new Refused(`${name} has already ${journal.isOpen ? "started" : "finished"}`);
+    }
     if (journal.signals.length > 0) this.type.forgetIn(step, undefined);
     journal.begin(args, step.codeVersion);
     journal.parent = step.replyTo;
