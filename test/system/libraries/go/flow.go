@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
+	"time"
 
 	"example.com/subject/ovid"
 )
@@ -35,6 +37,30 @@ var (
 )
 
 var kept *ovid.WorkflowContext
+
+// stalls has the ways of the action `stall`, which only Go has. A scan of the source does not follow
+// a call through a map.
+var stalls = map[string]func(){
+	"sleep":   func() { time.Sleep(time.Hour) },
+	"channel": func() { <-make(chan int) },
+	"select":  func() { select {} },
+	"mutex": func() {
+		var mutex sync.Mutex
+		for {
+			mutex.Lock()
+		}
+	},
+	"group": func() {
+		var group sync.WaitGroup
+		group.Add(1)
+		group.Wait()
+	},
+	"pipe": func() {
+		reader, writer, _ := os.Pipe()
+		defer writer.Close()
+		_, _ = reader.Read(make([]byte, 1))
+	},
+}
 
 // A flowRun is what the actions of one replay share.
 type flowRun struct {
@@ -153,6 +179,8 @@ func (r *flowRun) perform(action []string) (err error) {
 		if reply, err := http.DefaultClient.Head("http://127.0.0.1:1"); err == nil {
 			return reply.Body.Close()
 		}
+	case "stall":
+		stalls[words[0]]()
 	case "keep":
 		kept = ctx
 	case "late":

@@ -128,6 +128,7 @@ export class Flow extends ovid.Workflow {
     } else if (verb === "try") await perform(words).catch((error) => note(caught(error)));
     else if (verb === "swallow") await perform(words).catch(() => {});
     else if (verb === "unawaited") this.sleep(1);
+    else if (verb === "dropped") perform(words);
     else if (verb === "foreign") await setImmediate();
     else if (verb === "keep") kept.push(this);
     else if (verb === "late") kept.pop().send(Desk, "a").serve("late");

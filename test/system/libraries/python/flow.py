@@ -10,7 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from time import monotonic
-from typing import Any
+from typing import Any, cast
 
 import ovid
 
@@ -207,8 +207,10 @@ class Flow(ovid.Workflow, retention=600):
                     await self._perform(inner, handles)
                 except BaseException:
                     pass
-            case ["unawaited"]:  # Go has neither this nor the next.
+            case ["unawaited"]:  # Go has neither this nor the next two.
                 _: Any = self.sleep(1)
+            case ["dropped", *inner]:
+                cast(Any, self._perform)(inner, handles)
             case ["foreign"]:
                 import asyncio
                 await asyncio.sleep(0)
