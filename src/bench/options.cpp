@@ -13,7 +13,7 @@
 
 #include "ovid/base/ids.hpp"
 #include "platform/cli/help.hpp"
-#include "platform/os/version.hpp"
+#include "platform/cli/version.hpp"
 
 namespace ovid::bench {
 namespace {

@@ -15,8 +15,7 @@ fuzz_targets = {
 foreach target, sources : fuzz_targets
   test('fuzz corpus ' + target,
     executable('replay_' + target, sources, 'replay.cpp', link_args: test_linker,
-      override_options: test_options, link_with: [cluster, paxos, config, gateways, http, entities, kvs],
-      dependencies: [sim_dep, nlohmann_json]),
+      override_options: test_options, dependencies: [app_dep, nlohmann_json]),
     args: meson.current_source_dir() / 'corpus' / target, suite: 'fuzz', timeout: 120)
 endforeach
 test('fuzz seeds', python, args: ['-B', files('corpus.py'), '--check'], suite: 'fuzz')
@@ -28,7 +27,8 @@ test('fuzzers', python, args: ['-B', files('run')],
 
 if meson.get_compiler('cpp').get_id() == 'clang'
   fuzz_args = ['-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all']
-  fuzz_core = static_library('fuzz_core', core_sources, config_sources, cpp_args: fuzz_args,
+  fuzz_core = static_library('fuzz_core', core_sources, config_files, config_address_files,
+    legacy_json_config_files, labs_chatroom_files, cpp_args: fuzz_args,
     include_directories: includes, dependencies: [fmt, xxhash, nlohmann_json],
     build_by_default: false)
   fuzz_redis = static_library('fuzz_redis', gateways_protocol_files, kvs_files,

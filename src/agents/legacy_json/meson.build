@@ -1,4 +1,4 @@
-compat_json_files = files(
+legacy_json_files = files(
   'configuration.cpp',
   'data.cpp',
   'kinds.cpp',

@@ -1,3 +1,3 @@
-core_config_files = files(
+core_attributes_files = files(
   'attributes.cpp',
 )

@@ -8,7 +8,7 @@
 
 #include "core/base/shown.hpp"
 #include "platform/cli/suggestion.hpp"
-#include "platform/os/version.hpp"
+#include "platform/cli/version.hpp"
 
 namespace ovid::app {
 namespace {

@@ -1,4 +1,4 @@
-cli_files = files(
+platform_cli_files = files(
   'answer.cpp',
   'arguments.cpp',
   'commands.cpp',
@@ -8,4 +8,5 @@ cli_files = files(
   'results.cpp',
   'suggestion.cpp',
   'surroundings.cpp',
+  'version.cpp',
 )

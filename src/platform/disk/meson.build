@@ -1,4 +1,4 @@
-drivers_disk_files = files(
+platform_disk_files = files(
   'durable_log.cpp',
   'folder.cpp',
   'loaded_store.cpp',

@@ -1,4 +1,4 @@
-os_files = files(
+platform_os_files = files(
   'child_process.cpp',
   'clocks.cpp',
   'environment.cpp',

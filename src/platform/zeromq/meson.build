@@ -1,4 +1,4 @@
-drivers_net_files = files(
+platform_zeromq_files = files(
   'connection.cpp',
   'curve.cpp',
   'descriptors.cpp',

@@ -1,10 +1,12 @@
 # The protocol with planted bugs; see ../../support/planted.
+paxos_sources = [replication_labs_sources, labs_sources]
+replica_sources = [replication_labs_sources, legacy_json_sources]
 planted_paxos = custom_target('planted_paxos.cpp',
   input: ['planted.txt', paxos_sources], output: 'planted_paxos.cpp',
   depend_files: plant, command: [plant_command, paxos_sources], build_by_default: true)
 planted_replication = custom_target('planted_replication.cpp',
-  input: ['planted_replication.txt', paxos_sources], output: 'planted_replication.cpp',
-  depend_files: plant, command: [plant_command, paxos_sources], build_by_default: true)
+  input: ['planted_replication.txt', replica_sources], output: 'planted_replication.cpp',
+  depend_files: plant, command: [plant_command, replica_sources], build_by_default: true)
 if get_option('long_tests')
   test('paxos planted',
     executable('paxos_planted', 'planted_test.cpp', planted_paxos,

@@ -1,7 +1,7 @@
 # The protocol with planted bugs; see ../../support/planted.
 planted_three_phase_commit = custom_target('planted_three_phase_commit.cpp',
-  input: ['planted.txt', three_phase_commit_sources], output: 'planted_three_phase_commit.cpp',
-  depend_files: plant, command: [plant_command, three_phase_commit_sources], build_by_default: true)
+  input: ['planted.txt', labs_sources], output: 'planted_three_phase_commit.cpp',
+  depend_files: plant, command: [plant_command, labs_sources], build_by_default: true)
 if get_option('long_tests')
   program = executable('three_phase_commit_planted', 'planted_test.cpp', planted_three_phase_commit,
     link_with: planted_search, kwargs: planted_settings)

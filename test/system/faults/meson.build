@@ -33,8 +33,9 @@ endforeach
 
 # The suite must detect planted bugs, as the simulator must in test/sim/core.
 planted_node = custom_target('planted_node.cpp',
-  input: ['planted.txt', core_sources, drivers_sources], output: 'planted_node.cpp',
-  depend_files: plant, command: [plant_command, core_sources, drivers_sources], build_by_default: true)
+  input: ['planted.txt', core_sources, platform_sources], output: 'planted_node.cpp',
+  depend_files: plant, command: [plant_command, core_sources, platform_sources],
+  build_by_default: true)
 if get_option('long_tests')
   # Fully optimized, because a benchmark compares it with ovid.
   ovid_planted = executable('ovid_planted', 'planted_main.cpp', planted_node,

@@ -35,5 +35,5 @@ endif
 # The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
-  link_args: test_linker, link_with: [cluster, kvs, paxos], dependencies: core_dep)
+  link_args: test_linker, link_with: [cluster, kvs, replication_labs], dependencies: core_dep)
 test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'regular'])

@@ -1,4 +1,4 @@
-compat_json_box_files = files(
+legacy_json_box_files = files(
   'box_data.cpp',
   'disturbed.cpp',
   'into_file.cpp',

@@ -1,4 +1,4 @@
-compat_json_config_files = files(
+legacy_json_config_files = files(
   'picture.cpp',
   'reader.cpp',
   'wiring_checks.cpp',

@@ -1,4 +1,4 @@
-compat_json_kvs_files = files(
+legacy_json_kvs_files = files(
   'numbered_store.cpp',
   'store_client.cpp',
   'store_history.cpp',

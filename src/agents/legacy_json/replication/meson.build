@@ -1,4 +1,4 @@
-compat_json_replication_files = files(
+legacy_json_replication_files = files(
   'client_request.cpp',
   'compactor.cpp',
   'replica.cpp',

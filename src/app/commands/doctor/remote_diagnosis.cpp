@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "core/wire/envelope.hpp"
+#include "platform/cli/version.hpp"
 #include "platform/os/invocation.hpp"
-#include "platform/os/version.hpp"
 #include "runtime/operator/method_health.hpp"
 #include "runtime/server/security/credentials.hpp"
 

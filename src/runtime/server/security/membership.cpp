@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "core/base/text_hash.hpp"
-#include "platform/os/version.hpp"
+#include "platform/cli/version.hpp"
 #include "replication/config/service/toml.hpp"
 #include "runtime/server/security/credentials.hpp"
 

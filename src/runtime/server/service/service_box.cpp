@@ -13,8 +13,8 @@
 
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/cannot_start.hpp"
+#include "platform/cli/version.hpp"
 #include "platform/os/program_hash.hpp"
-#include "platform/os/version.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/gateways/send_progress.hpp"

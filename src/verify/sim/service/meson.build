@@ -1,4 +1,4 @@
-harness_files = files(
+sim_service_files = files(
   'agent_trace.cpp',
   'box_services.cpp',
   'campaign.cpp',

@@ -1,4 +1,4 @@
-harness_checkers_files = files(
+sim_service_checkers_files = files(
   'attempt_checker.cpp',
   'backup_checker.cpp',
   'cost_checker.cpp',

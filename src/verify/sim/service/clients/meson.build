@@ -1,4 +1,4 @@
-harness_clients_files = files(
+sim_service_clients_files = files(
   'call_plan.cpp',
   'caller.cpp',
   'http_client.cpp',

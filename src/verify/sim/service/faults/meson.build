@@ -1,4 +1,4 @@
-harness_faults_files = files(
+sim_service_faults_files = files(
   'agent_network.cpp',
   'agent_releases.cpp',
   'change_stress.cpp',

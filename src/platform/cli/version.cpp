@@ -1,4 +1,4 @@
-#include "platform/os/version.hpp"
+#include "platform/cli/version.hpp"
 
 namespace ovid::app {
 
