@@ -14,7 +14,8 @@
 #include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"
-#include "runtime/workers/task_worker.hpp"
+#include "runtime/workers/supervision/task_worker.hpp"
+#include "runtime/workers/worker_process.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -80,8 +81,11 @@ std::shared_ptr<TaskWorker> BoxWorkers::task_worker(const Key& key) {
   const auto log = [this, agent = key.first](base::Severity severity, std::string_view text) {
     log_(severity, fmt::format("{}: task worker: {}", agent, text));
   };
-  auto worker =
-      std::make_shared<TaskWorker>(setup_of(kind, WorkerProcess::Role::Tasks, log), epoll_);
+  const auto launch = [this,
+                       setup = setup_of(kind, WorkerProcess::Role::Tasks, log)](base::Time now) {
+    return std::make_unique<WorkerProcess>(setup, &epoll_, now);
+  };
+  auto worker = std::make_shared<TaskWorker>(TaskWorker::Parts{net::now, launch, log});
   // A relay starts only the tasks of the schema, so without any its worker needs no process.
   if (!kind.application->schema().tasks.empty()) tasks_.emplace(key, worker);
   return worker;

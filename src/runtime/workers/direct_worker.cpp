@@ -16,7 +16,7 @@ DirectWorker::DirectWorker(WorkerProcess::Setup setup)
                     return process;
                   },
               .send =
-                  [this](RequestQueue::Id id, Process& /*process*/) {
+                  [this](RequestQueue::Id id, HandlerProcess& /*process*/) {
                     process_->request(
                         *request_,
                         [this, id](nlohmann::json& reply) {

@@ -10,7 +10,7 @@ workers_files = files(
   'supervision/request_queue.cpp',
   'supervision/restarts.cpp',
   'supervision/suspects.cpp',
-  'task_worker.cpp',
+  'supervision/task_worker.cpp',
   'worker_application.cpp',
   'worker_messages.cpp',
   'worker_process.cpp',

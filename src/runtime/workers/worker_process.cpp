@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <fstream>
+#include <sstream>
 #include <utility>
 
 #include <fcntl.h>
@@ -32,6 +34,7 @@ constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 /// This limits what one turn of the box reads from each descriptor.
 constexpr std::size_t kWorkerReadBytes = std::size_t{16} << 10;
 constexpr std::size_t kWorkerFirstOutputBytesMax = 1500;
+constexpr std::size_t kTracebackBytesMax = std::size_t{64} << 10;
 constexpr std::chrono::seconds kTaskWorkerStartTimeout{60};
 constexpr std::chrono::milliseconds kWorkerWriteRetryInterval{1};
 /// A process that the worker has forked may keep the socket open, and so hide the worker's exit.
@@ -145,6 +148,29 @@ void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_fi
       },
       reader_of(input));
   next_write_ = {};
+}
+
+void WorkerProcess::run(const entities::TaskAttempt& attempt, entities::TaskRunner::OnResult done) {
+  // The relay logs the same attempts, with the first line of their error.
+  const bool logs = std::has_single_bit(attempt.number);
+  const auto on_reply = [this, logs, done = std::move(done)](const nlohmann::json& reply) {
+    if (const auto trace = reply.find("traceback");
+        logs && trace != reply.end() && trace->is_string()) {
+      std::istringstream lines(base::truncated(trace->get<std::string>(), kTracebackBytesMax));
+      for (std::string line; std::getline(lines, line);) setup_.log(base::Severity::Warning, line);
+    }
+    done(task_result_in(reply, setup_.program.checks_json));
+  };
+  request(task_request("task", attempt), on_reply);
+}
+
+void WorkerProcess::cancel(const std::string& task_id) {
+  // The library of 0.5.0 replies with an error, and lets the attempt go on.
+  request({{"type", "cancel"}, {"task_id", task_id}}, [](const nlohmann::json&) {});
+}
+
+void WorkerProcess::ping(std::function<void()> on_reply) {
+  request({{"type", "ping"}}, [done = std::move(on_reply)](const nlohmann::json&) { done(); });
 }
 
 void WorkerProcess::end_request(OnReply on_reply, OnRead on_read) {

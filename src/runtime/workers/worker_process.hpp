@@ -23,7 +23,7 @@ namespace ovid::workers {
 
 /// The process also ends with the thread that has created it. Its process group ends with this
 /// object, and with this program.
-class WorkerProcess final : public Process {
+class WorkerProcess final : public HandlerProcess, public TaskProcess {
  public:
   enum class Role : std::uint8_t { Handlers, Tasks };
   struct Code {
@@ -56,6 +56,9 @@ class WorkerProcess final : public Process {
 
   bool is_pipelined() const override { return is_pipelined_; }
   void handle(const entities::HandlerInput& input, OnFinished on_finished) override;
+  void run(const entities::TaskAttempt& attempt, entities::TaskRunner::OnResult done) override;
+  void cancel(const std::string& task_id) override;
+  void ping(std::function<void()> on_reply) override;
   /// Kills its process group too.
   void kill(Lifecycle::Ending reason) override;
   void work(base::Time now) override;

@@ -52,7 +52,7 @@ REPORTING_FILES = [
     "runtime/operator/capacities.cpp", "runtime/operator/method_health.cpp",
     "runtime/server/security/password_file.cpp", "runtime/workers/box_workers.cpp",
     "runtime/workers/code_monitor.cpp", "runtime/workers/supervision/*.cpp",
-    "runtime/workers/task_worker.cpp", "runtime/workers/worker_process.cpp"]
+    "runtime/workers/worker_process.cpp"]
 # Their other sentences: remedies, headings, fragments of messages that have a key, usage errors,
 # and what no operator sees.
 NOT_KEYS = ["`ovid restore`", "Start the missing boxes", "time synchronization",

@@ -60,7 +60,7 @@ HandlerWorker::RunId HandlerWorker::start(entities::HandlerInput input, base::Du
   return last_id_;
 }
 
-void HandlerWorker::send(RunId id, Process& process) {
+void HandlerWorker::send(RunId id, HandlerProcess& process) {
   process.handle(runs_.at(id).input, [this, id](Finished finished) {
     Run& run = runs_.at(id);
     run.ended = parts_.now();
@@ -188,7 +188,7 @@ const entities::Event* HandlerWorker::running_for(base::Duration time) const {
 }
 
 std::size_t HandlerWorker::runs_ahead_max() const {
-  const Process* process = queue_.process();
+  const HandlerProcess* process = queue_.process();
   if (!process || !process->lifecycle().is_ready() || !process->is_pipelined() || is_late())
     return 0;
   return static_cast<std::size_t>(

@@ -23,7 +23,7 @@ class HandlerWorker : public entities::HandlerRunner {
   struct Parts {
     std::function<base::Time()> now;
     /// May throw std::runtime_error.
-    std::function<std::unique_ptr<Process>(base::Time)> launch;
+    std::function<std::unique_ptr<HandlerProcess>(base::Time)> launch;
     WorkerLog log;
     /// Returns what clients are told while no process can start.
     std::function<std::string(const Restarts&)> explain_obstacle;
@@ -72,7 +72,7 @@ class HandlerWorker : public entities::HandlerRunner {
     base::Time open_until{};
   };
 
-  void send(RunId id, Process& process);
+  void send(RunId id, HandlerProcess& process);
   void fail(RunId id, const RequestQueue::Failure& failure);
   void open_breaker(const Run& hung);
   /// Returns the time for which the method of this run still fails for all entities.

@@ -30,9 +30,9 @@ class RequestQueue {
   };
   struct Owner {
     /// May throw std::runtime_error.
-    std::function<std::unique_ptr<Process>(base::Time)> launch;
+    std::function<std::unique_ptr<HandlerProcess>(base::Time)> launch;
     /// Gives the request to the process. Its reply must lead to answered().
-    std::function<void(Id, Process&)> send;
+    std::function<void(Id, HandlerProcess&)> send;
     /// Gets a request that has left the queue without a reply. It may withdraw others.
     std::function<void(Id, const Failure&)> fail;
     WorkerLog log;
@@ -57,7 +57,7 @@ class RequestQueue {
   bool empty() const { return requests_.empty(); }
   Id first() const { return requests_.front().id; }
   /// Returns the process, which may be null, or not ready.
-  Process* process() const { return process_.get(); }
+  HandlerProcess* process() const { return process_.get(); }
   /// Returns since when the process has been busy with the first request, or else kNever.
   base::Time busy_since() const { return sent_ > 0 ? began_ : base::kNever; }
   const Restarts& restarts() const { return restarts_; }
@@ -79,7 +79,7 @@ class RequestQueue {
 
   const Owner owner_;
   Restarts restarts_;
-  std::unique_ptr<Process> process_;
+  std::unique_ptr<HandlerProcess> process_;
   std::deque<Request> requests_;
   std::size_t sent_ = 0;   // The process has so many of the first requests.
   base::Time began_{};     // with the first of them

@@ -1,7 +1,7 @@
 #include "runtime/workers/supervision/suspects.hpp"
 
 #include <algorithm>
-#include <set>
+#include <chrono>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -9,32 +9,17 @@
 namespace ovid::workers {
 namespace {
 
-/// With more parts, long tasks would take all processes before the last split.
-constexpr std::size_t kGroupParts = 5;
 constexpr std::chrono::hours kSuspectLifetime{1};
-/// Once a burst is used up, the processes of groups start at this interval.
-constexpr std::chrono::milliseconds kGroupStartInterval{500};
-constexpr int kGroupStartBurst = 16;
-/// A relay offers a waiting task again within this time.
-constexpr std::chrono::seconds kOfferIntervalMax{2};
 /// After so many deaths, the shared worker gets no task whose name has ended a group's process.
-constexpr std::uint32_t kSharedDeathsMax = 3;
+constexpr std::size_t kSharedDeathsMax = 3;
 /// That lasts until no process has died for this long.
 constexpr std::chrono::minutes kCalmPeriod{1};
-/// These limit how long an idle process waits: for any task; for a suspect, while others wait for a
-/// process; and for a suspect otherwise.
-constexpr std::chrono::seconds kIdleTimeMin{1};
-constexpr std::chrono::minutes kContendedIdleTimeMax{1};
-constexpr std::chrono::minutes kIdleTimeMax{10};
 
-/// Returns how many of these suspects share each new group.
-std::size_t group_size(std::size_t count, const Suspects::Loss& loss) {
-  constexpr std::size_t kFew = Suspects::kYoungProcessesMax;
-  const std::size_t part = (count + kGroupParts - 1) / kGroupParts;
-  // Otherwise the long tasks of a few deaths would take all processes.
-  const bool is_crowded = loss.processes > 0 && loss.processes + count > kFew;
-  if (loss.group == Suspects::kShared && is_crowded) return std::max(part, kFew);
-  return count <= kFew ? 1 : part;
+/// All parts but the culprit's may keep a process for long, so the splits that find one culprit
+/// share the processes equally. A new search leaves room for those that have begun earlier.
+std::size_t parts_after(const Suspects::Loss& loss) {
+  const std::size_t taken = loss.group == Suspects::kShared ? loss.processes : 0;
+  return 1 + (Suspects::kProcessesMax - taken) / Suspects::kInterruptionsMax;
 }
 
 }  // namespace
@@ -42,66 +27,61 @@ std::size_t group_size(std::size_t count, const Suspects::Loss& loss) {
 Suspects::Group Suspects::group_of(const entities::TaskAttempt& attempt, base::Time now) {
   if (!attempt.has_crashed && !suspects_.contains(attempt.id)) {
     if (shared_deaths_ < kSharedDeathsMax || now >= calm_at_) return kShared;
-    return kinds_[attempt.name].own_group;
+    return isolated_.contains(attempt.name) ? isolated_.at(attempt.name) : kShared;
   }
   Suspect& suspect = suspects_[attempt.id];
-  if (attempt.has_crashed) isolate(suspect);
+  if (attempt.has_crashed && suspect.interruptions < kInterruptionsMax)
+    suspect = {++last_group_, kInterruptionsMax, suspect.was_signalled};
   suspect.expiry = now + attempt.timeout + kSuspectLifetime;
   base::check(suspect.group != kShared, "a suspect never runs in the shared worker");
   return suspect.group;
 }
 
-bool Suspects::admit(const std::string& name, std::span<const base::Time> processes,
-                     base::Time now) {
-  base::check(processes.size() <= kProcessesMax, "each process of a group was admitted");
-  Kind& kind = kinds_[name];
-  kind.waits_until = now + kOfferIntervalMax;
-  const auto young =
-      std::ranges::count_if(processes, [now](base::Time start) { return now < start + kLongRun; });
-  if (processes.size() == kProcessesMax || std::cmp_greater_equal(young, kYoungProcessesMax) ||
-      paced_until_ >= now + kGroupStartBurst * kGroupStartInterval)
-    return false;
-  // Names take turns, so that one whose tasks all crash delays the others only briefly.
-  if (std::ranges::any_of(kinds_, [&](const auto& other) {
-        return now < other.second.waits_until && other.second.admitted < kind.admitted;
-      }))
-    return false;
-  kind.admitted = paced_until_ = std::max(paced_until_, now) + kGroupStartInterval;
-  kind.waits_until = {};
-  return true;
+bool Suspects::has_tasks(Group group, base::Time now) const {
+  const auto has_suspect = [group](const auto& each) { return each.second.group == group; };
+  const auto has_name = [&](const auto& each) { return each.second == group && now < calm_at_; };
+  return std::ranges::any_of(suspects_, has_suspect) || std::ranges::any_of(isolated_, has_name);
 }
 
-bool Suspects::keeps_idle(Group group, base::Duration idle, base::Time now) const {
-  if (idle < kIdleTimeMin) return true;
-  // While a process starts, another task may take the slot of its suspect for a whole attempt.
-  const bool is_contended = std::ranges::any_of(
-      kinds_, [now](const auto& each) { return now < each.second.waits_until; });
-  return idle < (is_contended ? kContendedIdleTimeMax : kIdleTimeMax) &&
-         std::ranges::any_of(suspects_,
-                             [group](const auto& each) { return each.second.group == group; });
+void Suspects::enqueue(Group group, const std::string& name) {
+  std::set<Group>& groups = queue_[name];
+  groups.insert(group);
+  // A task that still waits is offered again, but one whose shard has moved is not.
+  if (groups.size() > kProcessesMax) groups.erase(*groups.rbegin());
+}
+
+Suspects::Group Suspects::dequeue() {
+  base::check(has_queue(), "only a group that waits gets a process");
+  const auto next = queue_.upper_bound(served_);
+  served_ = (next == queue_.end() ? queue_.begin() : next)->first;
+  const Group group = *queue_.at(served_).begin();
+  for (auto& [name, groups] : queue_) groups.erase(group);
+  std::erase_if(queue_, [](const auto& each) { return each.second.empty(); });
+  return group;
 }
 
 bool Suspects::blame(const Loss& death, base::Time now) {
   if (death.running.empty()) return false;
   if (now >= std::exchange(calm_at_, now + kCalmPeriod)) {
     shared_deaths_ = 0;
-    for (auto& [name, kind] : kinds_) kind.own_group = kShared;
+    isolated_.clear();
   }
   const Task& first = death.running.front();
   const auto all_share = [&](std::string Task::*member) {
     return std::ranges::count(death.running, first.*member, member) == std::ssize(death.running);
   };
-  if (death.group == kShared)
+  if (death.group == kShared) {
     ++shared_deaths_;
-  else if (all_share(&Task::name) && kinds_[first.name].own_group == kShared)
-    kinds_[first.name].own_group = ++last_group_;
+  } else if (all_share(&Task::name)) {
+    // With a new number, the name's new tasks queue behind its earlier suspects.
+    Group& own = isolated_.try_emplace(first.name, death.group).first->second;
+    if (own == death.group) own = ++last_group_;
+  }
   split(death, now);
   if (death.group == kShared || !death.has_run_one_task) return false;
   base::check(all_share(&Task::id), "a process that has run one task has no other");
-  Suspect& suspect = suspects_.at(first.id);
-  isolate(suspect);
   // An operator's signal rarely hits the same task twice, but a task may signal its own process.
-  return !death.was_signalled || std::exchange(suspect.was_signalled, true);
+  return !death.was_signalled || std::exchange(suspects_.at(first.id).was_signalled, true);
 }
 
 void Suspects::split(const Loss& loss, base::Time now) {
@@ -110,34 +90,30 @@ void Suspects::split(const Loss& loss, base::Time now) {
   std::set<std::string> names;
   for (const Task& task : loss.running) {
     if (!ids.insert(task.id).second) continue;
+    names.insert(task.name);
     Suspect& suspect = suspects_[task.id];
     suspect.expiry = now + kSuspectLifetime;
     // Most crashes come early in an attempt, so the latest one is the likeliest culprit.
     const bool is_likely = loss.group == kShared && task.id == loss.running.back().id;
-    if (++suspect.interruptions >= kInterruptionsMax || is_likely) isolate(suspect);
-    if (suspect.is_alone) continue;
-    grouped.push_back(&task);
-    names.insert(task.name);
+    if (++suspect.interruptions >= kInterruptionsMax || is_likely)
+      suspect.group = ++last_group_;
+    else
+      grouped.push_back(&task);
   }
   std::ranges::stable_sort(grouped, {}, &Task::name);
-  const std::size_t size = group_size(grouped.size(), loss);
-  const bool separates_names = names.size() <= kYoungProcessesMax;
-  for (std::size_t at = 0, members = 0; at < grouped.size(); ++at, ++members) {
-    if (at == 0 || members == size ||
-        (separates_names && grouped[at]->name != grouped[at - 1]->name)) {
+  const std::size_t parts = parts_after(loss);
+  const auto part_of = [&](std::size_t at) { return at * parts / grouped.size(); };
+  for (std::size_t at = 0; at < grouped.size(); ++at) {
+    // Often all tasks of one function crash, so a few functions share no group.
+    if (at == 0 || part_of(at) != part_of(at - 1) ||
+        (names.size() <= parts && grouped[at]->name != grouped[at - 1]->name))
       ++last_group_;
-      members = 0;
-    }
     suspects_.at(grouped[at]->id).group = last_group_;
   }
 }
 
 void Suspects::expire(base::Time now) {
   std::erase_if(suspects_, [now](const auto& each) { return now >= each.second.expiry; });
-}
-
-void Suspects::isolate(Suspect& suspect) {
-  if (!std::exchange(suspect.is_alone, true)) suspect.group = ++last_group_;
 }
 
 }  // namespace ovid::workers

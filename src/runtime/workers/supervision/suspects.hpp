@@ -5,11 +5,10 @@
 // of its own, and every further death splits a group. Only the death of a process that has run one
 // task is that task's crash.
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <span>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,15 +19,12 @@ namespace ovid::workers {
 /// Used on one thread, for one application on one box. Its owner runs the processes.
 class Suspects {
  public:
-  /// The tasks of a group may share a process. No number is used for two groups.
+  /// The tasks of a group may share a process. A newer group has a higher number.
   using Group = std::uint64_t;
   static constexpr Group kShared = 0;
   /// A task that has lost so many processes runs alone.
-  static constexpr std::uint32_t kInterruptionsMax = 4;
-  /// This limits the processes of groups that are younger than kLongRun.
-  static constexpr std::size_t kYoungProcessesMax = 8;
-  static constexpr std::chrono::seconds kLongRun{30};
-  /// This limits all processes of groups.
+  static constexpr std::size_t kInterruptionsMax = 4;
+  /// This limits the processes of all groups but the shared one.
   static constexpr std::size_t kProcessesMax = 16;
 
   struct Task {
@@ -41,16 +37,18 @@ class Suspects {
     std::vector<Task> running{};    ///< in the order of their starts
     bool has_run_one_task = false;  ///< in its whole life
     bool was_signalled = false;     ///< It has got a signal that may have come from outside.
-    std::size_t processes = 0;      ///< how many other processes of groups there are
+    std::size_t processes = 0;      ///< how many count towards kProcessesMax
   };
 
   /// Returns where the attempt has to run.
   Group group_of(const entities::TaskAttempt& attempt, base::Time now);
-  /// Returns whether a process for a group of tasks with this name may start now, and if so counts
-  /// it as started. `processes` has the start of each existing process of a group.
-  bool admit(const std::string& name, std::span<const base::Time> processes, base::Time now);
-  /// Returns whether the process of a group stays, after it has had no attempt for this long.
-  bool keeps_idle(Group group, base::Duration idle, base::Time now) const;
+  bool has_tasks(Group group, base::Time now) const;
+  /// Notes that a task with this name waits, because its group has no process.
+  void enqueue(Group group, const std::string& name);
+  bool has_queue() const { return !queue_.empty(); }
+  /// Returns the group whose process is to start next: the oldest of the next name in turn. So a
+  /// function whose tasks all crash delays the others only briefly.
+  Group dequeue();
   /// Regroups the tasks of a process that has died. Returns whether it is the crash of its task.
   bool blame(const Loss& death, base::Time now);
   /// Regroups the tasks of a process, and blames none.
@@ -59,30 +57,22 @@ class Suspects {
   void clear(const std::string& id) { suspects_.erase(id); }
   /// Forgets the suspects that have not been offered for long, as after the loss of their shard.
   void expire(base::Time now);
-  std::size_t size() const { return suspects_.size(); }
 
  private:
   struct Suspect {
     Group group = kShared;
-    std::uint32_t interruptions = 0;
-    bool is_alone = false;       // No other task has its group, and that stays so.
-    bool was_signalled = false;  // while it ran alone
+    std::size_t interruptions = 0;  // From kInterruptionsMax on, no other task has its group.
+    bool was_signalled = false;     // while it ran alone
     base::Time expiry{};
   };
-  /// What is known of all tasks with one name.
-  struct Kind {
-    Group own_group = kShared;  // for its new tasks; set if it has recently ended a group's process
-    base::Time admitted{};      // orders the latest start of a process for it among all others
-    base::Time waits_until{};   // It counts as waiting for a process until then.
-  };
 
-  void isolate(Suspect& suspect);
-
-  std::map<std::string, Suspect> suspects_;  // by id
-  std::map<std::string, Kind> kinds_;        // by name
+  std::map<std::string, Suspect> suspects_;       // by id
+  std::map<std::string, std::set<Group>> queue_;  // by name; no set is empty
+  std::string served_;                            // the name that has had the latest turn
   Group last_group_ = kShared;
-  base::Time paced_until_{};         // the end of all starts so far, had they kept their interval
-  std::uint32_t shared_deaths_ = 0;  // since the latest calm period
+  // The next two describe the deaths since the latest calm period.
+  std::size_t shared_deaths_ = 0;
+  std::map<std::string, Group> isolated_;  // for new tasks whose name has ended a group's process
   base::Time calm_at_{};
 };
 

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 using Cause = Lifecycle::Cause;
 
 /// Does only what its test tells it to.
-class PuppetProcess final : public Process {
+class PuppetProcess final : public HandlerProcess {
  public:
   PuppetProcess(base::Time now, bool pipelines) : Process(now, 10s), pipelines_(pipelines) {}
 

@@ -4,5 +4,6 @@ unit_entities += files(
   'handler_worker_test.cpp',
   'lifecycle_test.cpp',
   'suspects_test.cpp',
+  'task_worker_test.cpp',
   'worker_messages_test.cpp',
 )

@@ -104,7 +104,7 @@ struct SimulatedProgram {
   int deaths = 0;  // since a handler has last finished
 };
 
-class SimulatedProcess final : public workers::Process {
+class SimulatedProcess final : public workers::HandlerProcess {
  public:
   SimulatedProcess(SimulatedProgram& program, base::Time now)
       : Process(now, std::chrono::seconds(10)), program_(program), faults_(program.faults) {
