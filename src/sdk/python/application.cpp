@@ -1,8 +1,8 @@
 #include "sdk/python/application.hpp"
 
-#include <array>
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <initializer_list>
 #include <map>
 #include <optional>
@@ -14,6 +14,9 @@
 
 #include "agents/entities/check/application_state.hpp"
 #include "agents/entities/table_messages.hpp"
+#include "core/base/cannot_start.hpp"
+#include "runtime/workers/reply_line.hpp"
+#include "runtime/workers/worker_messages.hpp"
 
 namespace ovid::python {
 namespace {
@@ -57,37 +60,18 @@ std::optional<base::Duration> duration_from(std::optional<std::int64_t> nanoseco
 }
 
 entities::Schema schema_from(const py::object& application) {
-  using Method =
-      std::tuple<std::string, std::string, int, std::string, std::string, std::string, bool>;
-  using Type = std::tuple<std::string, std::string, std::vector<Method>, std::string, bool>;
-  using Task = std::tuple<std::string, std::string, std::int64_t, std::uint32_t,
-                          std::optional<std::uint32_t>, std::optional<std::int64_t>>;
-  const auto [types, tasks] =
-      application.attr("schema")().cast<std::pair<std::vector<Type>, std::vector<Task>>>();
+  const auto description = application.attr("schema")().cast<std::string>();
   entities::Schema schema;
-  for (const auto& [type, stored_type, methods, type_description, is_workflow] : types) {
-    schema.types.push_back({type, stored_type, {}, type_description, is_workflow});
-    schema.types.back().retention = duration_from(
-        application.attr("retention_ns")(stored_type).cast<std::optional<std::int64_t>>());
-    for (const auto& [name, stored_name, access, parameters, result, description, starts] : methods)
-      schema.types.back().methods.push_back({name, stored_name,
-                                             static_cast<entities::Schema::Access>(access),
-                                             parameters, result, description, starts});
+  try {
+    schema = workers::schema_in(nlohmann::json::parse(description));
+  } catch (const std::exception& error) {
+    throw base::CannotStart("python:" + application.attr("path").cast<std::string>() +
+                            " has an invalid description: " + error.what());
   }
-  for (const auto& [name, stored_name, timeout, concurrency, attempts, give_up_after] : tasks)
-    schema.tasks.push_back({name, stored_name, base::Duration(timeout), concurrency, attempts,
-                            duration_from(give_up_after),
-                            !application.attr("task")(stored_name).attr("uses").is_none()});
+  // Python offers these two only within this process.
   schema.resumes_attempts = true;
-  if (!application.attr("is_tested").cast<bool>()) return schema;
-  using Comparison = std::tuple<std::string, std::string, bool>;
-  std::vector<Comparison> comparisons;
-  std::tie(schema.constants, comparisons) =
-      application.attr("constants")()
-          .cast<std::pair<std::vector<double>, std::vector<Comparison>>>();
-  for (const auto& [name, value, is_assigned] : comparisons)
-    schema.comparisons.push_back({name, value, is_assigned});
-  schema.awaits = application.attr("awaits")().cast<std::vector<std::string>>();
+  if (application.attr("is_tested").cast<bool>())
+    schema.awaits = application.attr("awaits")().cast<std::vector<std::string>>();
   return schema;
 }
 
@@ -105,43 +89,6 @@ std::vector<entities::TableChange> table_changes_from(const std::string& json) {
   return entities::table_changes_in(nlohmann::json::parse(json, nullptr, false), true);
 }
 
-/// Reads an ovid._application.Outcome.
-entities::Outcome outcome_from(const py::object& given) {
-  using Next = std::optional<std::pair<std::string, std::string>>;
-  const auto continuation = [](const Next& next) {
-    return next ? std::optional(entities::Continuation{next->first, next->second}) : std::nullopt;
-  };
-  entities::Outcome outcome{
-      .end = static_cast<entities::Outcome::End>(given.attr("end").cast<int>()),
-      .text = given.attr("text").cast<std::string>(),
-      .state = given.attr("state").cast<std::string>(),
-      .deletes = given.attr("deletes").cast<bool>()};
-  for (auto& [type, key, method, arguments, context] :
-       given.attr("sends").cast<std::vector<std::array<std::string, 5>>>())
-    outcome.sends.push_back({{type, key}, method, std::move(arguments), std::move(context)});
-  using Timer = std::tuple<std::string, std::string, std::optional<std::int64_t>>;
-  for (auto& [method, arguments, delay] : given.attr("timers").cast<std::vector<Timer>>())
-    outcome.timers.push_back({method, std::move(arguments), duration_from(delay)});
-  for (auto& [name, arguments, then, otherwise] :
-       given.attr("tasks").cast<std::vector<std::tuple<std::string, std::string, Next, Next>>>())
-    outcome.tasks.push_back(
-        {name, std::move(arguments), continuation(then), continuation(otherwise)});
-  using Cancellation = std::tuple<std::string, std::string, std::optional<std::uint32_t>>;
-  for (auto& [name, arguments, position] :
-       given.attr("cancellations").cast<std::vector<Cancellation>>())
-    outcome.cancellations.push_back({name, std::move(arguments), position});
-  for (auto& [severity, text] : given.attr("log").cast<std::vector<std::pair<int, std::string>>>())
-    outcome.log.push_back({static_cast<base::Severity>(severity), std::move(text)});
-  outcome.table_changes = table_changes_from(given.attr("table_changes").cast<std::string>());
-  outcome.awaited = given.attr("awaited").cast<std::optional<std::string>>();
-  outcome.sends_before_restart =
-      given.attr("sends_before_restart").cast<std::optional<std::uint32_t>>();
-  if (given.attr("queue_full").cast<bool>())
-    outcome.obstacle = entities::Outcome::Obstacle::FullQueue;
-  outcome.refusal_class = given.attr("refusal_class").cast<std::string>();
-  return outcome;
-}
-
 /// Returns the `reply_to` of the worker protocol, or None.
 py::object reply_address_of(const entities::Event& event) {
   if (!event.reply_to) return py::none();
@@ -152,7 +99,7 @@ py::object reply_address_of(const entities::Event& event) {
   return {std::move(address)};
 }
 
-/// Reads an ovid._task_result.TaskResult.
+/// Reads an ovid._applications.task_result.TaskResult.
 entities::TaskResult task_result_from(const py::object& given) {
   return {static_cast<entities::TaskResult::End>(given.attr("end").cast<int>()),
           given.attr("text").cast<std::string>(),
@@ -192,11 +139,14 @@ class PythonApplication final : public entities::Application {
     const Watchdog::Watch watch(watchdog_, label_, handler.c_str());
     const LentEnvironment lent(environment);
     const py::object json = state ? py::object(py::str(state->json)) : py::object(py::none());
-    return outcome_from(
+    const py::object outcome =
         (*handle_)(event.entity.type, event.entity.key, event.method, py::bytes(event.arguments),
                    json, state ? state->version : 0, *ask_,
                    entities::TableReader(state ? state->tables : entities::Tables(), true),
-                   reply_address_of(event)));
+                   reply_address_of(event));
+    // A box gets the same line from its worker, so every test also runs its encoder and its reader.
+    const auto line = outcome.attr("line")().cast<std::string>();
+    return workers::outcome_in(workers::reply_in(line), event.cause, worker_.checks_json);
   }
 
   std::string decoding_error(const entities::EntityId& entity,

@@ -437,9 +437,13 @@ def test_later_code_takes_the_state_messages_timers_and_tasks_of_earlier_code(lo
     assert handle(new, "add", '{"amount": 1}', upgraded, version=2)[1] == "35"
     assert (*task[:2], None) in removed
     assert new.fake(*task[:2], "id", "k", 1, lambda *_: 0)[:2] == (0, '"id k me none"')
-    [(name, stored_name, [method], *_)], tasks = new.schema()
-    assert (name, stored_name, method[:3]) == ("B", "A", ("increase", "add", 1))
-    assert tasks == [("notify", "mail", 10**9, 256, 2, 3 * 10**9)]
+    schema = json.loads(new.schema())
+    [kind] = schema["types"]
+    [method] = kind["methods"]
+    assert (kind["name"], kind["stored_name"]) == ("B", "A")
+    assert [*map(method.get, ("name", "stored_name", "access"))] == ["increase", "add", "public"]
+    assert schema["tasks"] == [{"name": "notify", "stored_name": "mail", "timeout": 1, "uses": None,
+                                "concurrency": 256, "attempts": 2, "give_up_after": 3}]
     assert "has no method begin; if it was renamed" in handle(new, "begin")[1]
     assert "B lacks the stored field unused" in new.decoding_error("A", "k", state, 2, None)
     assert "stored field B.total: expected int" in new.decoding_error("A", "k", '{"cents":""}', 2,
@@ -535,15 +539,17 @@ def test_an_error_names_the_path_to_a_value_and_its_format(load):
 
 
 def test_public_methods_have_json_schemas(load):
-    [(_, _, [get, stray], *_)], _ = load(ENDS, app_other=OTHER).schema()
+    [kind] = json.loads(load(ENDS, app_other=OTHER).schema())["types"]
+    get, stray = kind["methods"]
     line = {"type": "object", "required": ["item"], "additionalProperties": False,
             "x-ovid-type": {"name": "Line", "description": "", "id": ANY},
             "properties": {"item": {"enum": ["tea"]}, "count": {"type": "integer"}}}
-    assert json.loads(get[3]) == {
-        "type": "object", "required": ["x"], "additionalProperties": False, "properties": {
-            "x": {"type": "number"}, "line": {"anyOf": [line, {"type": "null"}], "default": None}}}
-    assert json.loads(get[4]) == {"type": "array", "items": {"type": "string"}}
-    assert stray == ("stray", "stray", 0, "", "", "", False)
+    assert get["parameters"] == [
+        {"name": "x", "schema": {"type": "number"}},
+        {"name": "line", "schema": {"anyOf": [line, {"type": "null"}], "default": None}}]
+    assert get["result"] == {"type": "array", "items": {"type": "string"}}
+    assert stray == {"name": "stray", "stored_name": "stray", "access": "internal",
+                     "starts_workflow": False}
 
 
 ASYNC_FAKES = """

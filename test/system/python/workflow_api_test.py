@@ -285,9 +285,9 @@ def test_a_base_class_shares_helpers_and_is_not_served(load):
             async def run_(self) -> None:
                 await self._nap()
         """)
-    [(name, _, methods, _, is_workflow)], _ = application.schema()
-    assert (name, is_workflow) == ("A", True)
-    assert [each[0] for each in methods if each[-1]] == ["run"]
+    [kind] = json.loads(application.schema())["types"]
+    assert (kind["name"], kind["workflow"]) == ("A", True)
+    assert [each["name"] for each in kind["methods"] if each["starts_workflow"]] == ["run"]
     assert application.constants()[0] == [86_399]
 
 

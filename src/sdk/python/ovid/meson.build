@@ -9,7 +9,7 @@ subpackages = {
   '_workflows': ['await_places', 'journal', 'module_variables', 'outcomes', 'replay', 'workflow',
     'workflow_type'],
   '_applications': ['application', 'attempt', 'comparisons', 'constants', 'import_record',
-    'own_modules', 'task_result'],
+    'outcome', 'own_modules', 'task_result'],
   '_clients': ['client', 'entity_client', 'gateways', 'http_connection', 'request', 'retries',
     'retry_budget', 'streams', 'transport', 'waits', 'workflow_status'],
   '_checks': ['declarations', 'entity_view', 'results', 'world'],

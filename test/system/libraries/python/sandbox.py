@@ -13,10 +13,7 @@ from subject import TASKS, FakeLedger, Shelf, Subject, post
 
 def describe() -> dict[str, Any]:
     """Returns what a box reads from the module, in the form of another language's `hello`."""
-    _, tasks = Application("subject", os.path.dirname(__file__)).schema()
-    return {"tasks": [{"name": name, "timeout": timeout / 1e9, "concurrency": concurrency,
-                       "attempts": attempts, "give_up_after": deadline and deadline / 1e9}
-                      for name, _, timeout, concurrency, attempts, deadline in tasks]}
+    return Application("subject", os.path.dirname(__file__)).description(has_constants=False)
 
 
 def obey(sandbox: ovid.Sandbox[Any], request: dict[str, Any]) -> Any:

@@ -1,10 +1,11 @@
 """The entity classes and tasks of a module, as application.cpp and the workers use them."""
 import functools
+import json
 import os
 import sys
 import types
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from .._base.errors import explain, reason_of, shortened, text_of
 from .._base.features import STOPPING_LEVEL
@@ -12,7 +13,7 @@ from .._base.importing import LoadError, import_module
 from .._base.source import hash_of, sources_of, version_of
 from .._base.step import severity_of
 from .._entities.entity import Addressed, NotYet
-from .._entities.entity_step import Continuation, Environment, Step, storage_of
+from .._entities.entity_step import Continuation, Environment, Handler, Step, storage_of
 from .._entities.entity_type import EntityType, by_stored_name
 from .._entities.fake import FakeType, fake_type
 from .._entities.hazards import isolated
@@ -22,7 +23,7 @@ from .._entities.table import Read
 from .._entities.task import Refused, Task, TaskFunction
 from .._native import Access, End, Question
 from .._values.changes import Warn, log_once
-from .._values.json_form import description_of, to_json
+from .._values.json_form import description_of
 from .._workflows.await_places import awaits_of, reached_awaits
 from .._workflows.module_variables import (Variable, changed_among, dependence_text, initial_values,
                                            repeating_choices, variables_of)
@@ -32,30 +33,10 @@ from .attempt import Attempt, AttemptRun
 from .comparisons import Comparison
 from .constants import constants_of
 from .import_record import ImportRecord
+from .outcome import Outcome
 from .task_result import TaskResult, raised, returned
 
 _REASON_CHARACTERS_MAX = 16384  # The box shortens a reason further, and marks the cut.
-
-
-class Outcome(NamedTuple):
-    """What a handler has done, as in entities::Outcome. All names in it are stored names."""
-
-    end: End
-    text: str | bytes
-    state: str = ""
-    deletes: bool = False
-    # These have the type, the key, the method, the arguments, and the context of a call or nothing.
-    sends: Sequence[tuple[str, str, str, str, str]] = ()
-    timers: Sequence[tuple[str, str, int | None]] = ()  # the method, arguments and nanoseconds
-    # These have the name, the arguments, `then` and `otherwise`.
-    tasks: Sequence[tuple[str, str, tuple[str, str] | None, tuple[str, str] | None]] = ()
-    cancellations: Sequence[tuple[str, str, int | None]] = ()  # the name, arguments and position
-    log: Sequence[tuple[int, bytes]] = ()  # the severity and the text
-    table_changes: str = ""  # JSON, or nothing
-    awaited: str | None = None
-    sends_before_restart: int | None = None
-    queue_full: bool = False
-    refusal_class: str = ""
 
 
 def _utf8(text: str) -> bytes:
@@ -64,6 +45,29 @@ def _utf8(text: str) -> bytes:
 
 def _named(continuation: Continuation | None) -> tuple[str, str] | None:
     return continuation and (continuation[0].stored_name, continuation[1])
+
+
+def _described_method(method: Handler) -> dict[str, Any]:
+    described = {"name": method.name, "stored_name": method.stored_name,
+                 "access": method.access.name.lower(), "starts_workflow": method.starts_workflow}
+    return described if method.access == Access.INTERNAL else described | {
+        "parameters": [{"name": name, "schema": schema}
+                       for name, schema in method.signature.schema()["properties"].items()],
+        "result": method.signature.result.schema, "description": description_of(method.function)}
+
+
+def _described_type(kind: EntityType) -> dict[str, Any]:
+    retention = getattr(kind.cls, "_ovid_retention_ns", None)
+    return {"name": kind.name, "stored_name": kind.stored_name, "workflow": kind.is_workflow,
+            "description": description_of(kind.cls), "retention": retention and retention / 1e9,
+            "methods": list(map(_described_method, kind.handlers.values()))}
+
+
+def _described_task(task: TaskFunction[..., Any]) -> dict[str, Any]:
+    return {"name": task.name, "stored_name": task.stored_name, "timeout": task.timeout,
+            "concurrency": task.concurrency, "attempts": task.attempts,
+            "give_up_after": task.give_up_after_ns and task.give_up_after_ns / 1e9,
+            "uses": task.uses and [service._ovid.fake.__name__ for service in task.uses]}
 
 
 def _fakes_of(tasks: Iterable[TaskFunction[..., Any]]) -> dict[str, FakeType]:
@@ -114,26 +118,19 @@ class Application:
         self.workload: Any = workload if callable(workload) else None
         self._members = {*self.classes, *tasks}
 
-    def schema(self) -> tuple[list[Any], list[Any]]:
-        """Returns the types and the tasks, each as a tuple with the members of entities::Schema."""
-        described = []
-        for each in self.types.values():
-            methods = [(method.name, method.stored_name, method.access, "", "", "",
-                        method.starts_workflow)
-                       if method.access == Access.INTERNAL else
-                       (method.name, method.stored_name, method.access,
-                        to_json(method.signature.schema()), to_json(method.signature.result.schema),
-                        description_of(method.function), method.starts_workflow)
-                       for method in each.handlers.values()]
-            described.append((each.name, each.stored_name, methods, description_of(each.cls),
-                              each.is_workflow))
-        return described, [(each.name, each.stored_name, round(each.timeout * 1e9),
-                            each.concurrency, each.attempts, each.give_up_after_ns)
-                           for each in self.tasks.values()]
+    def description(self, has_constants: bool) -> dict[str, Any]:
+        """Returns the fields with which a reply to `hello` describes an application."""
+        constants, comparisons = self.constants() if has_constants else ([], [])
+        return {"types": list(map(_described_type, self.types.values())),
+                "tasks": list(map(_described_task, self.tasks.values())), "constants": constants,
+                "comparisons": [{"name": name, "value": json.loads(value), "assigned": is_assigned}
+                                for name, value, is_assigned in comparisons],
+                "workload": self.workload is not None}
 
-    def retention_ns(self, type_name: str) -> int | None:
-        """Returns the retention of a workflow, if its class sets one."""
-        return getattr(self.types[type_name].cls, "_ovid_retention_ns", None)
+    def schema(self) -> bytes:
+        """Returns the description as JSON, without the surrogates that C++ would reject."""
+        text = json.dumps(self.description(self.is_tested), ensure_ascii=False)
+        return text.encode(errors="replace")
 
     def awaits(self) -> list[str]:
         return awaits_of([(each.cls, each.start.function) for each in self.types.values()

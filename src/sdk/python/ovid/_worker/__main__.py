@@ -68,9 +68,10 @@ class _Worker:
         self._tests: object = None
         self._description: dict[str, Any] = {}
         if previous:
-            from .test_worker import TestWorker, description_of  # A box's worker starts faster.
+            from .test_worker import TestWorker  # A box's worker starts faster.
             self._tests = TestWorker(application, self._features, self._handlers)
-            self._description = description_of(application) | {"shared": previous.shared}
+            self._description = application.description(has_constants=True)
+            self._description["shared"] = previous.shared
         self._tasks = TaskWorker(application, self._features, self._reply)
         self._sending = threading.Lock()
 

@@ -1,69 +1,20 @@
 """Answers `handle` and `decode` requests, in the process that __main__.py serves."""
-import json
 import random
 import threading
 import time
 from collections.abc import Callable
 from typing import Any
 
-from .._applications.application import Application, Outcome
+from .._applications.application import Application
+from .._applications.outcome import Outcome
 from .._base.errors import handler_stack, write
 from .._base.features import Features
-from .._base.step import SEVERITIES
 from .._entities.entity_step import Environment
 from .._native import End, Question
-from .._values.conversion import _to_json
 
-_LINE_BYTES_MAX = 64 * 2**20
 _RELEASED_LEVEL = 4  # that of a box of 0.5.0, which sends none
 _TICK_SECONDS = 0.5
 _SLOW_TICKS = 2
-_FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
-                 End.INVALID: "invalid", End.FAILED: "error"}
-_quoted = json.JSONEncoder().encode
-_NAME_OF_SEVERITY = {number: name for name, number in SEVERITIES.items()}
-
-
-def _continuation(given: tuple[str, str] | None) -> dict[str, str] | None:
-    return {"method": given[0], "context": given[1]} if given else None
-
-
-def _fields(outcome: Outcome) -> dict[str, Any]:
-    """Leaves out what is empty, which the box would have to parse."""
-    end, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome[:10]
-    fields: dict[str, Any] = {_FIELD_OF_END[end]: text if isinstance(text, str) else text.decode(),
-                              "state": state}
-    if deletes:
-        fields["deletes"] = True
-    if sends:
-        fields["sends"] = [{"entity_type": kind, "entity_key": key, "method": method,
-                            "arguments": arguments, **({"context": context} if context else {})}
-                           for kind, key, method, arguments, context in sends]
-    if timers:
-        fields["timers"] = [{"method": method, "arguments": arguments,
-                             "delay": None if delay is None else delay / 1e9}
-                            for method, arguments, delay in timers]
-    if tasks:
-        fields["tasks"] = [{"name": name, "arguments": arguments, "then": _continuation(then),
-                            "otherwise": _continuation(otherwise)}
-                           for name, arguments, then, otherwise in tasks]
-    if cancellations:
-        fields["cancellations"] = [{"name": name, "arguments": arguments, "position": position}
-                                   for name, arguments, position in cancellations]
-    if log:
-        fields["log"] = [{"severity": _NAME_OF_SEVERITY[severity], "text": line.decode()}
-                         for severity, line in log]
-    if changes:
-        fields["table_changes"] = json.loads(changes)
-    if outcome.awaited is not None:
-        fields["awaited"] = outcome.awaited
-    if outcome.sends_before_restart is not None:
-        fields["sends_before_restart"] = outcome.sends_before_restart
-    if outcome.queue_full:
-        fields["queue_full"] = True
-    if outcome.refusal_class:
-        fields["refusal_class"] = outcome.refusal_class
-    return fields
 
 
 class HandlerWorker:
@@ -97,23 +48,14 @@ class HandlerWorker:
             request["arguments"].encode(errors="surrogateescape"), request["state"],
             request["state_version"], self._ask, self.read, request.get("reply_to"))
         self._request = {}
-        _, text, state, deletes, sends, timers, tasks, cancellations, log, changes = outcome[:10]
-        if cancellations and (lack := self._features.lack("cancel_tasks", "cancelling a task")):
-            outcome = Outcome(End.FAILED, lack, log=log)
-        # Only a result is a str. json.dumps would take longer than most handlers do.
-        if isinstance(text, str) and outcome.awaited is None and not (
-                deletes or sends or timers or tasks or cancellations or log or self._bounds):
-            more = ',"used_time":true' if self._used_time else ""
-            if changes:
-                more += f',"table_changes":{changes}'
-            line = (f'{{"id":{request["id"]},"result":{_quoted(text)},"state":{_quoted(state)}'
-                    f'{more}}}')
-        else:
-            line = _to_json({"id": request["id"], **self.end(), **_fields(outcome)})
-        if len(line) > _LINE_BYTES_MAX:
-            line = json.dumps({"id": request["id"], "used_time": self._used_time, "error": (
-                f"its state, result, effects and log have {len(line)} bytes, far over the limits")})
-        return f"{line}\n".encode()
+        if outcome.cancellations and (
+                lack := self._features.lack("cancel_tasks", "cancelling a task")):
+            outcome = Outcome(End.FAILED, lack, log=outcome.log)
+        envelope = f'"id":{request["id"]},' + ('"used_time":true,' if self._used_time else "")
+        if self._bounds:
+            envelope += f'"choices":{self._bounds},'
+            self._bounds = []
+        return f"{outcome.line(envelope)}\n".encode()
 
     def decode(self, request: dict[str, Any]) -> dict[str, Any]:
         """Returns the fields of the reply."""

@@ -1,6 +1,5 @@
 """Answers the requests that only `ovid explore` sends, in the process that __main__.py serves."""
 import itertools
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -8,39 +7,11 @@ from .._applications.application import Application
 from .._base.errors import explain
 from .._base.features import Features
 from .._checks.world import Caller
-from .._native import Access
 from .._testing.run import requests_of
 from .handler_worker import HandlerWorker
 from .task_worker import fields_of
 
 _GENERATORS_MAX = 256
-
-
-def description_of(application: Application) -> dict[str, Any]:
-    """Returns the fields with which a reply to `hello` describes an application."""
-    def method(name: str, stored_name: str, access: Access, parameters: str, result: str,
-               _: str, starts_workflow: bool) -> dict[str, Any]:
-        described = {"name": name, "stored_name": stored_name, "access": access.name.lower(),
-                     "starts_workflow": starts_workflow}
-        return described if access == Access.INTERNAL else described | {
-            "result": json.loads(result),
-            "parameters": [{"name": key, "schema": schema}
-                           for key, schema in json.loads(parameters)["properties"].items()]}
-
-    types = [{"name": name, "stored_name": stored_name, "workflow": is_workflow,
-              "methods": list(itertools.starmap(method, methods)),
-              "retention": (time := application.retention_ns(stored_name)) and time / 1e9}
-             for name, stored_name, methods, _, is_workflow in application.schema()[0]]
-    tasks = [{"name": each.name, "stored_name": each.stored_name, "timeout": each.timeout,
-              "concurrency": each.concurrency, "attempts": each.attempts,
-              "give_up_after": each.give_up_after_ns and each.give_up_after_ns / 1e9,
-              "uses": each.uses and [service._ovid.fake.__name__ for service in each.uses]}
-             for each in application.tasks.values()]
-    constants, comparisons = application.constants()
-    return {"types": types, "tasks": tasks, "constants": constants,
-            "comparisons": [{"name": name, "value": json.loads(value), "assigned": is_assigned}
-                            for name, value, is_assigned in comparisons],
-            "workload": application.workload is not None}
 
 
 class _Generator:
