@@ -18,6 +18,7 @@ import formatting
 import headers
 import layers
 import links
+import python_imports
 import scripts
 import sizes
 
@@ -171,6 +172,38 @@ class LayersTest(RuleTest):
         ring = {f"include/ovid/base/{a}.hpp": f'#include "ovid/base/{b}.hpp"\n'
                 for a, b in (("x", "y"), ("y", "z"), ("z", "x"))}
         self.assertEqual(len(self.found_with(layers.check, ring)), 1)
+
+
+class PythonImportsTest(RuleTest):
+    PACKAGE = "src/sdk/python/ovid/"
+
+    def setUp(self) -> None:
+        super().setUp()
+        for name, text in {"__init__.py": "", "_base/errors.py": "import os\n",
+                           "_base/step.py": "from . import errors\n",
+                           "_values/codec.py": "from .._base.step import StepError\n"}.items():
+            self.write(self.PACKAGE + name, text)
+
+    def found_in(self, name: str, text: str) -> List[str]:
+        found = self.found_with(python_imports.check, {self.PACKAGE + name: text})
+        return [each.removeprefix(self.PACKAGE) for each in found]
+
+    def test_earlier_parts_may_be_imported(self) -> None:
+        self.assertEqual(self.found_in("_agents/host.py", "from .._values import codec\n"), [])
+
+    def test_a_later_part_is_found_however_it_is_imported(self) -> None:
+        for line in ("from .._values.codec import a, b", "from .._values import codec",
+                     "import ovid._values.codec", "from ovid._values import codec",
+                     "from .. import Entity", "import ovid"):
+            self.assertEqual(self.found_in("_base/new.py", f"def late():\n    {line}\n"),
+                             ["_base/new.py:2"], line)
+
+    def test_a_circle_within_a_subpackage_is_found_even_if_it_is_for_types(self) -> None:
+        found = self.found_in("_base/errors.py", "if TYPE_CHECKING:\n    from .step import A\n")
+        self.assertIn(found, (["_base/errors.py:2"], ["_base/step.py:1"]))
+
+    def test_a_new_part_needs_a_place_in_the_order(self) -> None:
+        self.assertEqual(self.found_in("_flat.py", ""), ["_flat.py:1"])
 
 
 class SizesTest(RuleTest):

@@ -10,12 +10,14 @@ if python_package.length() > 0
       'examples', 'go', 'go_page', 'handover',
       'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
-      'outside', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables', 'task_worker',
+      'outside', 'public_names', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables',
+      'task_worker',
       'streams', 'time', 'trace', 'tutorial', 'values',
       'transfers', 'trips', 'versions', 'workers', 'workflow_api', 'workflow_operations'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
     suite = regular_system
-    if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'pydantic', 'tables']
+    if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'public_names', 'pydantic',
+        'tables']
       suite = quick_system
     elif name in ['examples', 'versions']
       suite = nightly_system

@@ -92,7 +92,7 @@ def enter_environment(directory: str) -> str:
 
 @dataclasses.dataclass
 class TestCode:
-    checks: list[Any]  # each an Invariant or a _search.Condition
+    checks: list[Any]  # each an Invariant or a search.Condition
     workloads: dict[str, Workload]
     origins: set[Origin] = dataclasses.field(default_factory=set)  # of the checks
     other_checks: list[Description] = dataclasses.field(default_factory=list)  # not passed
