@@ -1,14 +1,17 @@
 #include "ovid/app/program.hpp"
 
 #include <cerrno>
+#include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "app/box_run.hpp"
 #include "app/commands/sim/report.hpp"
 #include "app/launch/exit_status.hpp"
 #include "app/launch/node_run.hpp"
 #include "app/options.hpp"
+#include "platform/cli/commands.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/os/invocation.hpp"
 #include "replication/config/kind_loader.hpp"
@@ -60,6 +63,10 @@ struct Serve {
   static int ended(int status) { return with_results_written(status); }
 };
 
+bool is_test_command(const std::vector<std::string>& words) {
+  return !words.empty() && (words[0] == "sim" || words[0] == "explore" || words[0] == "replay");
+}
+
 }  // namespace
 
 int program(int argc, char** argv, AgentKinds kinds) {
@@ -69,6 +76,9 @@ int program(int argc, char** argv, AgentKinds kinds) {
     if (!loader_of(kinds, workers::kWorkerPrefix))
       kinds.push_back(
           explore::checked_worker_kinds({RunReport::give_up, RunReport::set_traceback}));
+    // The parser already loads the programs that a service file names.
+    if (is_test_command(command_words(argc, argv)))
+      loader_of(kinds, workers::kWorkerPrefix)->begin_simulation();
     around.kinds = std::move(kinds);
     around.program = program_invocation_short_name;
     around.invocation = own_program();

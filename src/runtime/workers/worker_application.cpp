@@ -114,11 +114,13 @@ struct WorkerApplication::OwnChild {
   std::optional<DirectWorker> worker{};
 };
 
-WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program)
+WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program,
+                                     bool is_tested)
     : name_(std::move(name)), program_(std::move(program)) {
   const WorkerProcess::Setup setup{.program = program_,
                                    .role = WorkerProcess::Role::Handlers,
-                                   .log = [](base::Severity, std::string_view) {}};
+                                   .log = [](base::Severity, std::string_view) {},
+                                   .wants_constants = is_tested};
   const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup);
   hello_ = process->hello();
   code_version_ = process->code().version;
@@ -285,7 +287,8 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   try {
     const auto code = std::make_shared<WorkerApplication>(
         name,
-        entities::WorkerProgram{worker_command_for(name, (directory / name).lexically_normal())});
+        entities::WorkerProgram{worker_command_for(name, (directory / name).lexically_normal())},
+        is_simulating_);
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     programs_[type] = code;

@@ -41,9 +41,9 @@ class WorkerApplication final : public entities::Application {
   /// This is WorkerProcess::OnRead.
   using OnRead = std::function<nlohmann::json(const nlohmann::json&)>;
 
-  /// Runs the program once, for its description. `name` is what messages call it. Throws
-  /// base::CannotStart.
-  WorkerApplication(std::string name, entities::WorkerProgram program);
+  /// Runs the program once, for its description. `name` is what messages call it. The
+  /// schema has the constants of the code only for a test. Throws base::CannotStart.
+  WorkerApplication(std::string name, entities::WorkerProgram program, bool is_tested = true);
   WorkerApplication(const WorkerApplication&) = delete;
   WorkerApplication& operator=(const WorkerApplication&) = delete;
   ~WorkerApplication() override;
@@ -108,6 +108,7 @@ class WorkerApplication final : public entities::Application {
 class WorkerLoader : public app::KindLoader {
  public:
   void search_beside(const std::string& file) override;
+  void begin_simulation() override { is_simulating_ = true; }
   const app::AgentKind& load(const std::string& type) override;
   app::ProgramFiles files_of(const std::string& type) const override;
 
@@ -123,6 +124,7 @@ class WorkerLoader : public app::KindLoader {
   };
 
   app::HeldCode code_;
+  bool is_simulating_ = false;
   std::map<std::string, app::AgentKind> loaded_;
   std::map<std::string, std::shared_ptr<WorkerApplication>> programs_;  // of the loaded kinds
   std::map<std::string, Failure> failures_;

@@ -98,7 +98,8 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
   nlohmann::json hello{{"type", "hello"},
                        {"protocol", kWorkerProtocol},
                        {"role", runs_tasks ? "tasks" : "handlers"},
-                       {"features", kWorkerFeatures}};
+                       {"features", kWorkerFeatures},
+                       {"wants_constants", setup.wants_constants}};
   if (!setup.program.sources.empty()) hello["sources"] = setup.program.sources;
   request(hello, [this](nlohmann::json& reply) { greeted(reply); });
 }

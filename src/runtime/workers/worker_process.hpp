@@ -37,6 +37,7 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
     Role role = Role::Tasks;
     std::optional<Code> code{};  ///< If it is set, the worker must have this code.
     WorkerLog log{};
+    bool wants_constants = false;  ///< The worker scans its source for them, which takes time.
   };
   /// May throw nlohmann::json::exception if the reply is malformed, which ends the worker.
   using OnReply = std::function<void(nlohmann::json&)>;

@@ -527,6 +527,14 @@ class Worker(contextlib.ExitStack):
         self._code_version = 2 if variant == "later" else 1
         return process.ask(type="hello", protocol=1, role=role, **listed)
 
+    def constants(self, wanted: str) -> Fields:
+        """Starts a worker for handlers. `wanted` is `true`, `false`, or `null` as from 0.6.0."""
+        said = {} if wanted == "null" else {"wants_constants": json.loads(wanted)}
+        with contextlib.closing(Process(self._library.worker_command)) as process:
+            hello = process.ask(type="hello", protocol=1, role="handlers", features=FEATURES,
+                                **said)
+        return hello | {"found": [name for name in ("constants", "comparisons") if hello.get(name)]}
+
     def _request(self, kind: str, name: str, arguments: str, task_id: str) -> int:
         return self._process("handlers" if kind == "fake" else "tasks").send(
             type=kind, name=name, arguments=arguments, task_id=task_id, **ENTITY, attempt=2,

@@ -88,6 +88,8 @@ type request struct {
 	Level    int               `json:"level"`
 	InTest   bool              `json:"in_test"`
 
+	WantsConstants *bool `json:"wants_constants"` // Ovid 0.6.0 does not say, so nil counts as true.
+
 	Resumptions []struct {
 		Calls int               `json:"calls"`
 		Fakes map[string]string `json:"fakes"`
@@ -410,7 +412,7 @@ func (p *program) hello(req *request) object {
 	}
 	var constants []float64
 	var comparisons []comparison
-	if req.Role == "handlers" {
+	if req.Role == "handlers" && (req.WantsConstants == nil || *req.WantsConstants) {
 		constants, comparisons = p.constants()
 	}
 	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,

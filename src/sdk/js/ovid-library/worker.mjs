@@ -119,13 +119,14 @@ async function work(file, definition) {
   process.on("unhandledRejection", (error) => reportStray("unhandled rejection", error));
 
   let application;
-  const greet = ({ features, role }) => {
+  // Ovid 0.6.0 does not say whether it wants the constants.
+  const greet = ({ features, role, wants_constants: wantsConstants = true }) => {
     try {
       application = new Application(definition);
       const description = application.greet(features);
       const sources = new Sources(file);
-      if (role !== "tasks") {
-        application.texts = sources.texts;
+      application.texts = sources.texts;
+      if (role !== "tasks" && wantsConstants) {
         Object.assign(
           description,
           unlessThrown(() => application.constants(sources.texts)),
