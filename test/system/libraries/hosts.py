@@ -103,6 +103,10 @@ class Library:
                                     else self.process("sandbox").ask(type="describe"))
         return self._processes[role]
 
+    def variant(self, name: str) -> "Library":
+        """Returns the library of another variant of the application; see Worker.hello."""
+        return Library(["env", f"VARIANT={name}", *self.worker_command], self._sandbox_command)
+
     def close(self) -> None:
         while self._processes:
             self._processes.popitem()[1].close()
@@ -250,8 +254,7 @@ class Worker(contextlib.ExitStack):
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
 
-    @staticmethod
-    def _checked(reply: Fields) -> Fields:
+    def _checked(self, reply: Fields) -> Fields:
         """Asserts what holds for every outcome, and parses its result."""
         assert len(reply.keys() & ENDS) == 1, f"{reply!r:.600} must have exactly one end"
         for name in reply.keys() & {*ENDS, "traceback"}:
@@ -351,6 +354,9 @@ class Worker(contextlib.ExitStack):
 
     def answer_class(self, key: str, names: str) -> Fields:
         return self._reply(key, {"refusal": "no", "class": names})
+
+    def answer_with(self, key: str, outcome: str) -> Fields:
+        return self._reply(key, json.loads(outcome))
 
     def answer_long(self, key: str, end: str, length: str) -> Fields:
         """`end` is `result` or `refusal`."""

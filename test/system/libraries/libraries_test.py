@@ -1,5 +1,9 @@
-"""Runs one table of cases against the libraries for Python, Go and JavaScript; see table.py."""
+"""Runs one table of cases against the libraries for Python, Go and JavaScript; see table.py.
+
+It also compares them on random workflows; see random_workflows.py.
+"""
 import contextlib
+import json
 import pathlib
 import shutil
 import subprocess
@@ -7,13 +11,16 @@ import sys
 from collections.abc import Iterator
 
 import pytest
+import random_workflows
 import table
 from hosts import VIEW, Library, Sandbox, Worker
+from support import LONG, OVID, TIMEOUT, seeds
 
 HERE = pathlib.Path(__file__).parent
 PYTHON = [sys.executable, "-B"]
 HOSTS = {"sandbox": Sandbox, "worker": Worker}
 CASES = [case for path in sorted(HERE.glob("cases/*.txt")) for case in table.read(path)]
+RANDOM_WORKFLOWS = 3000 if LONG else 150
 
 
 @pytest.fixture(scope="module")
@@ -63,6 +70,37 @@ def test_case(libraries: dict[str, Library], language: str, case: table.Case) ->
     except BaseException:
         libraries[language].close()  # The next case gets new processes.
         raise
+
+
+@pytest.mark.parametrize("command, is_wanted", [
+    ("check", False), ("run a", False), ("sim", True), ("explore", True)])
+def test_only_a_test_wants_the_constants(tmp_path: pathlib.Path, command: str,
+                                         is_wanted: bool) -> None:
+    worker, service = tmp_path / "worker", tmp_path / "service.toml"
+    worker.write_text('#!/bin/sh\nhead -n 1 <&3 >"$0.hello"\n')
+    worker.chmod(0o755)
+    service.write_text('name = "s"\nboxes.a = "127.0.0.1:5401"\nagents.w.type = "worker:worker"\n')
+    name, *more = command.split()
+    subprocess.run([OVID, name, service, *more], cwd=tmp_path, timeout=TIMEOUT, check=False)
+    assert json.loads((tmp_path / "worker.hello").read_text())["wants_constants"] is is_wanted
+
+
+def test_random_workflows_agree(libraries: dict[str, Library]) -> None:
+    if missing := set(table.LANGUAGES) - libraries.keys():
+        pytest.skip(f"the runtime of {' and '.join(sorted(missing))} is not installed")
+    reached: set[str] = set()
+    with contextlib.ExitStack() as stack:
+        pairs = {name: (each, stack.enter_context(contextlib.closing(each.variant("later"))))
+                 for name, each in libraries.items()}
+        for seed in range(seeds.seed(), seeds.seed() + RANDOM_WORKFLOWS):
+            try:
+                reached |= random_workflows.compare(seed, pairs)
+            except Exception as error:
+                error.add_note(f"To replay this workflow first: OVID_SEED={seed} meson test -C "
+                               "build --setup regular libraries --test-args '-k random_workflows'")
+                raise
+    if LONG:
+        assert not random_workflows.FEATURES - reached
 
 
 @pytest.mark.parametrize("expected, seen", [

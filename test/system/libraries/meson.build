@@ -1,7 +1,7 @@
 if python_package.length() > 0
   foreach name : ['libraries', 'clients', 'client_policy', 'clients_python']
     test(name, package_python, args: [package_runner, files(name + '_test.py')],
-      env: package_env, depends: python_package, timeout: 300, suite: regular_system)
+      env: package_env, depends: [python_package, ovid], timeout: 300, suite: regular_system)
   endforeach
   test('clients long', package_python,
     args: [package_runner, files('clients_test.py'), '-k', 'silence'],
