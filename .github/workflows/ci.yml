@@ -39,6 +39,12 @@ jobs:
           path: ${{ env.XDG_CACHE_HOME }}
           key: debian-12-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: debian-12-
+      - name: Install micromamba, which downloads the newest Python, Go and Node.js
+        if: github.event_name == 'schedule'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '--ci' }}
       - name: Save both caches, also after a failed test
         uses: actions/cache/save@v4

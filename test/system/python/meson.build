@@ -38,8 +38,8 @@ if python_package.length() > 0
       depends: [python_package, ovid, libovid], suite: name == 'http' ? long_nightly : 'long',
       timeout: 3600)
   endforeach
-  test('package newest python', python,
-    args: ['-B', files('newest_python.py'), meson.project_build_root()],
+  newest_runner = ['-B', files('newest_runtimes.py'), meson.project_build_root()]
+  test('package newest python', python, args: newest_runner,
     depends: [python_package, ovid], suite: 'long', timeout: 3600)
 elif get_option('b_sanitize') == 'none'
   test('package', python, suite: quick_system,

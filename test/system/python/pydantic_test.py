@@ -10,7 +10,7 @@ import pytest
 from ovid._entities.signature import InvalidCall
 from ovid._values.json_form import Form
 
-REASON = "it needs pydantic 2, which newest_python.py has in suite long"
+REASON = "it needs pydantic 2, which newest_runtimes.py has in suite long"
 pydantic = pytest.importorskip("pydantic", reason=REASON)
 if pydantic.VERSION.startswith("1."):
     pytest.skip(REASON, allow_module_level=True)

@@ -1,7 +1,8 @@
-"""Runs the package's tests on the Python that test/system/deployment/prepare has downloaded.
+"""Runs tests on the Python, Go and Node.js that test/system/deployment/prepare has downloaded.
 
-usage: newest_python.py BUILD_DIRECTORY [ARGUMENT OF PYTEST...]
+usage: newest_runtimes.py BUILD_DIRECTORY [ARGUMENT OF PYTEST...]
 
+The default is the tests of the Python package.
 Only the extension module is compiled again; it is linked with the libraries of the build."""
 import os
 import pathlib
@@ -22,7 +23,7 @@ def lines_of(*command):
 
 def build_package(build, python, package):
     """Repeats ninja's last two commands for the module, with other headers and other outputs."""
-    [module] = (build / "src/python/ovid").glob("_native.*.so")
+    [module] = (build / "src/python/ovid").resolve().glob("_native.*.so")
     shutil.copytree(module.parent, package, ignore=shutil.ignore_patterns("_native.*.so*"))
     commands = [shlex.split(line) for line in lines_of(
         "ninja", "-C", build, "-t", "commands", module.relative_to(build))]
@@ -41,10 +42,15 @@ def build_package(build, python, package):
 
 def main(build, *arguments):
     build = pathlib.Path(build).resolve()
-    python = build / "deployment/python/bin/python"
+    programs = build / "deployment/runtimes/bin"
+    python = programs / "python"
     if not python.exists():
-        skip("test/system/deployment/prepare has not created python; it needs micromamba")
-    print(*lines_of(python, "--version"), flush=True)
+        skip("test/system/deployment/prepare has not created runtimes"
+             if shutil.which("micromamba") else "the newest runtimes need micromamba")
+    os.environ["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"
+    os.environ.pop("GOROOT", None)  # It would name the library of another Go.
+    for command in (python, "--version"), ("go", "version"), ("node", "--version"):
+        print(*lines_of(*command), flush=True)
     with tempfile.TemporaryDirectory() as directory:
         build_package(build, python, pathlib.Path(directory, "ovid"))
         # pip_test.py would compile everything.
