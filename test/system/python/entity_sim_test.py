@@ -217,3 +217,13 @@ def test_a_gateway_whose_clients_could_pose_as_a_relay_is_refused(tmp_path):
                'listen = { a = "127.0.0.1:5501" }\n')
     assert done.returncode == 2
     assert 'a zmq gateway cannot serve the application app; expected "http"' in done.stderr
+
+
+def test_defaults_that_json_parsers_reject_do_not_keep_an_application_from_loading(tmp_path):
+    (tmp_path / "odd.py").write_text(
+        "import ovid\nclass A(ovid.Entity):\n    @ovid.public\n"
+        "    def go(self, number: int = 10**400, text: str = '\\ud800') -> None: ...\n")
+    (tmp_path / "odd.toml").write_text(
+        'name = "odd"\nboxes = { a = "127.0.0.1:5401" }\nagents.it.type = "python:odd"\n')
+    subprocess.run(["ovid", "sim", "odd.toml", "--seed", "1", "--seconds", "4", "--faults", "none"],
+                   cwd=tmp_path, timeout=TIMEOUT, check=True)

@@ -128,9 +128,13 @@ class Application:
                 "workload": self.workload is not None}
 
     def schema(self) -> bytes:
-        """Returns the description as JSON, without the surrogates that C++ would reject."""
-        text = json.dumps(self.description(self.is_tested), ensure_ascii=False)
-        return text.encode(errors="replace")
+        """Returns the description as JSON that C++ accepts.
+
+        A default value may have a lone surrogate, or an integer that exceeds every double.
+        """
+        plain = json.loads(json.dumps(self.description(self.is_tested)),
+                           parse_int=lambda digits: int(digits[:sys.float_info.max_10_exp]))
+        return json.dumps(plain, ensure_ascii=False).encode(errors="replace")
 
     def awaits(self) -> list[str]:
         return awaits_of([(each.cls, each.start.function) for each in self.types.values()
