@@ -43,7 +43,7 @@ class Script:
         loops = runs == 1 and draw.random() < 0.1
         # In Go a restart is an error, which a deferred function must tell from the others.
         if runs == 1 and not loops and draw.random() < 0.3:
-            actions.append("finally " + draw.choice((self._effect, self._wait))())
+            actions.append("finally " + self._cleanup())
         for run in range(runs):
             actions += ["restart"] * (run > 0) + self._run()
         if loops:
@@ -57,7 +57,7 @@ class Script:
         draw, actions = self._draw, []
         self._handles, self._unread = 0, []
         for _ in range(draw.randint(1, 8)):
-            kinds = [self._start] * 3 + [self._effect, self._wait, self._wait]
+            kinds = [self._start] * 3 + [self._effect] + [self._handled_wait] * 2
             actions.append(draw.choice(kinds + [self._use] * 6 * (self._handles > 0))())
         if draw.random() < 0.95:
             actions += [f"cancel {each}" if self._can_stop and draw.random() < 0.3
@@ -76,12 +76,19 @@ class Script:
         return self._draw.choice(("send s x", "note n", "log l", "now", "unix_time", "random 1",
                                   "version", "guarded send s new", "new note changed"))
 
+    def _cleanup(self) -> str:
+        """Catches no timeout, because Go would name that one if the function ends by another."""
+        return self._draw.choice((self._effect(), self._handled("sleep 1"), self._wait()))
+
+    def _handled_wait(self) -> str:
+        return self._handled(self._wait())
+
     def _wait(self) -> str:
         seconds = self._draw.choice(SECONDS)
         waits = [f"sleep {seconds}", f"receive {seconds}", f"repeat 2 receive {seconds}"]
         if self._can_stop:
             waits += [f"race {seconds} tell", f"race {seconds} cancel tell"]
-        return self._handled(self._draw.choice(waits))
+        return self._draw.choice(waits)
 
     def _use(self) -> str:
         draw = self._draw
@@ -165,8 +172,7 @@ def _next_event(draw: random.Random, view: Fields, start: Command, has_classes: 
     events: list[Command] = [("advance", "1"), ("advance", "5"), ("tell", value)] * 2
     events.append(draw.choice([
         ("cancel",), ("cancel",), ("result",), ("query",), ("upgrade",), ("level", str(LEVEL)),
-        ("advance", "600"), ("event", "send", "#cancel", '["Flow","p",3]'), start,
-        ("tell_long", "100000")]))
+        ("advance", "600"), ("event", "send", "#cancel", '["Flow","p",3]'), start]))
     events += [("decode",)] * view["exists"]
     names = [each.split()[0] for each in view["tasks"]]
     for at, name in enumerate(names):
@@ -193,12 +199,10 @@ def _features(outcome: Fields) -> Iterator[str]:
 def _difference(outcomes: Mapping[str, list[Fields]]) -> str:
     """Shows the members that differ in the first outcome on which the libraries disagree."""
     for same_event in zip(*([*each, {}] for each in outcomes.values())):
-        texts = [{name: json.dumps(value, sort_keys=True)[:4000] for name, value in each.items()}
-                 for each in same_event]
         if names := sorted({name for each in same_event for name in each if any(
                 other.get(name, ...) != each[name] for other in same_event)}):
-            return "\n".join(f"{name} in {language}: {each.get(name, 'absent')}"
-                             for name in names for language, each in zip(outcomes, texts))
+            return "\n".join(f"{name} in {language}: {json.dumps(each.get(name, 'absent')):.4000}"
+                             for name in names for language, each in zip(outcomes, same_event))
     return ""
 
 
@@ -214,6 +218,8 @@ def compare(seed: int, libraries: Mapping[str, tuple[Library, Library]]) -> set[
     start = (draw.choice(("call", "adopt")), *Script(draw, level, has_classes).words())
     commands: list[Command] = [("level", str(level)), *[("tell", "early")] * draw.randrange(2),
                                start]
+    if draw.random() < 0.02:  # These fill the queue, and make every further step slow.
+        commands += [("tell_long", "100000")] * 2
     with contextlib.ExitStack() as stack:
         hosts = {language: stack.enter_context(RecordingWorker(*each))
                  for language, each in libraries.items() if not (has_classes and language == "go")}
