@@ -1,20 +1,51 @@
 #!/usr/bin/env python3
 """Includes only go down, sources have headers, and the layers below the drivers do no I/O.
 
-A file's layer is the longest key of MAY_INCLUDE that is a prefix of its directory under src.
+A directory of src includes only earlier ones in ORDER, and so does a directory within its group.
+MAY_INCLUDE narrows that for each layer. A file's layer is the longest key of MAY_INCLUDE that is a
+prefix of its directory under src.
 """
 import pathlib
 import re
-from typing import Dict, Iterator, List, Set
+from typing import Dict, Iterator, List, Set, Tuple
 
 import cpp_text
 import findings
 from findings import Finding
 
-_NODE = {"core/agent", "core/link", "core/node", "core/observe", "core/store", "core/wire"}
-_AGENT = {"core/agent", "core/wire"}
-_CLUSTER = {"core/agent", "core/attributes", "core/observe", "core/table", "replication/paxos"}
+ORDER: Dict[str, List[str]] = {
+    "core": ["base", "agent", "attributes", "observe", "store", "table", "wire", "record", "link",
+             "node"],
+    "analysis": ["feed", "history", "transactions", "view"],
+    "platform": ["disk", "zeromq", "os", "cli", "web"],
+    "replication": ["paxos", "cluster", "config"],
+    "labs": ["chatroom", "three_phase_commit", "paxos"],
+    "agents": ["kvs", "entities", "legacy_json", "kinds"],
+    "runtime": ["gateways", "workers", "operator", "server"],
+    "verify": ["sim", "exec", "maelstrom", "explore"],
+    "app": ["commands", "launch"],
+    "sdk": ["go", "js", "python"],
+    "bench": [],
+}
+
+
+def _position(layer: str) -> Tuple[int, int]:
+    """The files directly in a group come after its directories."""
+    group, *below = layer.split("/")
+    return list(ORDER).index(group), ORDER[group].index(below[0]) if below else len(ORDER[group])
+
+
+def _within(directory: str, *names: str) -> Set[str]:
+    return {f"{directory}/{name}" for name in names}
+
+
+_NODE = _within("core", "agent", "link", "node", "observe", "store", "wire")
+_AGENT = _within("core", "agent", "wire")
 _KIND = {*_AGENT, "core/attributes"}
+_CLUSTER = {*_within("core", "agent", "attributes", "observe", "table"), "replication/paxos"}
+_LAYOUT, _MACHINE, _REPLICA, _BOX = (
+    f"replication/cluster/{name}" for name in ("layout", "machine", "replica", "box"))
+_CONFIG, _KVS, _ENTITIES = "replication/config", "agents/kvs", "agents/entities"
 
 # The layers that a layer may include, besides itself and core/base.
 _PURE: Dict[str, Set[str]] = {
@@ -33,86 +64,90 @@ _PURE: Dict[str, Set[str]] = {
     "analysis/transactions": {"analysis/history"},
     "analysis/view": {"core/observe", "core/record"},
     "replication/paxos": _AGENT,
-    "agents/kvs": {*_KIND, "analysis/history", "core/table"},
-    "replication/cluster/layout": _CLUSTER,
-    "replication/cluster/machine": {*_CLUSTER, "core/node", "replication/cluster/layout"},
-    "replication/cluster/replica": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine"},
-    "replication/cluster/box": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine", "replication/cluster/replica"},
-    "agents/entities": {*_KIND, "core/observe", "core/table", "replication/cluster/layout"},
-    "agents/entities/check": {*_AGENT, "replication/cluster/layout", "agents/entities"},
-    "runtime/workers/supervision": {"core/agent", "agents/entities"},
-    "replication/config": {"core/attributes"},
-    "runtime/operator": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/box", "replication/config", "agents/entities",
-                 "agents/kvs"},
-    "runtime/operator/salvage": {*_CLUSTER, "core/store", "replication/cluster/layout", "replication/cluster/machine",
-                         "replication/cluster/replica", "replication/cluster/box", "agents/kvs", "runtime/operator"},
-    "replication/config/service": {*_KIND, "replication/cluster/layout", "replication/config"},
-    "runtime/gateways/protocol": {*_AGENT, "replication/cluster/layout", "agents/kvs"},
-    "runtime/gateways/http": {*_AGENT, "replication/cluster/layout", "agents/entities", "runtime/gateways/protocol"},
+    _LAYOUT: _CLUSTER,
+    _MACHINE: {*_CLUSTER, "core/node", _LAYOUT},
+    _REPLICA: {*_CLUSTER, "core/store", _LAYOUT, _MACHINE},
+    _BOX: {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA},
+    _CONFIG: {"core/attributes"},
+    "replication/config/service": {*_KIND, _LAYOUT, _CONFIG},
     "labs/chatroom": _AGENT,
-    "labs/paxos": {*_AGENT, "replication/paxos"},
     "labs/three_phase_commit": _AGENT,
-    "agents/legacy_json/config": {"core/attributes", "replication/config"},
+    "labs/paxos": {*_AGENT, "replication/paxos"},
+    _KVS: {*_KIND, "analysis/history", "core/table"},
+    _ENTITIES: {*_KIND, "core/observe", "core/table", _LAYOUT},
+    "agents/entities/check": {*_AGENT, _LAYOUT, _ENTITIES},
+    "agents/legacy_json/config": {"core/attributes", _CONFIG},
     "agents/legacy_json/replication": {*_AGENT, "replication/paxos"},
-    "agents/legacy_json/kvs": {*_KIND, "analysis/history", "agents/legacy_json/replication", "replication/config", "agents/kvs"},
+    "agents/legacy_json/kvs": {*_KIND, "analysis/history", _CONFIG, _KVS,
+                               "agents/legacy_json/replication"},
     "agents/kinds/agents": _AGENT,
     "agents/kinds/examples": _KIND,
+    "runtime/gateways/protocol": {*_AGENT, _LAYOUT, _KVS},
+    "runtime/gateways/http": {*_AGENT, _LAYOUT, _ENTITIES, "runtime/gateways/protocol"},
+    "runtime/workers/supervision": {"core/agent", _ENTITIES},
+    "runtime/operator": {*_CLUSTER, "core/store", _LAYOUT, _BOX, _CONFIG, _ENTITIES, _KVS},
+    "runtime/operator/salvage": {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA, _BOX, _KVS,
+                                 "runtime/operator"},
 }
 _DRIVERS = {"platform/disk", "platform/zeromq"}
 _SIM = {"verify/sim", "verify/sim/network"}
-_COMPAT = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
-_LIBRARIES = {*_PURE, "agents/kinds"} - _COMPAT
-_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "runtime/gateways", "platform/os", "runtime/workers"}
-_SERVER = {"runtime/server/log": _BELOW_SERVER, "runtime/server/terminal": _BELOW_SERVER}
+_EXPLORE = {"verify/explore", "verify/maelstrom"}
+_LEGACY = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
+_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY
+_BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "platform/os", "runtime/gateways",
+                 "runtime/workers"}
+_SERVER = dict.fromkeys(_within("runtime/server", "log", "terminal"), _BELOW_SERVER)
 _SERVER["runtime/server"] = {*_BELOW_SERVER, *_SERVER}  # a node and its options
 _SERVER["runtime/server/security"] = {*_BELOW_SERVER, *_SERVER}
 _SERVER["runtime/server/service"] = {*_BELOW_SERVER, *_SERVER}
 _BELOW_COMMANDS = {*_BELOW_SERVER, *_SERVER}
 _COMMANDS = {
-    **{f"app/commands/{name}": _BELOW_COMMANDS for name in (
-        "chat", "replication/config", "deploy", "doctor", "grid", "keys", "labs", "monitor", "new")},
-    "app/commands/operate": _BELOW_COMMANDS,
+    **dict.fromkeys(_within("app/commands", "chat", "config", "deploy", "doctor", "grid", "keys",
+                            "labs", "monitor", "new", "operate"), _BELOW_COMMANDS),
     "app/commands/entities": {*_BELOW_COMMANDS, "app/commands/operate"},
-    "app/commands/status": {*_BELOW_COMMANDS, "app/commands/entities", "app/commands/operate",
-                            "platform/web"},
+    "app/commands/status": {*_BELOW_COMMANDS, "platform/web", "app/commands/entities",
+                            "app/commands/operate"},
     "app/commands/inspect": {*_BELOW_COMMANDS, "app/commands/monitor"},
-    "app/commands/explore": {*_BELOW_COMMANDS, "app/commands/sim", "verify/explore",
-                             "verify/explore/stepper", "verify/maelstrom"},
-    "app/commands/maelstrom": {*_BELOW_COMMANDS, "app/commands/sim", "verify/maelstrom"},
-    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, "app/commands/inspect", "verify/explore", "verify/sim/service",
-                         "verify/maelstrom"},
+    "app/commands/sim": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, "verify/sim/service",
+                         "app/commands/inspect"},
+    "app/commands/explore": {*_BELOW_COMMANDS, *_EXPLORE, "verify/explore/stepper",
+                             "app/commands/sim"},
+    "app/commands/maelstrom": {*_BELOW_COMMANDS, "verify/maelstrom", "app/commands/sim"},
 }
 MAY_INCLUDE: Dict[str, Set[str]] = {
     **_PURE,
-    "verify/sim/network": {"core/link", "core/wire"},
-    "verify/sim": {*_NODE, "core/record", "verify/sim/network"},  # with its checkers and faults
     "platform/disk": {"core/record", "core/store"},
     "platform/zeromq": {*_NODE, "analysis/feed", "platform/disk"},
-    "runtime/gateways": {*_KIND, *_DRIVERS, "replication/cluster/layout", "runtime/gateways/http", "runtime/gateways/protocol"},
     "platform/os": {"core/observe", *_DRIVERS},
     "platform/cli": {"core/attributes", "core/wire", "platform/os"},
-    "agents/legacy_json": {*_NODE, *_COMPAT, *_DRIVERS, "analysis/history", "core/attributes", "core/record",
-                    "replication/config", "agents/kvs", "labs/paxos"},
-    "agents/kinds": _LIBRARIES - {"agents/kinds"},
-    "runtime/workers": {*_KIND, *_DRIVERS, "replication/cluster/layout", "replication/config", "agents/entities", "platform/os",
-                "runtime/workers/supervision"},
+    "platform/web": set(),
+    "agents/legacy_json": {*_NODE, *_LEGACY, *_DRIVERS, "core/attributes", "core/record",
+                           "analysis/history", _CONFIG, "labs/paxos", _KVS},
+    "agents/kinds": {layer for layer in _PURE.keys() - _LEGACY if not layer.startswith("runtime/")},
+    "runtime/gateways": {*_KIND, *_DRIVERS, _LAYOUT, "runtime/gateways/http",
+                         "runtime/gateways/protocol"},
+    "runtime/workers": {*_KIND, *_DRIVERS, "platform/os", _LAYOUT, _CONFIG, _ENTITIES,
+                        "runtime/workers/supervision"},
     **_SERVER,
+    "verify/sim/network": {"core/link", "core/wire"},
+    "verify/sim": {*_NODE, "core/record", "verify/sim/network"},  # with its checkers and faults
     "verify/sim/service": {*_LIBRARIES, *_SIM},
     "verify/exec": {"platform/os", "verify/sim/network"},
-    "verify/maelstrom": {*_LIBRARIES, *_SIM, "verify/exec", "platform/os"},
-    "verify/explore": {*_LIBRARIES, *_SIM, "verify/sim/service", "runtime/workers"},  # with explore/application
-    "verify/explore/stepper": {"analysis/view", "core/agent", "core/observe", "verify/explore", "platform/web"},
-    "platform/web": set(),
+    "verify/maelstrom": {*_LIBRARIES, *_SIM, "platform/os", "verify/exec"},
+    "verify/explore": {*_LIBRARIES, *_SIM, "runtime/workers", "verify/sim/service"},
+    "verify/explore/stepper": {"core/agent", "core/observe", "analysis/view", "platform/web",
+                               "verify/explore"},
     **_COMMANDS,
-    "app": {*_BELOW_COMMANDS, *_SIM, *_COMMANDS, "verify/explore", "verify/explore/stepper", "verify/maelstrom", "platform/web"},
-    "sdk/python": {*_BELOW_COMMANDS, "app", "app/commands/explore", "app/commands/sim", "verify/explore",
-               "verify/maelstrom"},
+    "app/launch": {*_BELOW_COMMANDS, "app/commands/chat", "app/commands/monitor"},
+    "app": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, *_COMMANDS, "platform/web",
+            "verify/explore/stepper", "app/launch"},
+    "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim"},
     "bench": {*_BELOW_COMMANDS, "app"},
 }
 
-# The only way into compat, open to the layers above it.
+# The only way into legacy_json, open to the layers above it.
 SEAM = "agents/legacy_json/interface.hpp"
-_ABOVE_COMPAT = ("app", "verify/sim/service", "agents/kinds", "runtime/server")
+_ABOVE_LEGACY = ("agents/kinds", "runtime/server", "verify/sim/service", "app")
 
 # Installed headers keep their paths. This is where they belong under src.
 _PUBLIC = {"ovid/agent/peers": "core/attributes/peers",
@@ -124,7 +159,7 @@ _PUBLIC = {"ovid/agent/peers": "core/attributes/peers",
 _EXCEPTIONS = {
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     *((layer, SEAM) for layer in MAY_INCLUDE
-      if layer not in _PURE and layer.startswith(_ABOVE_COMPAT)),
+      if layer not in _PURE and layer.startswith(_ABOVE_LEGACY)),
 }
 
 # Headers of clocks, devices, threads, files and sockets, and of containers without an order.
@@ -154,9 +189,11 @@ _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
          "src/sdk/python/module.cpp")
-# These implement the seam, an installed header, the families of agents/kvs/command.hpp, or half a class.
+# These implement the seam, an installed header, the families of the store's commands, or half a
+# class.
 _NO_HEADER = re.compile(r"src/agents/legacy_json/\w+\.cpp|src/agents/kinds/agent_kinds\.cpp"
-                        r"|src/agents/kvs/\w+_commands\.cpp|src/runtime/gateways/protocol/resp_dispatch\.cpp"
+                        r"|src/agents/kvs/\w+_commands\.cpp"
+                        r"|src/runtime/gateways/protocol/resp_dispatch\.cpp"
                         r"|src/replication/cluster/box/operator_requests\.cpp")
 
 
@@ -219,7 +256,11 @@ def _wrong(layer: str, target: str, angled: bool) -> Iterator[str]:
     if angled:
         yield f'<{target}>: own headers are included as "{target}"'
     below = {"core/base", *MAY_INCLUDE[layer]}
-    if other != layer and other not in below and (layer, target) not in _EXCEPTIONS:
+    if other == layer or (layer, target) in _EXCEPTIONS:
+        return
+    if _position(other) > _position(layer):
+        yield f'"{target}": {layer} may not include {other}, which comes later in the order'
+    elif other not in below:
         allowed = ", ".join(sorted(below))
         yield f'"{target}": {layer} may not include {other}; the layers below it are: {allowed}'
 

@@ -74,17 +74,18 @@ class RuleTest(unittest.TestCase):
 
 
 class LayersTest(RuleTest):
-    def test_the_folders_directly_under_src_form_no_cycle(self) -> None:
-        edges = [(layer, other) for layer, below in layers.MAY_INCLUDE.items() for other in below]
-        folders = graphlib.TopologicalSorter()
-        for edge in [*edges, *layers._EXCEPTIONS]:
-            upper, lower = (name.split("/")[0] for name in edge)
-            if upper != lower:
-                folders.add(upper, lower)
-        order = list(folders.static_order())
-        self.assertEqual((order[0], order.count("agents")), ("core", 1))
+    def test_no_layer_is_allowed_a_later_one(self) -> None:
+        self.assertEqual([(layer, other) for layer, below in layers.MAY_INCLUDE.items()
+                          for other in below if layers._position(other) > layers._position(layer)],
+                         [])
 
-    def test_compat_is_reached_only_from_above_and_through_its_seam(self) -> None:
+    def test_the_order_has_each_directory_of_src(self) -> None:
+        source = pathlib.Path(__file__).resolve().parents[2] / "src"
+        self.assertEqual({group.name: {each.name for each in group.iterdir() if each.is_dir()}
+                          for group in source.iterdir() if group.is_dir()},
+                         {group: set(members) for group, members in layers.ORDER.items()})
+
+    def test_legacy_json_is_reached_only_from_above_and_through_its_seam(self) -> None:
         for name, header, found in (("src/app/main.cpp", layers.SEAM, False),
                                     ("src/app/main.cpp", "agents/legacy_json/box/wired.hpp", True),
                                     ("src/agents/kvs/table.hpp", layers.SEAM, True),
