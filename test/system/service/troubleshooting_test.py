@@ -29,7 +29,7 @@ def source_of(*patterns):
     return re.sub(r'"\s*\n\s*f?"', "", "".join(path.read_text(encoding="utf-8") for path in paths))
 
 
-SOURCE = source_of("**/*.[ch]pp")
+SOURCE = source_of("**/*.[ch]pp", "**/*.sh")
 LIBRARIES = source_of("sdk/python/ovid/**/*.py", "sdk/go/ovid/*.go", "sdk/js/ovid-library/*.mjs")
 LITERAL = r'"(?:[^"\\\n]|\\.)*"'
 
