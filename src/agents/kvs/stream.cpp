@@ -182,7 +182,7 @@ void Stream::advance(Group& group, StreamId id) const {
 }
 
 bool Stream::corrects_counters() const {
-  return call_->txn.settings().level >= agent::kDrainingLevel &&
+  return call_->txn.settings().level >= agent::kFullStoreJobsLevel &&
          entries_added > static_cast<std::int64_t>(length());
 }
 

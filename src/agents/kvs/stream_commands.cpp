@@ -256,7 +256,7 @@ class StreamRead {
     ++found_;
     if (!txn_.resp3()) txn_.reply_array(2);
     txn_.reply_value(key);
-    if (txn_.settings().level >= agent::kDrainingLevel) {
+    if (txn_.settings().level >= agent::kFullStoreJobsLevel) {
       deliver_page(stream, group, ranks, repeats);
     } else {
       txn_.reply_array(ranks.size());

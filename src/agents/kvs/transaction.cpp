@@ -311,7 +311,7 @@ bool Transaction::check_size(std::size_t bytes) {
 }
 
 void Transaction::exempt_growth(std::size_t bytes_before) {
-  if (settings_.level >= agent::kDrainingLevel && keyspace_.bytes() > bytes_before)
+  if (settings_.level >= agent::kFullStoreJobsLevel && keyspace_.bytes() > bytes_before)
     exempt_bytes_ += keyspace_.bytes() - bytes_before;
 }
 

@@ -27,7 +27,7 @@ inline constexpr Level kMaxVersionLevel = 3;
 inline constexpr Level kPortableMathLevel = 4;
 /// Workers can take jobs from a full store and from a backlog of any size, and the counters of
 /// consumer groups allow for removed entries.
-inline constexpr Level kDrainingLevel = 4;
+inline constexpr Level kFullStoreJobsLevel = 4;
 /// A box has one budget for a whole batch, instead of one for each entry.
 inline constexpr Level kBatchBudgetLevel = 4;
 /// Groups can be paused, and so several agents can be restored together.
@@ -52,6 +52,9 @@ inline constexpr Level kExactNumbersLevel = 5;
 inline constexpr Level kHandlerTimeLevel = 5;
 /// A box goes on with the tasks of a shard that it has lost, for the attribute `drain_seconds`.
 inline constexpr Level kDrainLevel = 5;
+/// An applied file may have `secrets`, `[environment]`, `[deploy]`, `not_yet_status`, and lists of
+/// password files.
+inline constexpr Level kDeploySettingsLevel = 5;
 /// Programs that support this level count the age of images, whatever the level of their grid.
 inline constexpr Level kImageAgeLevel = 5;
 

@@ -58,7 +58,8 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
 
 std::string file_objection(const std::vector<config::Configuration>& parsed, agent::Level level) {
   if (parsed.empty()) return "the boxes cannot parse this file; upgrade them first";
-  if (const std::string setting = level < 5 ? config::setting_of_level_5(parsed[0].text) : "";
+  if (const std::string setting =
+          level < agent::kDeploySettingsLevel ? config::setting_of_level_5(parsed[0].text) : "";
       !setting.empty())
     return setting + " needs level 5; upgrade all boxes, and run `ovid upgrade`";
   for (const config::Gateway& each : parsed[0].gateways) {

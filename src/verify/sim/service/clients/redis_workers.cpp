@@ -86,7 +86,7 @@ class GroupWorker final : public Client {
     // After a restore, the id of an earlier job could be given to another one.
     std::erase_if(held_, [this](const auto& each) { return !ledger_.is_checked(each.first); });
     sent_at_ = ++ledger_.moment;
-    may_be_full_ = calls_.level() < agent::kDrainingLevel;
+    may_be_full_ = calls_.level() < agent::kFullStoreJobsLevel;
     const std::uint64_t choice = context_.random(is_idle ? 3 : 5);
     if (!has_group_)
       send(Request::CreateGroup, {"XGROUP", "CREATE", kGroupStream, kGroupName, "0", "MKSTREAM"});
