@@ -8,6 +8,7 @@
 
 #include "agents/entities/call.hpp"
 #include "agents/entities/workflow_text.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 
@@ -110,7 +111,15 @@ AttemptRun DeterminismCheck::run_with_fakes(const TaskAttempt& attempt, const Fa
 bool DeterminismCheck::confirm(const Event& event, const StoredState* state,
                                RecordingEnvironment& answers, const Outcome& first) {
   answers.rewind();
-  return compare(event, first, run_handler(decorated(), event, state, answers));
+  Outcome second;
+  try {
+    second = decorated().handle(event, state, answers);
+  } catch (const base::CannotStart&) {
+    throw;  // A worker that no longer starts says nothing about its handlers.
+  } catch (const std::exception& error) {
+    second = {Outcome::End::Failed, error.what()};
+  }
+  return compare(event, first, checked_outcome(std::move(second), event, schema()));
 }
 
 bool DeterminismCheck::compare(const Event& event, const Outcome& first,

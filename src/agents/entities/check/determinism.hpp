@@ -75,7 +75,7 @@ class DeterminismCheck : public Decorator {
                             Environment& environment) override;
 
   /// Repeats a handler with the answers of its first run, whose outcome is that of run_handler().
-  /// Returns whether the two agree, and otherwise reports them.
+  /// Returns whether the two agree, and otherwise reports them. Passes base::CannotStart on.
   bool confirm(const Event& event, const StoredState* state, RecordingEnvironment& answers,
                const Outcome& first);
   /// Like confirm(), for a handler that has already run twice.

@@ -102,7 +102,8 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     return known->second;
 
   entities::RecordingEnvironment answers(environment);
-  entities::Outcome outcome = run_handler(code_, event, state, answers);
+  entities::Outcome outcome =
+      checked_outcome(code_.handle(event, state, answers), event, code_.schema());
   answers.detach();
   if (!answers.choices().empty()) inputs += fmt::format("\n{}", fmt::join(answers.choices(), " "));
   if (const agent::StepTime time = answers.peek_time(); answers.has_used_time())

@@ -9,6 +9,8 @@
 
 #include <gtest/gtest.h>
 
+#include "core/base/cannot_start.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -80,6 +82,7 @@ class CodeWithGlobal final : public Application {
  public:
   const Schema& schema() const override { return schema_; }
   Outcome handle(const Event&, const StoredState*, Environment& environment) override {
+    if (!can_start) throw base::CannotStart("the program is gone");
     return {Outcome::End::Refused, next(environment)};
   }
   std::string decoding_error(const EntityId&, const StoredState&) override { return {}; }
@@ -90,6 +93,7 @@ class CodeWithGlobal final : public Application {
     return {.calls = {{"Bank", "pay()", "", next(environment)}}};
   }
 
+  bool can_start = true;
   int global = 0;
   int increment = 0;
 
@@ -127,6 +131,14 @@ TEST_F(EntityDeterminismCheck, ALaterRepetitionShowsAVariableThatHasChangedMeanw
   code->global = 7;
   EXPECT_FALSE(check.confirm({}, nullptr, answers, first));
   EXPECT_EQ(reports, std::vector<std::string>{"1 0, 1 7"});
+}
+
+TEST_F(EntityDeterminismCheck, AWorkerThatNoLongerStartsIsNoDifference) {
+  RecordingEnvironment answers(real);
+  const Outcome first = run_handler(*code, {}, nullptr, answers);
+  code->can_start = false;
+  EXPECT_THROW(check.confirm({}, nullptr, answers, first), base::CannotStart);
+  EXPECT_TRUE(reports.empty());
 }
 
 TEST_F(EntityDeterminismCheck, ABodyThatDiffersOrThrowsHasAMistake) {
