@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "core/base/shown.hpp"
+#include "runtime/workers/supervision/process.hpp"
 
 namespace ovid::workers {
 namespace {

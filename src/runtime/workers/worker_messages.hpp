@@ -13,9 +13,6 @@
 
 namespace ovid::workers {
 
-/// An attempt that its worker has postponed is repeated after this time.
-inline constexpr base::Duration kPostponement = std::chrono::seconds(3);
-
 /// Reads the reply to `hello`. Throws std::runtime_error or nlohmann::json::exception if it is
 /// malformed.
 entities::Schema schema_in(const nlohmann::json& hello);

@@ -13,6 +13,9 @@
 
 namespace ovid::workers {
 
+/// An attempt that its worker has postponed is repeated after this time.
+inline constexpr base::Duration kPostponement = std::chrono::seconds(3);
+
 /// Gets what there is to say about a worker, as the rest of a sentence, and each line that it
 /// prints.
 using WorkerLog = std::function<void(base::Severity, std::string_view)>;

@@ -16,7 +16,8 @@ constexpr std::size_t kSharedDeathsMax = 3;
 constexpr std::chrono::minutes kCalmPeriod{1};
 
 /// All parts but the culprit's may keep a process for long, so the splits that find one culprit
-/// share the processes equally. A new search leaves room for those that have begun earlier.
+/// share the processes equally, apart from those that separate functions. A new search leaves room
+/// for those that have begun earlier.
 std::size_t parts_after(const Suspects::Loss& loss) {
   const std::size_t taken = loss.group == Suspects::kShared ? loss.processes : 0;
   return 1 + (Suspects::kProcessesMax - taken) / Suspects::kInterruptionsMax;

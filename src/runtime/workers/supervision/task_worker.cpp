@@ -23,8 +23,10 @@ constexpr std::chrono::milliseconds kWorkerReviewInterval{500};
 /// A process that is idle, or has an attempt past its timeout, gives way to another group only
 /// after this time. Its suspect may be waiting for a slot of its shard, or may still crash.
 constexpr std::chrono::minutes kStalledTimeMax{1};
-/// A warning outlasts the interval at which its cause recurs, such as kPostponement.
-constexpr std::chrono::seconds kWaitWarningTime{12};
+/// An idle process ends after this time even if a suspect is left, whose shard may have moved.
+constexpr std::chrono::minutes kIdleTimeMax{10};
+/// A warning outlasts the interval at which its cause recurs.
+constexpr base::Duration kWaitWarningTime = 4 * kPostponement;
 constexpr std::chrono::minutes kPostponementLogInterval{1};
 
 std::string about_group(std::string_view predicate) {
@@ -113,9 +115,9 @@ void TaskWorker::work(base::Time now) {
   review_at_ = now + kWorkerReviewInterval;
   suspects_.expire(now);
   const bool is_full = group_processes() == Suspects::kProcessesMax;
+  bool needs_room = is_full && suspects_.has_queue();
   for (Worker& worker : workers_)
-    if (worker.process->lifecycle().is_ready())
-      review(worker, is_full && suspects_.has_queue(), now);
+    if (worker.process->lifecycle().is_ready()) review(worker, needs_room, now);
   if (is_full || !suspects_.has_queue() || now < group_restarts_.due()) return;
   if (const auto group = suspects_.dequeue(); suspects_.has_tasks(group, now)) launch(group, now);
 }
@@ -155,7 +157,7 @@ void TaskWorker::follow(Worker& worker, base::Time now) {
   }
 }
 
-void TaskWorker::review(Worker& worker, bool is_crowded, base::Time now) {
+void TaskWorker::review(Worker& worker, bool& needs_room, base::Time now) {
   std::size_t hung = 0;
   base::Time stalled = worker.attempts.empty() ? worker.answered : now;
   for (const Attempt& attempt : worker.attempts) {
@@ -165,15 +167,20 @@ void TaskWorker::review(Worker& worker, bool is_crowded, base::Time now) {
   if (worker.state == Worker::State::Current) {
     const bool is_shared = worker.group == Suspects::kShared;
     const bool is_silent = worker.pinged && now >= *worker.pinged + kWorkerPingTimeout;
-    const bool yields = !is_shared && is_crowded && now >= stalled + kStalledTimeMax;
-    // A retired worker gets no ping, so its group could hide a task that blocks it every time.
+    const bool yields = !is_shared && needs_room && now >= stalled + kStalledTimeMax;
+    if (yields) needs_room = false;
+    const bool is_unused =
+        !is_shared && (!suspects_.has_tasks(worker.group, now) ||
+                       (worker.attempts.empty() && now >= stalled + kIdleTimeMax));
+    // The tasks of a silent worker are split, to find the one that blocks it. A retired worker gets
+    // no ping, so the same goes for a group whose worker is retired while its tasks run.
     if (is_silent || yields || (!is_shared && hung >= kHungAttemptsMax))
       suspects_.split(loss_of(worker), now);
     if (hung >= kHungAttemptsMax) {
       replace(worker, fmt::format("has {} attempts that have timed out", hung));
     } else if (is_silent) {
       replace(worker, fmt::format("has not responded for {} s", kWorkerPingTimeout.count()));
-    } else if (yields || (!is_shared && !suspects_.has_tasks(worker.group, now))) {
+    } else if (yields || is_unused) {
       enter(worker, Worker::State::Retired);
     } else if (hung > 0 && !worker.pinged) {
       // One attempt may block the whole process, for example by holding Python's interpreter lock.

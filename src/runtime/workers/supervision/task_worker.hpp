@@ -70,8 +70,9 @@ class TaskWorker final : public entities::TaskRunner {
   void launch(Suspects::Group group, base::Time now);
   void note_postponement(const std::string& reason);
   void follow(Worker& worker, base::Time now);
-  /// `is_crowded` says that a group waits, and that no further process may start.
-  void review(Worker& worker, bool is_crowded, base::Time now);
+  /// `needs_room` says that a group waits, and that no further process may start. A worker that
+  /// gives way clears it.
+  void review(Worker& worker, bool& needs_room, base::Time now);
   void replace(Worker& worker, const std::string& why);
   void enter(Worker& worker, Worker::State state);
   Suspects::Loss loss_of(const Worker& worker) const;

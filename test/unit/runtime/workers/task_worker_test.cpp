@@ -110,6 +110,26 @@ TEST(TaskWorker, SuspectsThatHangForEverGiveWayToOthers) {
   EXPECT_LT(healthy.returned_at, base::Time(3min));
 }
 
+TEST(TaskWorker, OneWaitingSuspectTakesTheProcessOfOnlyOneThatHangs) {
+  Box box;
+  for (int i = 0; i < 16; ++i) box.add("t", {}, Fate::Hangs, 30s).crashes = 1;
+  box.pass(100s);
+  ASSERT_EQ(box.group_launches, 16);
+  box.add("t", 1s).crashes = 1;
+  box.pass(1s);
+  EXPECT_GE(box.processes(false), 15U);
+}
+
+TEST(TaskWorker, TheProcessOfASuspectWhoseShardHasMovedEndsAfterTenMinutes) {
+  Box box;
+  box.pass(1s);
+  ASSERT_FALSE(box.worker.start({"moved", {}, "t", "[]", 2, 1h, true}, {}));
+  box.pass(9min);
+  EXPECT_EQ(box.processes(false), 1U);
+  box.pass(2min);
+  EXPECT_EQ(box.processes(false), 0U);
+}
+
 TEST(TaskWorker, ATaskThatCrashesOnlyAfterItsTimeoutIsParked) {
   Box box;
   box.add("t", 10s, Fate::Crashes, 1s);
