@@ -95,7 +95,7 @@ export class Thread {
     if (step.mistake) this.markFailed();
   }
 
-  /** The step has the error. */
+  /** Mutes the function after a mistake, whose error its step keeps. */
   markFailed() {
     if (this.#state === State.RUNNING) this.#state = State.FAILED;
   }

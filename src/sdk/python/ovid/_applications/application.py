@@ -130,9 +130,11 @@ class Application:
     def schema(self) -> bytes:
         """Returns the description as JSON that C++ accepts.
 
-        A default value may have a lone surrogate, or an integer that exceeds every double.
+        Its parser rejects a lone surrogate, and an integer that exceeds every double, which a
+        default value may have. So the description replaces the first, and shortens the second.
+        Handlers get the true defaults, because Python binds their arguments.
         """
-        plain = json.loads(json.dumps(self.description(self.is_tested)),
+        plain = json.loads(json.dumps(self.description(self.is_tested), allow_nan=False),
                            parse_int=lambda digits: int(digits[:sys.float_info.max_10_exp]))
         return json.dumps(plain, ensure_ascii=False).encode(errors="replace")
 
