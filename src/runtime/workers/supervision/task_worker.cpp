@@ -62,7 +62,7 @@ bool TaskWorker::start(const entities::TaskAttempt& attempt, OnResult on_result)
   worker.has_run_others |= attempt.id != worker.first_task;
   base::check(!attempt.has_crashed || !worker.has_run_others, "a task that has crashed runs alone");
   worker.attempts.push_back(
-      {{attempt.id, attempt.name}, now + attempt.timeout, std::move(on_result)});
+      {{attempt.id, attempt.name}, now, now + attempt.timeout, std::move(on_result)});
   worker.process->run(attempt, [this, &worker, place = --worker.attempts.end()](TaskResult result) {
     const Attempt ended = std::move(*place);
     worker.attempts.erase(place);
@@ -127,6 +127,12 @@ std::size_t TaskWorker::group_processes() const {
   return workers_.size() - static_cast<std::size_t>(shared);
 }
 
+bool TaskWorker::has_attempt_from(base::Time latest_start) const {
+  return std::ranges::any_of(workers_, [&](const Worker& each) {
+    return !each.attempts.empty() && each.attempts.front().start <= latest_start;
+  });
+}
+
 void TaskWorker::launch(Suspects::Group group, base::Time now) {
   const auto create = [&] { return parts_.launch(now); };
   auto process = (group == Suspects::kShared ? restarts_ : group_restarts_).launch(create, now);
@@ -169,9 +175,11 @@ void TaskWorker::review(Worker& worker, bool& needs_room, base::Time now) {
     const bool is_silent = worker.pinged && now >= *worker.pinged + kWorkerPingTimeout;
     const bool yields = !is_shared && needs_room && now >= stalled + kStalledTimeMax;
     if (yields) needs_room = false;
+    // While a process starts, another task may take its suspect's slot for a whole attempt.
+    if (!worker.attempts.empty() || has_attempt_from(worker.answered)) worker.needed = now;
     const bool is_unused =
         !is_shared && (!suspects_.has_tasks(worker.group, now) ||
-                       (worker.attempts.empty() && now >= stalled + kIdleTimeMax));
+                       now >= std::max(worker.answered, worker.needed) + kIdleTimeMax);
     // The tasks of a silent worker are split, to find the one that blocks it. A retired worker gets
     // no ping, so the same goes for a group whose worker is retired while its tasks run.
     if (is_silent || yields || (!is_shared && hung >= kHungAttemptsMax))

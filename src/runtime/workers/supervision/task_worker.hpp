@@ -47,6 +47,7 @@ class TaskWorker final : public entities::TaskRunner {
  private:
   struct Attempt {
     Suspects::Task task;
+    base::Time start;
     base::Time timeout;
     OnResult on_result;
   };
@@ -62,11 +63,13 @@ class TaskWorker final : public entities::TaskRunner {
     std::list<Attempt> attempts{};       // in the order of their starts
     std::optional<base::Time> pinged{};  // while it has not replied
     base::Time answered{};               // when it has greeted, or has last ended an attempt
+    base::Time needed{};  // when it was last busy, or its suspect may have lacked a slot
     std::string first_task{};
     bool has_run_others = false;
   };
 
   std::size_t group_processes() const;
+  bool has_attempt_from(base::Time latest_start) const;
   void launch(Suspects::Group group, base::Time now);
   void note_postponement(const std::string& reason);
   void follow(Worker& worker, base::Time now);
