@@ -1,4 +1,4 @@
-"""Usage: embed.py OUTPUT ROOT FILE...; turns files below ROOT/examples and ROOT/src/sdk into C++."""
+"""Usage: embed.py OUTPUT ROOT FILE...; turns files of examples and src/sdk in ROOT into C++."""
 import keyword
 import sys
 from pathlib import Path
