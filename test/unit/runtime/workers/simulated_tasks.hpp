@@ -100,8 +100,8 @@ class Box {
       return running_.empty() ? base::kNever : running_.begin()->first;
     }
 
-    void work(base::Time now) override {
-      while (!lifecycle().ending() && now >= deadline()) {
+    void work(base::Time time) override {
+      while (!lifecycle().ending() && time >= deadline()) {
         if (lifecycle().is_killed())
           state().exit({});
         else if (is_signalled_)
