@@ -137,17 +137,13 @@ void note_long_timers(ServiceRun& run, const entities::Schema& schema,
 
 }  // namespace
 
-std::shared_ptr<entities::Application> simulated_code(ServiceRun& run,
-                                                      std::shared_ptr<entities::Application> code) {
-  return std::make_shared<SimulatedCode>(run, std::move(code));
-}
-
 cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind) {
   cluster::Kind simulated = app::cluster_kind(kind);
   simulated.bypasses_channels = run.scenario.is_unreliable;
   if (kind.application)
     simulated.make =
-        app::cluster_kind(entities::kind_of(kind.type.name, simulated_code(run, kind.application),
+        app::cluster_kind(entities::kind_of(kind.type.name,
+                                            std::make_shared<SimulatedCode>(run, kind.application),
                                             simulated.version, kind.code_hash))
             .make;
   return simulated;

@@ -24,10 +24,8 @@ namespace ovid::harness {
 
 class FakeTasks;
 
-/// Returns code that runs each handler and body twice. If two outcomes differ, it fails the run.
-std::shared_ptr<entities::Application> simulated_code(ServiceRun& run,
-                                                      std::shared_ptr<entities::Application> code);
-/// Returns the kind as simulated boxes get it, with simulated_code() for an application.
+/// Returns the kind as simulated boxes get it. An application runs each handler twice, and fails
+/// the run if the outcomes differ.
 cluster::Kind simulated_kind(ServiceRun& run, const app::AgentKind& kind);
 
 base::Finding rejected_call_warning(const std::string& agent, const std::string& reason);

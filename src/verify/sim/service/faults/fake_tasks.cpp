@@ -8,11 +8,11 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/check/determinism.hpp"
 #include "agents/entities/check/task_ends.hpp"
 #include "agents/entities/relay.hpp"
 #include "agents/entities/trace.hpp"
 #include "verify/sim/faults/schedule.hpp"
-#include "verify/sim/service/checkers/entity_checker.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
 namespace ovid::harness {
@@ -301,8 +301,9 @@ void FakeTasks::configure(cluster::Settings& settings) {
                          find_kind = settings.find_kind](cluster::Relay::Parts parts) {
     const auto application =
         application_at(run_, run_.kind_of(run_.id_of(parts.agent)), find_kind(parts.type)->version);
-    auto runner =
-        std::make_shared<Runner>(*this, process, parts.agent, simulated_code(run_, application));
+    // A runner calls no handler, and a body that differs in its second run has a mistake.
+    auto checked = std::make_shared<entities::DeterminismCheck>(application, nullptr);
+    auto runner = std::make_shared<Runner>(*this, process, parts.agent, std::move(checked));
     return entities::make_relay(std::move(parts), application, std::move(runner));
   };
 }
