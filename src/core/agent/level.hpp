@@ -12,7 +12,7 @@ using Level = std::uint16_t;
 /// Of version 0.2.0. Every log begins at this level.
 inline constexpr Level kFirstLevel = 1;
 
-// Each name below is the level from which one feature applies, so they list what each level means.
+// Each name below is the level that has introduced one feature. They list what levels 3 to 6 add.
 
 /// Stored records carry what a salvage needs to read them without the others.
 inline constexpr Level kLabeledLevel = 3;

@@ -1,7 +1,7 @@
 #pragma once
 
 // A worker process, as the code that supervises it sees it. A box has real ones
-// (runtime/workers/worker_process.hpp), and the simulator has its own.
+// (runtime/workers/worker_process.hpp), and each simulation has its own.
 
 #include <functional>
 #include <string_view>

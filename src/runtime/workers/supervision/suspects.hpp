@@ -31,7 +31,7 @@ class Suspects {
     std::string id;
     std::string name;
   };
-  /// A process that has died by itself, or has stopped responding.
+  /// A process that has died by itself, or that its box takes away from a group.
   struct Loss {
     Group group = kShared;
     std::vector<Task> running{};    ///< in the order of their starts

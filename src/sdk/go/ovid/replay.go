@@ -236,7 +236,7 @@ func (c *WorkflowContext) await(what string, use func() error) error {
 	return err
 }
 
-// stop moves the replay to a later state. A failure that is not nil becomes that of the step.
+// stop ends the running state for ever. A failure that is not nil becomes that of the step.
 func (c *WorkflowContext) stop(state replayState, failure error) {
 	c.state, c.hasEnded = state, state == replayEnded
 	if failure != nil {
