@@ -20,9 +20,8 @@ import subprocess
 import sys
 import threading
 import unittest
-import zipfile
 
-from guide import BOXES
+from guide import BOXES, write_wheel
 from machines import Machines, require_machines
 from support import ROOT, TIMEOUT, has_feature, isolate, require_programs, skip
 from support.cluster import OPERATOR
@@ -30,16 +29,6 @@ from support.manual import Shell
 
 GUIDE = (ROOT / "docs/operating/deploying-an-application.md").read_text(encoding="utf-8")
 SECTIONS = dict(each.split("\n", 1) for each in GUIDE.split("\n## ")[1:])
-SIGNER = '''import hmac
-
-
-class Signer:
-    def __init__(self, key):
-        self.key = key.encode()
-
-    def sign(self, text):
-        return f"{text}.{hmac.new(self.key, text.encode(), 'sha1').hexdigest()}".encode()
-'''
 # Installing pip in each of twenty virtual environments would take most of the test's time.
 PYTHON_WITH_SHARED_PIP = """[ "$1 $2" = "-m venv" ] || exec /usr/bin/python3 "$@"
 /usr/bin/python3 -m venv --without-pip "$3" || exit
@@ -51,21 +40,18 @@ chmod +x "$3/bin/pip\""""
 
 def machines_with_wheel(programs=()):
     machines = Machines(programs)
-    files = {"METADATA": "Metadata-Version: 2.1\nName: itsdangerous\nVersion: 2.2.0\n",
-             "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
-             "RECORD": ""}
-    with zipfile.ZipFile(machines.wheels / "itsdangerous-2.2.0-py3-none-any.whl", "w") as wheel:
-        wheel.writestr("itsdangerous.py", SIGNER)
-        for name, text in files.items():
-            wheel.writestr(f"itsdangerous-2.2.0.dist-info/{name}", text)
+    write_wheel(machines.wheels)
     return machines
 
 
 class Deployed(unittest.TestCase):
     """Each test begins after the guide's first installation, and runs under a light load."""
 
+    def boot(self):
+        return machines_with_wheel({"python3": PYTHON_WITH_SHARED_PIP})
+
     def setUp(self):
-        self.machines = self.enterContext(machines_with_wheel({"python3": PYTHON_WITH_SHARED_PIP}))
+        self.machines = self.enterContext(self.boot())
         self.shell = self.enterContext(
             Shell("bash", "/", self.machines.prefixes[OPERATOR], stderr=subprocess.STDOUT))
         self.project = self.machines.home / "shop"
