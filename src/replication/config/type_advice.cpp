@@ -12,7 +12,7 @@ namespace ovid::config {
 namespace {
 
 constexpr const char* kGoProgramAdvice =
-    R"("worker:./app" after `go build -trimpath -buildvcs=false -o app`)";
+    R"("worker:./app" after `CGO_ENABLED=0 go build -trimpath -buildvcs=false -o app`)";
 
 /// Removes one of the words, in any case, and the colons or blanks that must follow it.
 bool take_type_prefix(std::string_view& text, std::initializer_list<std::string_view> words) {

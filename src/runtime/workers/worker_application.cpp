@@ -77,7 +77,7 @@ std::string missing_program_advice(const std::filesystem::path& path) {
     if (exists(std::filesystem::path(path) += extension, ignored))
       return fmt::format("; add the extension {}", extension);
   if (!exists(path.parent_path() / "go.mod", ignored)) return "; build it first";
-  return "; build it first, with `go build -trimpath -buildvcs=false -o " +
+  return "; build it first, with `CGO_ENABLED=0 go build -trimpath -buildvcs=false -o " +
          path.filename().string() + "`";
 }
 

@@ -162,7 +162,7 @@ def test_unusable_previous_code_is_refused(releases, tmp_path):
     (tmp_path / "go.mod").touch()
     (tmp_path / "tsconfig.json").touch()
     status, text = explore(releases.get(2), tmp_path)
-    advice = {"python": "no module trial", "go": "`go build", "js": "`npx tsc`"}
+    advice = {"python": "no module trial", "go": "`CGO_ENABLED=0 go build", "js": "`npx tsc`"}
     assert status == 2 and advice[releases.language] in text and str(tmp_path) in text, text
 
 
