@@ -1,32 +1,56 @@
-"""Usage: embed.py OUTPUT ROOT FILE...; turns files of examples and src/sdk in ROOT into C++."""
+"""Usage: embed.py OUTPUT ROOT FILE...; defines the functions of embedded_files.hpp.
+
+The files are in the directories examples and src/sdk of ROOT."""
+import base64
+import gzip
+import hashlib
+import io
 import keyword
 import sys
+import tarfile
 from pathlib import Path
 
-PROJECTS_OF_LIBRARY = {"go": ["shop/go", "starter/go", "trip/go"],
-                       "js": ["shop/js", "starter/js", "starter/ts", "trip/js"]}
+NPM_MTIME = 499162500  # `npm pack` gives every file this time.
 
-output, root, *files = map(Path, sys.argv[1:])
+output, root, *files = (Path(word).resolve() for word in sys.argv[1:])
 
 
-def rows_of(file: Path) -> list[str]:
-    """A library's file is copied into the examples that link to it in the repository."""
-    top, *below = file.resolve().relative_to(root.resolve()).parts
-    language, *rest = below if top == "examples" else below[1:]
-    projects = [language] if top == "examples" else PROJECTS_OF_LIBRARY[language]
-    text = file.read_text(encoding="utf-8")
-    return [f'{{"{Path(project, *rest)}", R"template({text})template", '
-            f'{"false" if top == "examples" else "true"}}},\n' for project in projects]
+def texts_in(directory: str) -> dict[str, str]:
+    return {str(file.relative_to(root / directory)): file.read_text(encoding="utf-8")
+            for file in files if file.is_relative_to(root / directory)}
+
+
+def rows_of(texts: dict[str, str]) -> str:
+    return "".join(f'{{"{name}", R"template({text})template"}},\n' for name, text in texts.items())
+
+
+def npm_archive(texts: dict[str, str]) -> bytes:
+    """Equal files give an equal archive, so that a rebuild of Ovid changes no lock file."""
+    packed = io.BytesIO()
+    with gzip.GzipFile(fileobj=packed, mode="wb", mtime=0) as compressor, \
+            tarfile.open(fileobj=compressor, mode="w", format=tarfile.USTAR_FORMAT) as tar:
+        for name, text in sorted(texts.items()):
+            member = tarfile.TarInfo(f"package/{name}")
+            member.size, member.mtime = len(text.encode()), NPM_MTIME
+            tar.addfile(member, io.BytesIO(text.encode()))
+    return packed.getvalue()
 
 
 # A project's module would shadow these, which pytest or the interpreter imports at startup.
 imported = ("attr attrs colorama iniconfig packaging pluggy py pygments pytest sitecustomize "
             "usercustomize").split()
 reserved = [*getattr(sys, "stdlib_module_names", ()), *keyword.kwlist, "ovid", *imported]
-rows = "".join(row for file in files for row in rows_of(file))
-output.write_text(f"""#include "app/commands/new/new_command.hpp"
+package = texts_in("src/sdk/js")
+archive = npm_archive(package)
+escaped = "".join(f"\\{byte:o}" for byte in archive)
+integrity = "sha512-" + base64.b64encode(hashlib.sha512(archive).digest()).decode()
+output.write_text(f"""#include "app/commands/new/embedded_files.hpp"
+#pragma GCC diagnostic ignored "-Woverlength-strings"
 namespace ovid::app {{
-std::vector<ExampleFile> example_files() {{ return {{{rows}}}; }}
+EmbeddedFiles example_files() {{ return {{{rows_of(texts_in("examples"))}}}; }}
+EmbeddedFiles go_module_files() {{ return {{{rows_of(texts_in("src/sdk/go/ovid"))}}}; }}
+EmbeddedFiles npm_package_files() {{ return {{{rows_of(package)}}}; }}
+NpmArchive npm_archive() {{ return {{{{"{escaped}", {len(archive)}}}, "{integrity}"}}; }}
 std::string_view reserved_module_names() {{ return " {" ".join(sorted(reserved))} "; }}
 }}
 """, encoding="utf-8")

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/new/embedded_files.hpp"
+#include "app/commands/new/project_library.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
@@ -24,16 +26,18 @@ void create_new_directory(const std::string& path) {
 int run_examples(const ExamplesOptions& options) {
   namespace fs = std::filesystem;
   create_new_directory(options.directory);
-  const std::vector<ExampleFile> files = example_files();
-  for (const ExampleFile& file : files) {
+  const EmbeddedFiles files = example_files();
+  std::size_t count = files.size();
+  for (const EmbeddedFile& file : files) {
     const fs::path path = fs::path(options.directory) / file.path;
     fs::create_directories(path.parent_path());
     write_file(path, std::string(file.text));
     if (file.text.starts_with("#!"))
       fs::permissions(path, fs::status(path.parent_path()).permissions() & fs::perms::all);
+    if (path.filename() == "go.mod" || path.filename() == "package.json")
+      count += install_library(path.parent_path());
   }
-  print_result(
-      fmt::format("wrote {} files to {}\n", files.size(), base::on_one_line(options.directory)));
+  print_result(fmt::format("wrote {} files to {}\n", count, base::on_one_line(options.directory)));
   return 0;
 }
 

@@ -3,58 +3,37 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <optional>
+#include <map>
 #include <sstream>
-#include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
-#include "app/commands/new/examples_command.hpp"
-#include "core/base/cannot_start.hpp"
-#include "core/base/shown.hpp"
+#include "app/commands/new/embedded_files.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
-#include "platform/cli/results.hpp"
-#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {
 
-/// The hash of each file as Ovid wrote it, by its path in a project.
+constexpr const char* kLibraryManifest = ".ovid-library";
+
+/// The hash of each file as Ovid wrote it, by its path from the manifest.
 using LibraryHashes = std::map<std::string, std::uint64_t>;
+/// The current text of each file, by its path from the manifest.
+using LibraryFiles = std::map<std::string, std::string_view>;
 
-struct CopiedLibrary {
-  std::string_view example;          ///< the directory of a project that has the current files
-  std::string_view former_manifest;  ///< for the projects of 0.5.0, which have none
-};
-
-constexpr CopiedLibrary kCopiedLibraries[]{
-    {"starter/go/",
-     "5e92ae13b6850bfd ovid/app.go\n"
-     "ace8fba64d2a5195 ovid/check.go\n"
-     "59825f1f4d267ba3 ovid/codec.go\n"
-     "710ef3578430b51a ovid/sandbox.go\n"
-     "a756d032ada5bcbb ovid/step.go\n"
-     "b317386470f3cf3a ovid/task.go\n"
-     "fd60dc699b952ece ovid/worker.go\n"},
-    {"starter/js/",
-     "d007c39e287f71fb ovid.d.mts\n"
-     "aaefd56be8803a9b ovid.mjs\n"},
-};
-
-[[noreturn]] void refuse_update(const std::filesystem::path& path, std::string_view why) {
-  throw base::CannotStart(base::on_one_line(fmt::format("{} {}", path.string(), why)));
-}
-
-/// Returns nullopt if there is no such file.
-std::optional<std::string> contents_if_present(const std::filesystem::path& path) {
-  if (std::error_code error; !exists(path, error) && !error) return std::nullopt;
-  std::string bytes;
-  if (const std::string error = read_file(path, bytes); !error.empty())
-    refuse_update(path, "cannot be read: " + error);
-  return bytes;
-}
+// The projects of 0.5.0 have no manifest, so these stand in for it.
+constexpr std::string_view kFirstGoManifest =
+    "5e92ae13b6850bfd ovid/app.go\n"
+    "ace8fba64d2a5195 ovid/check.go\n"
+    "59825f1f4d267ba3 ovid/codec.go\n"
+    "710ef3578430b51a ovid/sandbox.go\n"
+    "a756d032ada5bcbb ovid/step.go\n"
+    "b317386470f3cf3a ovid/task.go\n"
+    "fd60dc699b952ece ovid/worker.go\n";
+constexpr std::string_view kFirstJavaScriptManifest =
+    "d007c39e287f71fb ovid.d.mts\n"
+    "aaefd56be8803a9b ovid.mjs\n";
 
 LibraryHashes parse_library_manifest(const std::filesystem::path& file, std::string_view text) {
   LibraryHashes hashes;
@@ -77,97 +56,10 @@ LibraryHashes parse_library_manifest(const std::filesystem::path& file, std::str
   return hashes;
 }
 
-/// What a project has of the libraries, and what it should have.
-struct LibraryCopy {
-  LibraryHashes written;
-  LibraryFiles wanted;
-};
-
-LibraryCopy library_copy_in(const std::filesystem::path& project) {
-  const std::filesystem::path file = project / kLibraryManifest;
-  const std::optional<std::string> manifest = contents_if_present(file);
-  LibraryCopy copy{parse_library_manifest(file, manifest.value_or("")), {}};
-  for (const CopiedLibrary& library : kCopiedLibraries) {
-    LibraryHashes former = parse_library_manifest(file, library.former_manifest);
-    const auto is_present = [&](const auto& entry) {
-      std::error_code ignored;
-      return copy.written.contains(entry.first) || exists(project / entry.first, ignored);
-    };
-    if (std::ranges::none_of(former, is_present)) continue;
-    if (!manifest) copy.written.merge(former);
-    for (const ExampleFile& each : example_files())
-      if (each.is_library && each.path.starts_with(library.example))
-        copy.wanted.emplace(each.path.substr(library.example.size()), each.text);
-  }
-  return copy;
+LibraryHashes read_library_manifest(const std::filesystem::path& directory) {
+  const std::filesystem::path file = directory / kLibraryManifest;
+  return parse_library_manifest(file, contents_if_present(file).value_or(""));
 }
-
-struct LibraryChange {
-  std::filesystem::path path;
-  std::optional<std::string_view> text;  ///< nullopt: the library no longer has this file
-  bool is_present;
-  bool is_edited;
-};
-
-std::vector<LibraryChange> library_changes(const std::filesystem::path& project,
-                                           const LibraryCopy& copy) {
-  std::map<std::string, std::optional<std::string_view>> goal(copy.wanted.begin(),
-                                                              copy.wanted.end());
-  for (const auto& [name, hash] : copy.written) goal.try_emplace(name);
-  std::vector<LibraryChange> changes;
-  for (const auto& [name, text] : goal) {
-    const std::filesystem::path path = project / name;
-    const std::optional<std::string> present = contents_if_present(path);
-    if (present == text) continue;
-    if (is_symlink(path) || weakly_canonical(absolute(path)) != canonical(project / ".") / name)
-      refuse_update(path, "is reached through a symbolic link; update the project that owns it");
-    const auto written = copy.written.find(name);
-    if (present && written == copy.written.end())
-      refuse_update(path, "is not from Ovid, but the library now needs that name; rename it");
-    changes.push_back(
-        {path, text, present.has_value(), present && base::fnv1a(*present) != written->second});
-  }
-  return changes;
-}
-
-/// Returns an unused name beside the file, which no compiler takes for source code.
-std::filesystem::path unused_name_beside(const std::filesystem::path& file, const char* suffix) {
-  std::filesystem::path name = file.string() + suffix;
-  for (int number = 2; exists(symlink_status(name)); ++number)
-    name = fmt::format("{}{}.{}", file.string(), suffix, number);
-  return name;
-}
-
-/// A failure leaves the former contents.
-void replace_library_file(const std::filesystem::path& path, std::string_view text) {
-  if (path.has_parent_path()) create_directories(path.parent_path());
-  const std::filesystem::path temporary = unused_name_beside(path, ".new");
-  try {
-    write_file(temporary, text);
-  } catch (const base::CannotStart&) {
-    std::error_code ignored;
-    std::filesystem::remove(temporary, ignored);
-    throw;
-  }
-  std::filesystem::rename(temporary, path);
-}
-
-void apply_library_change(const LibraryChange& change) {
-  const char* const verb = change.is_present ? "updated" : "created";
-  std::string line = fmt::format("{} {}", change.text ? verb : "removed", change.path.string());
-  if (change.is_edited) {
-    const std::filesystem::path kept = unused_name_beside(change.path, ".orig");
-    copy_file(change.path, kept);
-    line += fmt::format(", which may have had edits; its former text is in {}", kept.string());
-  }
-  if (change.text)
-    replace_library_file(change.path, *change.text);
-  else
-    std::filesystem::remove(change.path);
-  print_result(base::on_one_line(line) + "\n");
-}
-
-}  // namespace
 
 std::string library_manifest(const LibraryFiles& files) {
   std::string text = "# `ovid new --update` renews these files. Commit this list with them.\n";
@@ -176,23 +68,58 @@ std::string library_manifest(const LibraryFiles& files) {
   return text;
 }
 
-void update_library(const std::filesystem::path& project) {
-  if (std::error_code ignored; !is_directory(project / ".", ignored))
-    refuse_update(project, "is not a directory; expected that of a project");
-  const LibraryCopy copy = library_copy_in(project);
-  if (copy.wanted.empty())
-    refuse_update(project.empty() ? "this directory" : project,
-                  "has no copy of the Go or JavaScript library; expected a directory with "
-                  "ovid/app.go or ovid.mjs (projects in Python and C++ use the installed Ovid)");
-  std::vector<LibraryChange> changes = library_changes(project, copy);
+void plan_files(const std::filesystem::path& directory, const LibraryHashes& written,
+                const LibraryFiles& wanted, UpdatePlan& plan) {
+  std::map<std::string, std::optional<std::string>> goal(wanted.begin(), wanted.end());
+  for (const auto& [name, hash] : written) goal.try_emplace(name);
+  const std::filesystem::path real = weakly_canonical(absolute(directory / "."));
+  for (const auto& [name, text] : goal) {
+    const std::filesystem::path path = directory / name;
+    const std::optional<std::string> present = contents_if_present(path);
+    if (present == text) continue;
+    if (is_symlink(path) || weakly_canonical(absolute(path)) != real / name) refuse_link(path);
+    const auto hash = written.find(name);
+    if (present && hash == written.end())
+      refuse_update(path, "is not from Ovid, but the library now needs that name; rename it");
+    plan.changes.push_back(
+        {path, text, present.has_value(), present && base::fnv1a(*present) != hash->second});
+  }
   // The manifest comes last, so that an interrupted update can be repeated.
-  const std::string manifest = library_manifest(copy.wanted);
-  const std::filesystem::path file = project / kLibraryManifest;
-  if (const auto present = contents_if_present(file); present != manifest)
-    changes.push_back({file, manifest, present.has_value(), false});
-  for (const LibraryChange& change : changes) apply_library_change(change);
-  print_result(changes.empty() ? "the library is up to date\n"
-                               : "the library is now up to date; build and test the project\n");
+  plan.write(directory / kLibraryManifest, library_manifest(wanted));
+  plan.has_library = true;
+}
+
+}  // namespace
+
+bool is_module_copy(const std::filesystem::path& directory) {
+  return read_library_manifest(directory).contains("go.mod");
+}
+
+void plan_module_copy(const std::filesystem::path& directory, UpdatePlan& plan) {
+  LibraryFiles wanted;
+  for (const auto& [path, text] : go_module_files()) wanted.emplace(path, text);
+  plan_files(directory, read_library_manifest(directory), wanted, plan);
+}
+
+void plan_inline_copy(const std::filesystem::path& project, UpdatePlan& plan) {
+  LibraryHashes written = read_library_manifest(project);
+  const auto adopt = [&](std::string_view first_manifest) {
+    LibraryHashes first = parse_library_manifest({}, first_manifest);
+    const bool is_present = std::ranges::any_of(first, [&](const auto& entry) {
+      std::error_code ignored;
+      return written.contains(entry.first) || exists(project / entry.first, ignored);
+    });
+    if (is_present && !exists(project / kLibraryManifest)) written.merge(first);
+    return is_present;
+  };
+  LibraryFiles wanted;
+  if (!is_module_copy(project / "ovid") && adopt(kFirstGoManifest))
+    for (const auto& [path, text] : go_module_files())
+      if (path.ends_with(".go")) wanted.emplace(fmt::format("ovid/{}", path), text);
+  if (adopt(kFirstJavaScriptManifest))
+    for (const auto& [path, text] : npm_package_files())
+      if (path.starts_with("ovid")) wanted.emplace(path, text);
+  if (!wanted.empty()) plan_files(project, written, wanted, plan);
 }
 
 }  // namespace ovid::app

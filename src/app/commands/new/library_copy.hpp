@@ -1,26 +1,22 @@
 #pragma once
 
-// A project's copy of the Go or JavaScript library. A manifest beside it has the path and the hash
-// of each file as Ovid wrote it, by which an update tells the library from the user's own files,
-// and notices edits.
+// A copy of a library's source files. A manifest beside them has the path and the hash of each file
+// as Ovid wrote it, by which an update tells the library from the user's own files, and notices
+// edits.
 
 #include <filesystem>
-#include <map>
-#include <string>
-#include <string_view>
+
+#include "app/commands/new/update_plan.hpp"
 
 namespace ovid::app {
 
-inline constexpr const char* kLibraryManifest = ".ovid-library";
+/// Returns whether Ovid has written the Go module into this directory.
+bool is_module_copy(const std::filesystem::path& directory);
+/// Plans to create or renew the Go module in this directory.
+void plan_module_copy(const std::filesystem::path& directory, UpdatePlan& plan);
 
-/// The text of each file, by its path in a project.
-using LibraryFiles = std::map<std::string, std::string_view>;
-
-/// Returns the manifest for a copy of these files.
-std::string library_manifest(const LibraryFiles& files);
-
-/// Replaces the copy in this directory with the program's own, and prints what has changed. Throws
-/// base::CannotStart, before any change unless a write fails.
-void update_library(const std::filesystem::path& project);
+/// Plans to renew a library that is among the project's own sources, as ovid/*.go or ovid.mjs.
+/// Projects that were created before 0.7.0 have that layout.
+void plan_inline_copy(const std::filesystem::path& project, UpdatePlan& plan);
 
 }  // namespace ovid::app

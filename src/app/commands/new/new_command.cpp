@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "app/commands/new/library_copy.hpp"
+#include "app/commands/new/embedded_files.hpp"
+#include "app/commands/new/project_library.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/os/files.hpp"
@@ -21,9 +22,9 @@ constexpr std::string_view kReservedTargets =
     " all benchmark clean coverage dispenser_test dist distcheck install phony reconfigure test "
     "uninstall ";
 /// The project's directories, and what Go rejects in the path of a module.
-constexpr std::string_view kReservedInGo = " aux con entities nul ovid prn vendor ";
-/// The library, and a file that `node --test` would run.
-constexpr std::string_view kReservedInJavaScript = " ovid test ";
+constexpr std::string_view kReservedInGo = " aux con entities nul ovid prn third_party vendor ";
+/// The project's other module, the library, and a file that `node --test` would run.
+constexpr std::string_view kReservedInJavaScript = " entities ovid test ";
 
 constexpr std::string_view kIgnoredInPython = "__pycache__/\n.pytest_cache/\n.venv/\n";
 
@@ -35,6 +36,7 @@ struct ProjectTemplate {
   std::string_view toolchain;
   std::string_view reserved_names;  ///< with a space before and after each
   std::string_view ignored;         ///< the lines of .gitignore that depend on the language
+  std::string_view library{};       ///< The template depends on the library at this path.
   std::string_view build{};         ///< the command for `ovid grid --build`
   bool has_subdirectories = true;   ///< Otherwise, they are other projects.
 
@@ -50,17 +52,28 @@ struct ProjectTemplate {
 ProjectTemplate template_for(const NewOptions& options) {
   if (options.cpp) return {"tickets/", "tickets", "Meson", kReservedTargets, "/build/\n"};
   if (options.go)
-    return {"starter/go/", "starter",    "Go",
-            kReservedInGo, "/starter\n", "go build -trimpath -buildvcs=false -o starter"};
+    return {"starter/go/",
+            "starter",
+            "Go",
+            kReservedInGo,
+            "/starter\n",
+            "third_party/ovid",
+            "CGO_ENABLED=0 go build -trimpath -buildvcs=false -o starter"};
   if (options.js)
-    return {"starter/js/", "starter", "JavaScript", kReservedInJavaScript, "node_modules/\n"};
+    return {"starter/js/",         "starter",         "JavaScript",
+            kReservedInJavaScript, "node_modules/\n", "ovid-agents.tgz"};
   if (options.ts)
-    return {
-        "starter/ts/", "starter", "TypeScript", kReservedInJavaScript, "/dist/\nnode_modules/\n",
-        "npx tsc"};
+    return {"starter/ts/",
+            "starter",
+            "TypeScript",
+            kReservedInJavaScript,
+            "/dist/\nnode_modules/\n",
+            "ovid-agents.tgz",
+            "npx tsc"};
   if (options.python)
     return {"python/tickets/", "tickets", "Python", reserved_module_names(), kIgnoredInPython};
-  return {"starter/", "starter", "Python", reserved_module_names(), kIgnoredInPython, {}, false};
+  return {"starter/",       "starter", "Python", reserved_module_names(),
+          kIgnoredInPython, {},        {},       false};
 }
 
 /// Returns the shell command that builds and tests the new project.
@@ -91,23 +104,20 @@ void write_project(const std::string& name, const ProjectTemplate& project) {
     print_result(fmt::format("created {}\n", path.string()));
   };
   create_new_directory(name);
-  LibraryFiles library;
-  for (const ExampleFile& file : example_files()) {
+  for (const EmbeddedFile& file : example_files()) {
     if (!file.path.starts_with(project.directory)) continue;
     const std::string_view relative = file.path.substr(project.directory.size());
     if (!project.has_subdirectories && relative.find('/') != std::string_view::npos) continue;
-    if (file.is_library)
-      library.emplace(relative, file.text);
-    else
-      create(project.renamed(relative, name), project.renamed(file.text, name));
+    create(project.renamed(relative, name), project.renamed(file.text, name));
   }
-  for (const auto& [relative, text] : library) create(relative, text);
-  if (!library.empty()) create(kLibraryManifest, library_manifest(library));
   create(".gitignore",
          project.renamed(project.ignored, name) +
              fmt::format("ovid-data/\n*.log\n\n# These contain private keys and tokens.\n"
                          "/{0}.keys/\n/{0}-kubernetes/\n/{0}-systemd/\n",
                          name));
+  if (project.library.empty()) return;
+  install_library(name);
+  print_result(fmt::format("created {}/{}, which is Ovid's library\n", name, project.library));
 }
 
 }  // namespace
@@ -122,7 +132,7 @@ void declare_new(CLI::App& command, NewOptions& options) {
   add_flag(command, "--js", options.js, "an application in JavaScript");
   add_flag(command, "--ts", options.ts, "an application in TypeScript");
   add_flag(command, "--update", options.update,
-           "renew an existing project's copy of the Go or JavaScript library");
+           "renew an existing project's Go or JavaScript library");
 }
 
 std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) {
@@ -153,6 +163,12 @@ int run_new(const NewOptions& options) {
   }
   const ProjectTemplate project = template_for(options);
   write_project(options.name, project);
+  if (options.python || options.cpp)
+    print_result(
+        fmt::format("{} is an agent: a state machine that exchanges messages, as in a protocol\n"
+                    "for a Python application with entities, workflows and HTTP, run `{} new NAME` "
+                    "without {}\n",
+                    options.name, own_program_anywhere(), options.cpp ? "--cpp" : "--python"));
   print_result(fmt::format("test it: cd {} && {}\nthen run it: {}\n", options.name,
                            project_test_command(options), project_run_command(options, project)));
   if (!options.cpp && !options.python)

@@ -3,7 +3,6 @@
 // `ovid new`: writes a project of the examples under another name, or renews its library.
 
 #include <string>
-#include <string_view>
 #include <variant>
 
 #include "app/commands/new/examples_command.hpp"
@@ -26,9 +25,5 @@ void declare_new(CLI::App& command, NewOptions& options);
 std::variant<NewOptions, std::string> new_options_of(const NewOptions& options);
 /// Overwrites nothing but the library, and that only with `update`. Throws base::CannotStart.
 int run_new(const NewOptions& options);
-
-/// Names that a Python module cannot have, with a space before and after each. embed.py generates
-/// this function.
-std::string_view reserved_module_names();
 
 }  // namespace ovid::app
