@@ -1,25 +1,15 @@
-"""`ovid new`, the renewal of a project's library, and advice for those who name source code."""
-import os
+"""`ovid new`, and advice for those who name source code."""
 import shutil
-import subprocess
 import unittest
 
 from support import ROOT
 from support.case import Sandbox
 
-PREVIOUS = "82039310561a0d6e91f3424160ae63daebddee7e"  # 0.5.0, whose projects have no manifest
 SERVICE = 'name = "s"\n[boxes]\na = "127.0.0.1:5401"\n[agents.app]\ntype = "{}"\n'
-GO_BUILD = "`go build -trimpath -buildvcs=false -o app`"
+GO_BUILD = "`CGO_ENABLED=0 go build -trimpath -buildvcs=false -o app`"
 
 
-def manifest_line(name, text):
-    value = 0xcbf29ce484222325
-    for byte in text.encode():
-        value = (value ^ byte) * 0x100000001b3 % 2**64
-    return f"{value:016x} {name}\n"
-
-
-class Projects(Sandbox):
+class ProjectCase(Sandbox):
     def write(self, name, text, mode=0o644):
         path = self.directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -28,7 +18,7 @@ class Projects(Sandbox):
 
     def files(self, project):
         root = self.directory / project
-        return {str(path.relative_to(root)): path.read_text()
+        return {str(path.relative_to(root)): path.read_bytes().decode(errors="surrogateescape")
                 for path in root.rglob("*") if path.is_file()}
 
     def new(self, language):
@@ -36,14 +26,8 @@ class Projects(Sandbox):
         self.ovid("new", "app", language)
         return self.files("app")
 
-    def update(self, status=0):
-        return self.ovid("new", "--update", "app", status=status)
 
-    def assert_refused(self, why):
-        before = self.files(".")
-        self.assertIn(why, self.update(status=1))
-        self.assertEqual(self.files("."), before)
-
+class Projects(ProjectCase):
     def test_the_service_files_of_the_languages_differ_only_in_the_type(self):
         for name in "starter", "shop":
             files = list((ROOT / "examples" / name).rglob(f"{name}.toml"))
@@ -62,68 +46,14 @@ class Projects(Sandbox):
                 self.write(f"app/{name}", "")
             listed = self.ovid("-c", "cd app; git init -q 2>&-; git ls-files -o --exclude-standard",
                                program="sh")
-            self.assertCountEqual(listed.split(), created)
+            self.assertCountEqual(listed.split(),
+                                  [name for name in created if "node_modules/" not in name])
 
-    def test_a_new_project_is_up_to_date(self):
-        for language in "--go", "--js", "--ts":
-            created = self.new(language)
-            self.assertEqual(self.update(), "the library is up to date\n")
-            self.assertEqual(self.files("app"), created)
-
-    def test_a_project_of_the_previous_release_is_renewed(self):
-        self.require("git", "-C", ROOT, "cat-file", "-e", PREVIOUS)
-
-        def git(*arguments):
-            return subprocess.check_output(["git", "-C", ROOT, *arguments], text=True)
-
-        for language in "go", "js":
-            created = self.new(f"--{language}")
-            for line in created[".ovid-library"].splitlines()[1:]:
-                os.remove(self.directory / "app" / line.split()[1])
-            os.remove(self.directory / "app/.ovid-library")
-            tree = f"{PREVIOUS}:src/{language}"
-            for name in git("ls-tree", "-r", "--name-only", tree).split():
-                if name.startswith("ovid") and "_test" not in name:
-                    self.write(f"app/{name}", git("show", f"{tree}/{name}"))
-            self.assertRegex(self.update(), r"updated app/ovid.*\n(.*\n)*created app/.ovid-library")
-            self.assertEqual(self.files("app"), created)
-
-    def test_an_update_removes_obsolete_files_and_keeps_edits_and_other_files(self):
-        created = self.new("--go")
-        self.write("app/.ovid-library", created[".ovid-library"]
-                   + manifest_line("ovid/old.go", "old") + manifest_line("ovid/older.go", "older"))
-        own = {"ovid/mine.go": "mine", "ovid/app.go.orig": "an earlier edit", "main.go": "main"}
-        for name, text in {**own, "ovid/old.go": "old", "ovid/older.go": "an edit",
-                           "ovid/app.go": "another edit"}.items():
-            self.write(f"app/{name}", text)
-        os.remove(self.directory / "app/ovid/step.go")
-        edits = ", which may have had edits; its former text is in app/ovid/"
-        self.assertEqual(self.update().splitlines()[:-1], [
-            f"updated app/ovid/app.go{edits}app.go.orig.2", "removed app/ovid/old.go",
-            f"removed app/ovid/older.go{edits}older.go.orig", "created app/ovid/step.go",
-            "updated app/.ovid-library"])
-        self.assertEqual(self.files("app"), {**created, **own, "ovid/older.go.orig": "an edit",
-                                             "ovid/app.go.orig.2": "another edit"})
-
-    def test_an_update_that_is_refused_changes_nothing(self):
-        self.assert_refused("app is not a directory")
-        self.new("--python")
-        self.assert_refused("app has no copy of the Go or JavaScript library")
-        self.assertIn("this directory has no copy", self.ovid("new", "--update", status=1))
-        self.new("--js")
-        self.write("app/ovid.d.mts", "old")
-        self.write("app/ovid.mjs", "mine")
-        listed = manifest_line("ovid.d.mts", "old")
-        self.write("app/.ovid-library", listed)
-        self.assert_refused("app/ovid.mjs is not from Ovid")
-        self.write("outside", "text")
-        for line in "<<<<<<< HEAD\n", manifest_line("../outside", "text"):
-            self.write("app/.ovid-library", listed + line)
-            self.assert_refused("is damaged in line 2")
-        os.remove(self.directory / "app/.ovid-library")
-        os.remove(self.directory / "app/ovid.mjs")
-        os.symlink("../outside", self.directory / "app/ovid.mjs")
-        self.assert_refused("app/ovid.mjs is reached through a symbolic link")
+    def test_a_new_agent_is_called_one_and_the_way_to_an_application_is_named(self):
+        for option in "--python", "--cpp":
+            self.assertRegex(self.ovid("new", "in_" + option[2:], option),
+                             f"is an agent: .*\n.* application .* new NAME` without {option}\n")
+        self.assertNotIn("agent", self.ovid("new", "app"))
 
     def test_source_code_as_the_type_gets_advice(self):
         for name in "main.go", "go.mod", "app.py", "shop.mjs", "src/app.ts", "tsconfig.json":
@@ -162,8 +92,9 @@ class Projects(Sandbox):
         self.assertIn("such as mine.toml\n", self.ovid("check", "mine.py", status=1))
         self.new("--ts")
         self.write("app/main.go", "package main\n")
+        self.write("app/app.mjs", "export {};\n")
         shutil.copy(shutil.which("true"), self.directory / "app/program")
-        for name, status in (("main.go", 1), ("ovid.mjs", 1), ("src/app.ts", 1), ("program", 1),
+        for name, status in (("main.go", 1), ("app.mjs", 1), ("src/app.ts", 1), ("program", 1),
                              ("package.json", 1), ("", 2)):
             self.assertRegex(self.ovid("grid", f"app/{name}", status=status),
                              r"\Aovid: .*; expected the service file .* such as app/app.toml\n\Z")

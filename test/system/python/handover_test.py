@@ -133,7 +133,8 @@ def test_the_examples_are_those_of_the_repository_and_overwrite_nothing(shell):
         return {path.relative_to(root): (path.read_bytes(), os.access(path, os.X_OK))
                 for path in paths
                 if not any(map(path.match, ("ovid/*_test.go", "go/shop", "go/starter", "go/trip",
-                                            "package-lock.json")))
+                                            "package-lock.json", "ovid-agents.tgz",
+                                            ".ovid-library")))
                 and not {"__pycache__", "ovid-data", "build", "dist", "node_modules"}
                 & set(path.relative_to(root).parts)}
 
