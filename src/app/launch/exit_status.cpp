@@ -2,18 +2,24 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <string>
 #include <string_view>
 
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "core/base/shown.hpp"
+#include "platform/os/journal.hpp"
 #include "platform/os/signals.hpp"
 
 namespace ovid::app {
 
 int fail_program(const char* why) {
   Signals::give_back();
-  std::fprintf(stderr, "ovid: %s\n", base::printable_lines(why).c_str());
+  if (is_journal(STDERR_FILENO))
+    print_diagnostic(base::Severity::Error, std::string("ovid: ") + why);
+  else  // This branch allocates nothing for "out of memory".
+    std::fprintf(stderr, "ovid: %s\n", base::printable_lines(why).c_str());
   return 1;
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "platform/cli/results.hpp"
+#include "platform/os/journal.hpp"
 
 namespace ovid::app {
 
@@ -20,7 +21,7 @@ int give(const Answer& answer) {
   if (answer.exit_code == 0)
     print_result(answer.text);
   else
-    print_error(answer.text);
+    print_diagnostic(base::Severity::Error, answer.text);
   return with_results_written(answer.exit_code);
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/shown.hpp"
+#include "platform/os/journal.hpp"
 
 namespace ovid::app {
 namespace {
@@ -75,6 +76,7 @@ std::optional<std::string> PlainConsole::read_line() {
 }
 
 void PlainConsole::print(const std::string& text) {
+  if (is_journal(STDOUT_FILENO)) return write_all(journal_lines(base::Severity::Info, text));
   write_all(isatty(STDOUT_FILENO) != 0 ? base::printable_lines(text) : text);
 }
 

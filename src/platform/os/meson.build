@@ -7,6 +7,7 @@ platform_os_files = files(
   'growing_memory.cpp',
   'host_address.cpp',
   'invocation.cpp',
+  'journal.cpp',
   'local_addresses.cpp',
   'processes.cpp',
   'program_hash.cpp',

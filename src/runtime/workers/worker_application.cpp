@@ -18,6 +18,7 @@
 #include "core/base/shown.hpp"
 #include "platform/os/executables.hpp"
 #include "platform/os/files.hpp"
+#include "platform/os/journal.hpp"
 #include "platform/os/source_files.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/workers/direct_worker.hpp"
@@ -156,8 +157,10 @@ nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child
   std::optional<DirectWorker>& worker = own_child(child).worker;
   const auto log = [child](base::Severity severity, std::string_view line) {
     // The caller learns of everything but the worker's own output from the reply.
-    if (severity == base::Severity::Info && child == Child::First)
-      std::fputs((std::string(line) + '\n').c_str(), stderr);
+    if (severity != base::Severity::Info || child != Child::First) return;
+    std::string text = std::string(line) + '\n';
+    if (app::is_journal(fileno(stderr))) text = app::journal_lines(severity, text);
+    std::fputs(text.c_str(), stderr);
   };
   if (!worker)
     worker.emplace(WorkerProcess::Setup{program_, WorkerProcess::Role::Handlers,

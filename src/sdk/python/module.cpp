@@ -18,6 +18,7 @@
 #include "ovid/app/program.hpp"
 #include "platform/cli/version.hpp"
 #include "platform/os/environment.hpp"
+#include "platform/os/journal.hpp"
 #include "runtime/server/service/call_client.hpp"
 #include "sdk/python/application.hpp"
 #include "sdk/python/hosted_agent.hpp"
@@ -112,6 +113,11 @@ PYBIND11_MODULE(_native, native) {
     return py::bytes(app::Redactor().redacted(std::string(text)));
   });
   native.def("flush", [] { std::fflush(stdout); });
+  native.def("is_journal", app::is_journal);
+  native.def("for_stream", [](int descriptor, int severity, const py::bytes& text) {
+    if (!app::is_journal(descriptor)) return text;
+    return py::bytes(app::journal_lines(static_cast<base::Severity>(severity), std::string(text)));
+  });
   native.def("give_up", app::RunReport::give_up);
   native.def("step_time", step_time);
   native.def("choose", choose);

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "platform/cli/results.hpp"
+#include "platform/os/journal.hpp"
 
 namespace ovid::python {
 namespace {
@@ -65,7 +65,7 @@ void Watchdog::give_up(const std::string& problem) const {
     (*report_)(problem);
   });
   reporting.wait_for(kEndlessTicks * kTick);
-  app::print_error("ovid: " + problem + "\n");
+  app::print_diagnostic(base::Severity::Error, "ovid: " + problem + "\n");
   std::_Exit(1);
 }
 
@@ -82,7 +82,7 @@ void Watchdog::run() {
         "ovid: agent {}: {} has blocked its box for more than 1 s; use a timer to wait\n", *agent_,
         handler_);
     lock.unlock();
-    app::print_error(line);
+    app::print_diagnostic(base::Severity::Warning, line);
     // On another thread, because the handler may never release the GIL.
     if (!printing.valid() || printing.wait_for(kTick) == std::future_status::ready)
       printing = std::async(std::launch::async, print_handler_stack);

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "platform/cli/results.hpp"
+#include "platform/os/journal.hpp"
 #include "runtime/server/security/credentials.hpp"
 
 namespace ovid::app {
@@ -36,11 +36,13 @@ void FeedNews::tell(const net::FeedListener::Change& change) {
   if (change.there) seen_.insert(change.node);
   if (!change.there && !all_exist_ && !seen_.contains(change.node)) {
     if (--missing_ == 0 && seen_.empty())
-      print_error("ovid: no event feed found; waiting for a node\n");
+      print_diagnostic(base::Severity::Warning, "ovid: no event feed found; waiting for a node\n");
     return;
   }
-  print_error(fmt::format("ovid: {}{}\n", describe(change),
-                          change.there || change.removed ? "" : "; waiting for it"));
+  const bool is_expected = change.there || change.removed;
+  print_diagnostic(
+      is_expected ? base::Severity::Info : base::Severity::Warning,
+      fmt::format("ovid: {}{}\n", describe(change), is_expected ? "" : "; waiting for it"));
 }
 
 net::FeedListener listen_to(zmq::context_t& context, const FeedChoice& choice,

@@ -22,7 +22,7 @@
 #include "analysis/feed/metrics.hpp"
 #include "app/commands/monitor/call_metrics.hpp"
 #include "app/commands/monitor/feed_news.hpp"
-#include "platform/cli/results.hpp"
+#include "platform/os/journal.hpp"
 #include "platform/zeromq/feed_listener.hpp"
 #include "platform/zeromq/resolver.hpp"
 #include "replication/config/box_reader.hpp"
@@ -111,9 +111,10 @@ class Shared : public prometheus::Collectable {
       news.tell(each);
     }
     if (metrics_.per_node_only() && !was_per_node_only)
-      print_error(fmt::format(
-          "ovid: more than {} series: aggregating per node, without the peer and reason labels\n",
-          feed::Metrics::kSeriesMax));
+      print_diagnostic(base::Severity::Warning,
+                       fmt::format("ovid: more than {} series: aggregating per node, without the "
+                                   "peer and reason labels\n",
+                                   feed::Metrics::kSeriesMax));
   }
 
   std::vector<prometheus::MetricFamily> Collect() const override {
@@ -161,8 +162,8 @@ int run_metrics(const MetricsOptions& options) {
   if (calls) server->RegisterCollectable(calls);
   zmq::context_t context = net::make_context();
   net::FeedListener listener = listen_to(context, options.feeds, {"figures_", "session_ended"});
-  print_error(
-      fmt::format("ovid: metrics are at http://{}/metrics\n", config::address_text(address)));
+  print_diagnostic(base::Severity::Info, fmt::format("ovid: metrics are at http://{}/metrics\n",
+                                                     config::address_text(address)));
   for (FeedNews news(options.feeds);;) shared->update(listener, news);
 }
 

@@ -21,7 +21,7 @@ void Log::read(const observe::Event& event) {
 void Log::write(const observe::Event& event) {
   LineBuffer line;
   append_line(line, options_.format, self_, event, names_);
-  writer_.push({line.data(), line.size()});
+  writer_.push({line.data(), line.size()}, observe::severity_of(event));
 }
 
 Log::Options log_beside_chat(Log::Options log) {

@@ -17,6 +17,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "platform/disk/descriptor.hpp"
+#include "platform/os/journal.hpp"
 
 namespace ovid::app {
 namespace {
@@ -66,10 +67,11 @@ struct LogWriter::Queue {
   };
 
   Queue(int to, LogFormat how, base::NodeId node)
-      : descriptor(to), format(how), self(node), lines(kLinesMax) {}
+      : descriptor(to), has_priorities(is_journal(to)), format(how), self(node), lines(kLinesMax) {}
   std::unique_ptr<Line>& at(std::uint64_t number) { return lines[number % kLinesMax]; }
 
   const int descriptor;
+  const bool has_priorities;
   const LogFormat format;
   const base::NodeId self;
   std::vector<std::unique_ptr<Line>> lines;
@@ -111,6 +113,7 @@ class LogWriter::Output {
   bool tell(std::uint64_t lost, std::string_view why) {
     LineBuffer line;
     if (torn_) line.push_back('\n');
+    if (queue_.has_priorities) line.append(journal_prefix(base::Severity::Warning));
     append_lost(line, queue_.format, queue_.self, lost, why);
     return put({line.data(), line.size()});
   }
@@ -170,7 +173,7 @@ LogWriter::~LogWriter() {
     pthread_detach(thread_);
 }
 
-void LogWriter::push(std::string_view line) {
+void LogWriter::push(std::string_view line, base::Severity severity) {
   if (closed_) return;
   Queue& queue = *queue_;
   const std::uint64_t written = queue.written.load(std::memory_order_acquire);
@@ -180,7 +183,8 @@ void LogWriter::push(std::string_view line) {
   if (next - written == kLinesMax) {
     queue.lost.store(lost + 1, std::memory_order_relaxed);
   } else {
-    queue.at(next) = std::make_unique<Queue::Line>(Queue::Line{std::string(line), lost});
+    queue.at(next) = std::make_unique<Queue::Line>(Queue::Line{
+        queue.has_priorities ? journal_lines(severity, line) : std::string(line), lost});
     queue.pushed.store(next + 1, std::memory_order_release);
   }
   queue.news.set();

@@ -11,6 +11,7 @@
 #include <pthread.h>
 
 #include "ovid/base/ids.hpp"
+#include "ovid/base/severity.hpp"
 #include "runtime/server/log/log_line.hpp"
 
 namespace ovid::app {
@@ -34,8 +35,8 @@ class LogWriter {
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
 
-  /// Queues a line that ends with LF.
-  void push(std::string_view line);
+  /// Queues a line that ends with LF. In the journal, the severity becomes its priority.
+  void push(std::string_view line, base::Severity severity = base::Severity::Info);
   /// Call after the last line. Does not wait.
   void close();
 

@@ -14,9 +14,9 @@
 
 #include "agents/legacy_json/interface.hpp"
 #include "core/base/numbers.hpp"
-#include "platform/cli/results.hpp"
 #include "platform/os/environment.hpp"
 #include "platform/os/files.hpp"
+#include "platform/os/journal.hpp"
 #include "platform/zeromq/now.hpp"
 #include "platform/zeromq/resolver.hpp"
 #include "replication/cluster/layout/layout.hpp"
@@ -178,7 +178,7 @@ BoxOrError service_box(const CLI::App& run, RawBox& raw, const Surroundings& sur
   if (!is_open(run, "--loss") || !raw.delay_ms.empty())
     return "--loss and --delay-ms require a JSON configuration; use `ovid sim` to inject faults";
   if (const std::string error = missing_secrets_error(service); !error.empty()) {
-    print_error(fmt::format("ovid: {}\n", error));
+    print_diagnostic(base::Severity::Error, fmt::format("ovid: {}\n", error));
     return Answer{"", 1};
   }
   replace_outdated_file(service, raw, surroundings.kinds);
@@ -251,8 +251,9 @@ std::string usual_spelling(std::string argument) {
 }
 
 void declare_run(CLI::App& run, RawBox& raw) {
-  add_text(run, "file", "FILE", raw.file, "configuration file").required();
-  add_text(run, "box", "BOX", raw.box, "name of the box to run; its address in a JSON file")
+  add_text(run, "file", "FILE", raw.file, "service file or JSON configuration").required();
+  add_text(run, "box", "BOX", raw.box,
+           "name of the box to run; in a JSON configuration, its address")
       .required();
   add_integer(run, "--master", raw.node.master_port, 0, kBoxPortMax,
               "TCP port for a lab master; 0: none");

@@ -11,10 +11,10 @@
 #include "agents/kinds/service_spec.hpp"
 #include "agents/legacy_json/interface.hpp"
 #include "core/base/shown.hpp"
-#include "platform/cli/results.hpp"
 #include "platform/os/environment.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/host_address.hpp"
+#include "platform/os/journal.hpp"
 #include "replication/config/kind_loader.hpp"
 #include "replication/config/registry.hpp"
 #include "replication/config/service/service_reader.hpp"
@@ -80,8 +80,9 @@ std::variant<config::Configuration, Unusable> read_either_format(
   std::string bytes;
   if (const std::string error = read_file(path, bytes, kFileBytesMax); !error.empty()) {
     const std::string advice = file_advice(path, bytes);
-    print_error(advice.empty() ? fmt::format("ovid: cannot read {}: {}\n", path, error)
-                               : "ovid: " + advice + "\n");
+    print_diagnostic(base::Severity::Error,
+                     advice.empty() ? fmt::format("ovid: cannot read {}: {}\n", path, error)
+                                    : "ovid: " + advice + "\n");
     return Unusable{2};
   }
   const std::string text = as_utf8(bytes);
@@ -98,11 +99,11 @@ std::variant<config::Configuration, Unusable> read_either_format(
   for (const AgentKind& kind : kinds)
     if (kind.loader) kind.loader->hand_over_if_needed();
   if (const std::string advice = file_advice(path, bytes); !advice.empty()) {
-    print_error("ovid: " + advice + "\n");
+    print_diagnostic(base::Severity::Error, "ovid: " + advice + "\n");
     return Unusable{1};
   }
   for (const config::Mistake& each : std::get<std::vector<config::Mistake>>(result))
-    print_error(config::text_of(each, path) + "\n");
+    print_diagnostic(base::Severity::Error, config::text_of(each, path) + "\n");
   return Unusable{1};
 }
 

@@ -17,7 +17,7 @@ subpackages = {
   '_testing': ['checks', 'cluster', 'explore', 'fingerprint', 'hidden_state', 'launch', 'run',
     'sandbox', 'search', 'simulate'],
   '_worker': ['__main__', 'handler_worker', 'previous_imports', 'task_worker', 'test_worker'],
-  '_command': ['command', 'needs', 'runtime'],
+  '_command': ['command', 'journal_stream', 'needs', 'runtime'],
 }
 package_files = {
   'ovid': ['__init__.py', '__main__.py', '_api.py', '_native.pyi', '_public_modules.py',

@@ -9,6 +9,7 @@ from .._base import coverage
 from .._base.errors import explain, write
 from .._base.importing import MissingGuard
 from .._testing import launch
+from .journal_stream import open_journal
 from .runtime import Runtime
 
 
@@ -20,6 +21,8 @@ def _debug(*_: Any, **__: Any) -> None:
 
 def _protect_streams(simulating: bool, replaying: bool) -> None:
     """Standard input and output belong to the command, not to print(), input() or breakpoint()."""
+    if _native.is_journal(2):
+        sys.stderr = open_journal()
     quiet = simulating and not replaying
     sys.stdout = open(os.devnull, "w", errors="replace") if quiet else sys.stderr
     if not replaying:
