@@ -111,6 +111,31 @@ class Files(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertNotIn(unit.name, result.stderr)
 
+    @unittest.skipUnless(shutil.which("systemctl"), "systemctl is not installed")
+    def test_the_target_wants_the_enabled_units_even_those_of_an_earlier_release(self):
+        def systemctl(*words):
+            subprocess.run(["systemctl", "--quiet", "--root", self.home, *words], check=True)
+
+        self.service.check("deploy", SERVICE, "--to", "systemd")
+        units = self.home / "etc/systemd/system"
+        units.mkdir(parents=True)
+        names = ["ovid@store-alpha.service", "ovid-store-metrics.service"]
+        for is_earlier in False, True:
+            for path in (ROOT / "share/packaging/ovid@.service",
+                         self.home / "store-systemd/metrics" / names[1]):
+                text = path.read_text()
+                self.assertNotRegex(text, "Wants=.*ovid.target")
+                (units / path.name).write_text(text.replace(" ovid.target", "") if is_earlier
+                                               else text)
+            (units / "ovid-mine.service").write_text("[Install]\nWantedBy=multi-user.target\n")
+            systemctl("enable", "ovid-mine.service", *names)
+            if is_earlier:
+                subprocess.run(["sh", ROOT / "share/packaging/debian/ovid.postinst", "configure"],
+                               env={**os.environ, "DPKG_ROOT": str(self.home)}, check=True)
+            self.assertCountEqual(os.listdir(units / "ovid.target.wants"), names)
+            systemctl("disable", *names)
+            self.assertEqual(list(units.glob("ovid.target.wants/*")), [])
+
     def test_secrets_are_ignored_by_git_and_removed_boxes_are_reported(self):
         output = self.home / "out"
         output.mkdir()

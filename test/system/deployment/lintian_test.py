@@ -24,7 +24,7 @@ class Policy(unittest.TestCase):
         self.assertIn("/doc/ovid/CHANGELOG.md\n", self.shell("dpkg-deb -c ovid_*.deb"))
         postinst, prerm, postrm = (self.shell(f"dpkg-deb -I ovid_*.deb {name}")
                                    for name in ("postinst", "prerm", "postrm"))
-        self.assertNotIn("restart", postinst)
+        self.assertNotIn("start", postinst)
         self.assertRegex(prerm, r'"\$1" = remove .*\n.* stop .ovid.target')
         self.assertIn("daemon-reload", postrm)
 

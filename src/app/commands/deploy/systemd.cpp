@@ -30,6 +30,7 @@ DynamicUser=yes
 {1}ExecStart=/usr/bin/ovid metrics %d/service.toml --key %d --listen 0.0.0.0:{2}
 Restart=on-failure
 RestartSec=1
+SyslogLevel=warning
 CapabilityBoundingSet=
 PrivateDevices=yes
 ProtectHome=yes
@@ -38,7 +39,7 @@ SystemCallErrorNumber=EPERM
 SystemCallFilter=@system-service
 
 [Install]
-WantedBy=multi-user.target
+WantedBy=multi-user.target ovid.target
 )";
 
 void add_exporter(DeployedFiles& files, const config::Configuration& service,
