@@ -80,6 +80,21 @@ def photograph(page, name):
     page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / f"status-{name}.png")
 
 
+def test_ovid_run_is_advised_only_where_it_finds_the_data(service):
+    def remedies():
+        return "".join(each["remedy"] for each in next_view(address)["findings"])
+
+    service.configure(store_service())
+    service.start_all()
+    address = serve(service)
+    service.kill("c")
+    assert f"ovid run {service.file} c" in remedies()
+    service.data("c").rename(service.directory / "elsewhere")
+    advice = remedies()
+    assert f"systemctl start ovid@{service.settings()['name']}-c`" in advice
+    assert "ovid run" not in advice
+
+
 def test_the_server_answers_only_its_page_and_needs_no_grid(service):
     service.configure(store_service())
     for options in ["--port", "7000"], ["--serve", "--json"], ["--serve", "--box", "a"]:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -12,6 +13,8 @@
 #include "app/commands/status/rollout_status.hpp"
 #include "core/base/shown.hpp"
 #include "platform/os/invocation.hpp"
+#include "platform/os/local_addresses.hpp"
+#include "platform/zeromq/resolver.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "replication/cluster/layout/controller.hpp"
 #include "replication/cluster/layout/upgrade.hpp"
@@ -19,6 +22,7 @@
 #include "replication/config/topology.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/operator/capacities.hpp"
+#include "runtime/server/options/box_options.hpp"
 
 namespace ovid::app {
 namespace {
@@ -29,6 +33,7 @@ constexpr const char* kFailingCodeRemedy =
 
 struct StatusProblems {
   std::string file;  // the service file
+  std::string service;
   Problems all{};
   Remedies remedies{};  // of disks, which may cause a problem or a warning
 
@@ -38,12 +43,32 @@ struct StatusProblems {
   void warn(ProblemId id, const std::string& text) {
     all.push_back({std::move(id), text, {}, true});
   }
-  std::string start_remedy(const std::string& box) const {
+};
+
+/// `ovid run` is advised only where it would find the data of the box. A deployed box has its data
+/// elsewhere, and the service file does not say whether a box on another host is deployed.
+std::string start_remedy(const std::string& file, const std::string& service,
+                         const net::Member& box) {
+  const std::string instance = service + "-" + box.name;
+  const std::string& host = box.address.host;
+  if (host == fmt::format("{}-0.{}", instance, service))
+    return fmt::format(
+        "Kubernetes restarts it. If it stays down, see `kubectl describe pod {0}-0` and `kubectl "
+        "logs {0}-0`.",
+        instance);
+  std::error_code ignored;
+  if ((net::is_loopback_host(host) || LocalAddresses().contains(host)) &&
+      exists(std::filesystem::path(RawBox().data) / service / box.name, ignored) &&
+      !std::filesystem::exists("/etc/ovid/" + instance, ignored))
     return fmt::format(
         "Start it on its host with `{} run {} {}`. If it runs, see its log and `ovid doctor`.",
-        own_program(), shell_word(file), shell_word(box));
-  }
-};
+        own_program(), shell_word(file), shell_word(box.name));
+  return fmt::format(
+      "Start it on its host as before, so that it finds its data. Under systemd, that is `sudo "
+      "systemctl start ovid@{0}`, and its log is in `journalctl -u ovid@{0}`. If it runs, see "
+      "`ovid doctor`.",
+      instance);
+}
 
 /// A box of version 0.5.0 names no worker, so all its problems have one identity.
 void add_own_problems(const std::string& box, const rpc::Status::Reply& reply,
@@ -93,8 +118,8 @@ StatusJson box_status(const Survey& survey, const net::Member& box, StatusProble
     const std::string why = cluster::exit_reason(survey.layout, survey.reports, box.name);
     report(survey.errors.at(box.name) + (why.empty() ? "" : "; " + why),
            survey.key_rejected_by.contains(box.name) ? kKeyRemedy
-           : why.empty()                             ? problems.start_remedy(box.name)
-                                                     : "");
+           : why.empty() ? start_remedy(problems.file, problems.service, box)
+                         : "");
   }
   const auto own = std::ranges::find_if(
       survey.reports, [&](const auto& each) { return each.second.box == box.name; });
@@ -324,7 +349,7 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
 
 StatusReport status_report(const GridClient& grid, const Survey& survey,
                            const OperatorOptions& options) {
-  StatusProblems problems{options.file};
+  StatusProblems problems{options.file, grid.service().name};
   StatusReport report;
   report.json = grid_status(grid, survey, problems);
   report.remedies = std::move(problems.remedies);
