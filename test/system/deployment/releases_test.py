@@ -1,4 +1,5 @@
 """Runs install.sh on a private /etc, and boxes from what it has installed."""
+import json
 import os
 import pathlib
 import shutil
@@ -7,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from machines import script
 from support import ROOT, TIMEOUT, has_feature, isolate, skip, wait_until
 from support.processes import processes_with
 from support.service import Service
@@ -31,9 +33,19 @@ class A extends ovid.Entity {
 }
 ovid.serve(import.meta.url, { entities: { A } });
 '''
+PIP = "python3 -m venv .venv && .venv/bin/pip install -q -r requirements.txt"
+# These programs are on the PATH of setup.
+STAND_INS = {
+    "python3": """[ "$1" != --version ] || exec cat /usr/local/sbin/version
+mkdir -p .venv/bin && echo "$PWD" >.venv/bin/activate && cp /usr/local/sbin/pip .venv/bin""",
+    "pip": "echo library >.venv/library && echo fetching",
+    "npm": """[ "$1" != --version ] || exec cat /usr/local/sbin/version
+rm -rf node_modules && mkdir -p node_modules own/node_modules && ln -s ../own node_modules
+echo fetching | tee own/node_modules/library""",
+    "node": ""}
 
 
-class Releases(unittest.TestCase):
+class Host(unittest.TestCase):
     def setUp(self):
         for directory in "/etc/ovid", DROP_INS:
             shutil.rmtree(directory, ignore_errors=True)
@@ -72,6 +84,8 @@ class Releases(unittest.TestCase):
     def releases(self):
         return {each for each in RELEASES.iterdir() if each.is_dir() and each != CURRENT}
 
+
+class Releases(Host):
     @unittest.skipUnless(shutil.which("node"), "node is not installed")
     def test_a_running_box_keeps_its_release_while_others_are_pruned(self):
         shutil.copytree(ROOT / "src/sdk/js", self.home, dirs_exist_ok=True)
@@ -205,6 +219,81 @@ class Releases(unittest.TestCase):
         self.deploy(kind="exec:./node.py", include=["node.py"])
         self.install()
         self.service.check("check", ETC / "service.toml")
+
+
+class Dependencies(Host):
+    def setUp(self):
+        super().setUp()
+        self.programs = pathlib.Path("/usr/local/sbin")
+        subprocess.run(["mount", "-t", "tmpfs", "tmpfs", self.programs], check=True)
+        self.addCleanup(subprocess.run, ["umount", self.programs], check=True)
+        for name, text in STAND_INS.items():
+            script(self.programs / name, text)
+        self.write({"version": "1"}, self.programs)
+        script(self.home / ".bin/sync", "")  # It would wait for the writes of other tests.
+        self.included, self.count = set(), 0
+
+    def fetches(self, setup, files=(), status=0):
+        """Installs a release with new code, and returns whether pip or npm has run."""
+        self.count += 1
+        files = {"code.js": str(self.count), **dict(files)}
+        self.write(files)
+        self.included.update(files)
+        self.deploy(kind="kvs", include=sorted(self.included), setup=setup)
+        return "fetching" in self.install(status=status)
+
+    def test_an_environment_outlives_the_release_that_has_created_it(self):
+        self.assertTrue(self.fetches(PIP, {"requirements.txt": "a==1 ; os_name != 'nt' # a/b"}))
+        first, library = CURRENT.resolve(), (CURRENT / ".venv/library").stat()
+        for number in range(4):
+            self.assertFalse(self.fetches(PIP, {f"page{number}.html": ""}))
+        self.assertFalse(first.exists())
+        for release in self.releases():
+            self.assertEqual((release / ".venv/bin/activate").read_text(), f"{release}\n")
+            self.assertEqual((release / ".venv/library").stat().st_ino, library.st_ino)
+
+    def test_each_input_of_pip_counts_and_the_way_back_fetches_nothing(self):
+        files = {"requirements.txt": "-r more/base.txt\n./b.whl\n--find-links=wheels\n",
+                 "more/base.txt": "-cpins.txt\n", "more/pins.txt": "", "b.whl": "", "wheels/c": ""}
+        self.assertTrue(self.fetches(PIP, files))
+        for name, text in files.items():
+            self.assertTrue(self.fetches(PIP, {name: text + "d"}), name)
+            self.assertFalse(self.fetches(PIP, files), name)
+        self.write({"version": "2"}, self.programs)
+        self.assertIn("fetching", self.install())
+
+    def test_commands_with_unknown_inputs_run_in_every_release(self):
+        for setup, files in (
+                *((PIP, {"requirements.txt": each}) for each in (".", "-e lib", "-r /etc/more")),
+                (PIP + " $(true)", {"requirements.txt": ""}), ("true; " + PIP, {}),
+                ("npm ci", {"package.json": '{"scripts": {"prepare": "tsc"}}'})):
+            self.fetches(setup, files)
+            self.assertTrue(self.fetches(setup), (setup, files))
+
+    def test_later_commands_run_each_time_on_a_copy_and_a_failure_is_not_reused(self):
+        setup = PIP + " && cat code.js >>.venv/library"
+        self.assertTrue(self.fetches(setup + "; false", {"requirements.txt": ""}, status=1))
+        self.assertEqual(self.releases(), set())
+        self.assertTrue(self.fetches(setup))
+        (CURRENT / ".ovid-installed").unlink()  # An interrupted script leaves this state.
+        self.write({".dependencies.ovid-new/.venv/library": "partial"}, RELEASES)
+        self.assertTrue(self.fetches(setup))
+        self.assertFalse(self.fetches(setup))
+        self.assertEqual({(each / ".venv/library").read_text() for each in self.releases()},
+                         {"library\n3", "library\n4"})
+
+    def test_node_modules_are_reused_and_link_to_the_packages_of_their_own_release(self):
+        setup = "npm ci --omit=dev"
+        files = {"package.json": json.dumps({"dependencies": {"a": "file:a.tgz", "b": "^1"}}),
+                 "package-lock.json": "{}", "a.tgz": "", "own/package.json": "{}"}
+        self.assertTrue(self.fetches(setup, files))
+        self.assertFalse(self.fetches(setup, {"own/index.js": "new", "schema": ""}))
+        self.assertEqual((CURRENT / "node_modules/own/index.js").read_text(), "new")
+        self.assertTrue((CURRENT / "own/node_modules/library").exists())
+        for name, text in files.items():
+            self.assertTrue(self.fetches(setup, {name: text + " "}), name)
+        self.fetches(setup, {"package-lock.json": '{"hasInstallScript": true}'})
+        self.assertTrue(self.fetches(setup, {"schema": "new"}))
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/deploy/scripts.hpp"
+#include "app/commands/deploy/setup_plan.hpp"
 #include "platform/os/invocation.hpp"
 #include "platform/os/releases.hpp"
 
@@ -53,16 +54,23 @@ std::string path_words(const DeployedFiles& files) {
 std::string install_script(const Deployment& deployment, const std::string& box,
                            const DeployedFiles& settings) {
   const config::Configuration& service = deployment.service;
-  return fill_in(kInstallScript, {{"NAME", service.name},
-                                  {"BOX", box},
-                                  {"RELEASES", std::string(kReleasesDirectory)},
-                                  {"CURRENT", std::string(kCurrentRelease)},
-                                  {"SETUP", shell_word(service.deploy.setup)},
-                                  {"SECRETS", fmt::to_string(fmt::join(service.secrets, " "))},
-                                  {"SETTINGS", path_words(settings)},
-                                  {"CODE", path_words(deployment.code)},
-                                  {"EXECUTABLES", path_words(deployment.executables)},
-                                  {"DROP_INS", drop_in_steps(deployment)}});
+  const SetupPlan setup = plan_setup(service.deploy.setup, deployment.code);
+  return fill_in(kInstallScript,
+                 {{"NAME", service.name},
+                  {"BOX", box},
+                  {"RELEASES", std::string(kReleasesDirectory)},
+                  {"CURRENT", std::string(kCurrentRelease)},
+                  {"SETUP", shell_word(service.deploy.setup)},
+                  {"INSTALL", shell_word(setup.install)},
+                  {"REST", shell_word(setup.rest)},
+                  {"INTERPRETERS", shell_word(fmt::to_string(fmt::join(setup.interpreters, " ")))},
+                  {"INPUTS", path_words(setup.inputs)},
+                  {"OUTPUTS", path_words(setup.outputs)},
+                  {"SECRETS", fmt::to_string(fmt::join(service.secrets, " "))},
+                  {"SETTINGS", path_words(settings)},
+                  {"CODE", path_words(deployment.code)},
+                  {"EXECUTABLES", path_words(deployment.executables)},
+                  {"DROP_INS", drop_in_steps(deployment)}});
 }
 
 }  // namespace ovid::app

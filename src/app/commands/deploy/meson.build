@@ -6,6 +6,7 @@ app_commands_deploy_files = files(
   'project_files.cpp',
   'rollout.cpp',
   'scripts.cpp',
+  'setup_plan.cpp',
   'systemd.cpp',
 )
 sourced = files('scripts/rollout_settings.sh', 'scripts/rollout_steps.sh', 'scripts/sets_secret.sh')

@@ -6,13 +6,20 @@ unit=ovid@@NAME@-@BOX@.service
 etc=/etc/ovid/@NAME@-@BOX@
 releases=$etc/@RELEASES@
 current=$releases/@CURRENT@
+staged=$releases/.dependencies.ovid-new
 setup=@SETUP@
+# These are the two parts of setup. The first depends only on its inputs and interpreters.
+setup_install=@INSTALL@
+setup_rest=@REST@
+interpreters=@INTERPRETERS@
 secrets='@SECRETS@'
 
 # These run their arguments, followed by the paths of the files.
 settings() { "$@" @SETTINGS@; }
 code() { "$@" @CODE@; }
 executables() { "$@" @EXECUTABLES@; }
+inputs() { "$@" @INPUTS@; }
+outputs() { "$@" @OUTPUTS@; }
 
 say() { printf '%s\n' "$*" >&2; }
 fail() { say "install.sh: $*" && exit 1; }
@@ -25,17 +32,77 @@ is_in_use() { ! flock -n "$1" true; }
 remove() { flock -n "$1" sh -c 'rm -f "$1/.ovid-installed" && rm -rf "$1"' sh "$1"; }
 
 # The command can neither read secrets.env nor inherit a secret.
-run_setup() (
-    cd "$release" && home=$(mktemp -d) || exit
+run_unprivileged() (
+    cd "$1" && home=$(mktemp -d) || exit
     trap 'rm -rf "$home"' EXIT
-    chown -R ovid:ovid . "$home" || exit
+    chown ovid:ovid "$home" || exit
     setpriv --reuid ovid --regid ovid --clear-groups --no-new-privs env -i HOME="$home" \
         LANG=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
         ${http_proxy+"http_proxy=$http_proxy"} ${https_proxy+"https_proxy=$https_proxy"} \
-        ${no_proxy+"no_proxy=$no_proxy"} sh -ec "$setup" </dev/null 9<&-
+        ${no_proxy+"no_proxy=$no_proxy"} sh -ec "$2" </dev/null 9<&-
 )
 
-# The release is made under its final name, because a virtual environment cannot be moved.
+seal_release() {
+    chown -R root:ovid "$release"
+    chmod -R u=rwX,g=rX,o=,ug-s "$release"
+}
+
+run_setup() {
+    chown -R ovid:ovid "$release"
+    run_unprivileged "$release" "$1" || fail "setup has failed, so nothing was installed"
+}
+
+dependencies_hash() {
+    {
+        list "$setup_install"
+        inputs list | xargs -0r sha256sum
+        grep -sE '^(ID|VERSION_ID)=' /etc/os-release || true
+        for each in $interpreters; do
+            run_unprivileged / "realpath \"\$(command -v $each)\"; $each --version" 2>/dev/null ||
+                true
+        done
+    } | sha256sum | cut -c -16
+}
+
+find_outputs() { for pattern; do find . -path "$pattern" -prune -print0; done; }
+
+# Releases share files through hard links, unless further commands of setup may change them.
+copy_outputs() (
+    [ -z "$setup_rest" ] && method=--link || method=--reflink=auto
+    cd "$1"
+    outputs find_outputs | xargs -0r cp -a "$method" --parents -t "$2"
+)
+
+# Scripts such as .venv/bin/pip contain the path of the release $1, which has installed them. The
+# new path has the same length, and sed replaces a file instead of writing through its hard link.
+relocate_outputs() (
+    cd "$release"
+    old=${releases##*/}/$1 new=${releases##*/}/${release##*/}
+    outputs find_outputs | xargs -0r grep -rlZF --exclude='*.pyc' "$old" |
+        LC_ALL=C xargs -0r sed -i "s|$old|$new|g"
+)
+
+# Each release keeps the result of setup_install in .ovid-dependencies, so none needs another.
+install_dependencies() {
+    for each in "$releases"/????????????????; do
+        saved=$each/.ovid-dependencies/$dependencies
+        if [ -e "$each/.ovid-installed" ] && [ -d "$saved" ]; then
+            echo "The dependencies are unchanged, and are reused from release ${each##*/}."
+            cp -al "$saved" "$staged"
+            (cd "$release" && outputs find_outputs | xargs -0r rm -rf)
+            copy_outputs "$staged" "$release"
+            relocate_outputs "$(cat "$staged/.ovid-origin")"
+            return
+        fi
+    done
+    run_setup "$setup_install"
+    seal_release
+    mkdir "$staged"
+    copy_outputs "$release" "$staged"
+    echo "${release##*/}" >"$staged/.ovid-origin"
+}
+
+# The release is made under its final name, because setup may record its path.
 make_release() {
     [ ! -e "$release" ] || remove "$release" || fail "cannot replace $release"
     unfinished=$release
@@ -44,9 +111,13 @@ make_release() {
     echo '{}' | install -m 640 -g ovid /dev/stdin "$releases/package.json"
     code list | xargs -0r cp --parents --no-preserve=mode -t "$release"
     executables list | (cd "$release" && xargs -0r chmod u+x)
-    [ -z "$setup" ] || run_setup || fail "setup has failed, so nothing was installed"
-    chown -R root:ovid "$release"
-    chmod -R u=rwX,g=rX,o=,ug-s "$release"
+    [ -z "$setup_install" ] || install_dependencies
+    [ -z "$setup_rest" ] || run_setup "$setup_rest"
+    seal_release
+    if [ -n "$setup_install" ]; then
+        mkdir "$release/.ovid-dependencies"
+        mv -T "$staged" "$release/.ovid-dependencies/$dependencies"
+    fi
     sync -f "$release"
     install -m 640 -g ovid /dev/null "$release/.ovid-installed"
     unfinished=
@@ -83,7 +154,8 @@ link_host_files() {
         elif settings covers "$path"; then
             continue
         elif [ -e "$release/$path" ]; then
-            ignored="$ignored $path"
+            # Node.js also searches the directories above the release.
+            [ "$path" = node_modules ] || ignored="$ignored $path"
         elif [ -n "$(find_modules "$entry")" ] || [ -d "$release/${path%.json}" ]; then
             ignored="$ignored $path"
         else
@@ -126,8 +198,8 @@ prune() {
 . ./sets_secret.sh
 
 umask 022
-release='' unfinished='' ignored='' linked=''
-trap '[ -z "$unfinished" ] || rm -rf "$unfinished"' EXIT
+release='' unfinished='' ignored='' linked='' dependencies=''
+trap '[ -z "$unfinished" ] || rm -rf "$unfinished" "$staged"' EXIT
 trap 'exit 1' HUP INT TERM
 { settings list && code list; } | xargs -0 ls -Ld >/dev/null || fail "this copy is incomplete"
 others=$({ list ./environment && settings list && code list; } | LC_ALL=C sort -z |
@@ -144,7 +216,9 @@ if [ -n "$setup$(code printf %s)" ] || [ -d "$releases" ]; then
     [ ! -e $packaged ] || grep -q secrets.env $packaged ||
         fail "the package ovid on this host is too old to run releases; upgrade it first"
     sums=$(code list | xargs -0r sha256sum)
-    release=$releases/$(executables list "$sums" "$setup" | sha256sum | cut -c -16)
+    [ -z "$setup_install" ] || dependencies=$(dependencies_hash)
+    release=$releases/$(executables list "$sums" "$setup$dependencies" | sha256sum | cut -c -16)
+    rm -rf "$staged"
     [ -e "$release/.ovid-installed" ] || make_release
     link_host_files "$etc"
     [ -z "$linked" ] || say "The release has links to these files of $etc:$linked"
