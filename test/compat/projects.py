@@ -7,6 +7,7 @@ http.txt has requests, as `> PORT VERB PATH [BODY [HEADER...]]` in shell quoting
 $OVID_WRONG_DATE names the library of test/system/service/wrong_date.cpp."""
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -93,7 +94,20 @@ class GoProject:
 
     def renew_library(self):
         shutil.rmtree(self.service.directory / "ovid")
-        shutil.copytree(ROOT / "src/sdk/go/ovid", self.service.directory / "ovid")
+        shutil.copytree(ROOT / "src/sdk/go/ovid", self.service.directory / "ovid",
+                        ignore=shutil.ignore_patterns("go.mod"))
+        self.build()
+
+    def switch_to_the_module(self):
+        """Follows the steps of docs/reference/go.md."""
+        directory = self.service.directory
+        self.run_program("go", "mod", "edit", "-require=ovid@v0.0.0",
+                         "-replace=ovid=./third_party/ovid")
+        shutil.rmtree(directory / "ovid")
+        (directory / ".ovid-library").unlink(missing_ok=True)
+        for file in directory.rglob("*.go"):
+            file.write_text(re.sub(r'"\S+/ovid"', '"ovid"', file.read_text()))
+        self.service.check("new", "--update")
         self.build()
 
 

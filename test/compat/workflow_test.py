@@ -112,6 +112,10 @@ class Go(GoProject, Worker, unittest.TestCase):
     unit_tests, client_test = (["go", "test", "-vet=off", "-trimpath", "-run", name]
                                for name in ("Sandbox", "Client"))
 
+    def test_after_a_switch_to_the_module_its_workflows_finish(self):
+        self.switch_to_the_module()
+        self.check_directories(is_upgraded=False)
+
 
 class JavaScript(JavaScriptProject, Worker, unittest.TestCase):
     unit_tests = ["node", "desk.test.mjs"]

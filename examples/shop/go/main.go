@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/shop/ovid"
+	"ovid"
 )
 
 // A Payment is the argument of the task charge.

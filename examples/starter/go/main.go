@@ -1,4 +1,4 @@
-// This program is an Ovid application, which the boxes run. See `go doc -all ./ovid`.
+// This program is an Ovid application, which the boxes run. See `go doc ovid`.
 package main
 
 import "example.com/starter/entities"

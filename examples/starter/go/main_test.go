@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"example.com/starter/entities"
-	"example.com/starter/ovid"
+	"ovid"
 )
 
 func TestATransferSendsTheMoney(t *testing.T) {
@@ -48,6 +48,7 @@ func runOvid(t *testing.T, args ...string) (output []byte) {
 		program = "ovid"
 	}
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "starter")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	for _, command := range []*exec.Cmd{build, exec.Command(program, args...)} {
 		var err error
 		command.Stderr = os.Stderr

@@ -12,7 +12,7 @@ import (
 	"reflect"
 	"time"
 
-	"example.com/trip/ovid"
+	"ovid"
 )
 
 // A Payment has the trip's key as its idempotency key.

@@ -77,7 +77,7 @@ import (
     "os"
     "time"
 
-    "example.com/shop/ovid"
+    "ovid"
 )
 
 const version = @VERSION@
@@ -160,7 +160,7 @@ func main() {
 
 _JS = """
 import assert from "node:assert";
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 
 const codeVersion = @VERSION@;
 const is = (mistake) => codeVersion === 2 && process.env.CASE === mistake;

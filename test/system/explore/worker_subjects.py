@@ -9,7 +9,7 @@ import (
     "os"
     "time"
 
-    "example.com/shop/ovid"
+    "ovid"
 )
 
 var (
@@ -124,7 +124,7 @@ func main() {
 
 _JS = """
 import assert from "node:assert";
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 
 const which = process.env.CASE;
 const started = Math.random();
@@ -211,7 +211,7 @@ import (
     "syscall"
     "time"
 
-    "example.com/shop/ovid"
+    "ovid"
 )
 
 type Bank interface{ Charge(context.Context, string) error }
@@ -273,7 +273,7 @@ import (
     "os"
     "time"
 
-    "example.com/shop/ovid"
+    "ovid"
 )
 
 var which = os.Getenv("CASE")
@@ -347,7 +347,7 @@ func main() {
 
 _JS_PAYMENT = """
 import assert from "node:assert";
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 
 const which = process.env.CASE;
 

@@ -29,11 +29,9 @@ class Bank(Service):
                                 "attrs": {"handler_seconds": deadline}},
                        "kv": {"type": "kvs", "replicas": len(boxes)}}})
         shutil.copytree(pathlib.Path(__file__).with_name("faulty_bank"), self.directory,
-                        ignore=None if language == "go" else shutil.ignore_patterns("ovid"),
                         dirs_exist_ok=True)
         if language == "go":
             subprocess.run(["go", "build"], cwd=self.directory, check=True)
-            shutil.rmtree(self.directory / "ovid")
         (self.directory / "armed").touch()
         self.keys = map(str, itertools.count())
         self.payments = []

@@ -13,11 +13,11 @@ pytestmark = pytest.mark.skipif(not shutil.which("go") or not support.has_featur
 
 PAGE = (ROOT / "docs/reference/go.md").read_text()
 PACKAGES = ("context", "errors", "fmt", "log", "net/http", "os", "testing", "time",
-            "example.com/bank/entities", "example.com/bank/ovid")
+            "example.com/bank/entities", "ovid")
 
 MIRROR = """package entities
 
-import ("encoding/json"; "math/big"; "time"; "example.com/bank/ovid")
+import ("encoding/json"; "math/big"; "time"; "ovid")
 
 type Values struct {
     Key, Text string
@@ -46,7 +46,7 @@ var mirrors = ovid.Entity{Type: Mirror{}, Public: []any{(*Mirror).Post},
 CLIENT_TEST = r"""package main
 
 import ("context"; "encoding/json"; "math/big"; "testing"; "time"
-    "example.com/bank/entities"; "example.com/bank/ovid")
+    "example.com/bank/entities"; "ovid")
 
 func TestCalls(t *testing.T) {
     ctx, zero, least := context.Background(), int64(0), int64(-1<<63)
@@ -147,3 +147,7 @@ def test_the_back_end_calls_a_box_and_each_argument_arrives_exactly(project):
         check(project, "go", "test", "-trimpath", "-vet=off", "./backend")
         output = check(project, "go", "run", "-trimpath", "./backend")
         assert f"$ go run ./backend\n{output}```" in PAGE
+        separate = (project / "backend").rename(project.parent / "backend")
+        (separate / "go.mod").write_text("module example.com/backend\ngo 1.19\n" +
+                                         re.search(r"^require \([^`]*", PAGE, re.M)[0])
+        check(separate, "go", "run", "-trimpath", ".")

@@ -86,27 +86,30 @@ def project(tmp_path):
 
 
 def test_the_unit_tests_of_the_library():
-    assert check(ROOT / "src/sdk/go", "go", "test", "-trimpath", "./ovid").startswith("ok")
+    assert check(ROOT / "src/sdk/go/ovid", "go", "test", "-trimpath", ".").startswith("ok")
 
 
 def test_a_new_project_passes_its_tests(project):
-    library = ROOT / "src/sdk/go/ovid"
-    assert {each.name: each.read_text() for each in (project / "ovid").iterdir()} == {
+    library, copy = ROOT / "src/sdk/go/ovid", project / "third_party/ovid"
+    assert {each.name: each.read_text() for each in copy.glob("[!.]*")} == {
         each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
     assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 4
+    assert "CGO_ENABLED=0" in check(project, "go", "version", "-m", "log")
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
-def test_the_printed_build_depends_on_neither_the_commit_nor_the_directory(tmp_path):
+def test_the_printed_build_is_static_and_depends_on_neither_the_commit_nor_the_directory(tmp_path):
     [build] = re.findall("--build '(.*)'", check(tmp_path, support.OVID, "new", "log", "--go"))
     for file in tmp_path / "log/log.toml", ROOT / "docs/reference/go.md":
         assert build in file.read_text().replace("bank", "log")
-    check(tmp_path / "log", *build.split())
+    check(tmp_path / "log", "sh", "-c", build)
     check(tmp_path / "log", "sh", "-ec", "git init; git add -A; git -c user.name=a "
           "-c user.email=a@example.com commit -m first; git clone . ../clone")
     assert not (tmp_path / "clone/log").exists()
-    check(tmp_path / "clone", *build.split())
+    check(tmp_path / "clone", "sh", "-c", build)
     assert filecmp.cmp(tmp_path / "log/log", tmp_path / "clone/log", shallow=False)
+    headers = check(tmp_path, "readelf", "--program-headers", "log/log")
+    assert "LOAD" in headers and "INTERP" not in headers and "DYNAMIC" not in headers
 
 
 def test_the_invariant_of_a_new_project_finds_a_bug(project):

@@ -4,7 +4,7 @@ package entities
 import (
 	"fmt"
 
-	"example.com/starter/ovid"
+	"ovid"
 )
 
 // An Account exists for each key, and Ovid stores its fields.

@@ -3,7 +3,7 @@ package entities
 import (
 	"fmt"
 
-	"example.com/starter/ovid"
+	"ovid"
 )
 
 // moneyIsConserved is checked by `ovid explore` and `ovid sim` after every step.

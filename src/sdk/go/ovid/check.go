@@ -6,14 +6,15 @@ import (
 	"reflect"
 )
 
-// A Check is a property that ovid sim or ovid explore verifies.
+// A Check is a property that ovid sim or ovid explore verifies, once it is in App.Checks. Its name
+// appears in their reports. Its function reads the [World], as with [Entities] or [Calls].
 type Check struct {
 	name, kind   string
 	furtherCalls *bool
 	run          func(*World, *reply) error
 }
 
-// Invariant returns a check that must pass after every step.
+// Invariant returns a check that must pass after every step. It passes if f returns nil.
 func Invariant(name string, f func(*World) error) Check { return assertion(name, "invariant", f) }
 
 // AtEnd returns a check that must pass at the end of each run.

@@ -29,11 +29,11 @@ func (p *program) constants() ([]float64, []comparison) {
 	s := newSourceScan(p)
 	if build, ok := debug.ReadBuildInfo(); ok {
 		executable, _ := os.Executable()
-		_, library, _, _ := runtime.Caller(0)       // This is absolute without -trimpath.
 		if build.Path == "command-line-arguments" { // as after `go build main.go`
 			s.findModule("", filepath.Dir(executable))
 			s.scan(filepath.Dir(executable))
-		} else if s.findModule(build.Main.Path, library) || s.findModule(build.Main.Path, executable) {
+		} else if s.findModuleOfHandlers(build.Main.Path) ||
+			s.findModule(build.Main.Path, executable) {
 			s.scan(s.directoryOf(build.Path))
 		}
 	}
@@ -101,6 +101,16 @@ func (s *sourceScan) findModule(name, directory string) bool {
 		if found := moduleLine.FindSubmatch(text); found != nil {
 			s.module, s.root = string(found[1]), directory
 			return name == "" || name == s.module
+		}
+	}
+	return false
+}
+
+// findModuleOfHandlers follows the handlers' file names, which are absolute without -trimpath.
+func (s *sourceScan) findModuleOfHandlers(name string) bool {
+	for code := range s.program.handlers {
+		if file, _ := runtime.FuncForPC(code).FileLine(code); s.findModule(name, file) {
+			return true
 		}
 	}
 	return false

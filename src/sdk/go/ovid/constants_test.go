@@ -11,7 +11,7 @@ import (
 var scannedModule = map[string]string{
 	"go.mod": "module example.com/library\n",
 	"main.go": `package main
-		import ("time"; "example.com/library/ovid"; limits "example.com/library/rules")
+		import ("time"; "ovid"; limits "example.com/library/rules")
 		const grace = 30 * 24 * time.Hour
 		var fee, unused = 0.5, 901
 		var charge = &ovid.Task[int, int]{Timeout: 902, Func: body, Uses: []ovid.AnyOutside{bank}}
@@ -34,7 +34,6 @@ var scannedModule = map[string]string{
 	"broken.go":      "package main\nconst broken = 910 {",
 	"cycle.go":       "package main\nconst one, other = other, one",
 	"rules/rules.go": "package rules\nconst Max = 50\nfunc Rate(n int) int { return n * 12 }",
-	"ovid/app.go":    "package ovid\nconst library = 911",
 }
 
 func TestConstantsAreThoseOfHandlersAndWhatTheyReferTo(t *testing.T) {

@@ -118,7 +118,7 @@ func (l *lease) isStray() bool {
 	}
 	frames := runtime.CallersFrames(stack)
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
-		if strings.HasSuffix(frame.Function, "ovid.(*program).answer") {
+		if strings.HasSuffix(frame.Function, ".(*program).answer") && !isOwnSource(frame.File) {
 			return false
 		}
 	}

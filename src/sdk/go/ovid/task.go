@@ -201,7 +201,8 @@ func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 	}
 }
 
-// Then passes the task's result to a method of this entity.
+// Then passes the task's result to a method of this entity, which runs as a step of its own. Call it
+// in the step in which [Run] has returned the handle.
 func Then[E, R any](s Started[R], method func(*E, *Context, R) error) {
 	s.continueWith(true, method)
 }

@@ -1,7 +1,7 @@
 // Counter is the application of `ovid-bench http` and `tables`, in Go.
 package main
 
-import "example.com/counter/ovid"
+import "ovid"
 
 // A Counter holds a total.
 type Counter struct {

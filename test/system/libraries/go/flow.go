@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 type Desk struct{}

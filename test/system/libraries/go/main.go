@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 type Script [][]string

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 type request struct {

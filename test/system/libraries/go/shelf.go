@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 type Pair struct {

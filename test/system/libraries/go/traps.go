@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 // A client gives euros, and the workflow gets cents.

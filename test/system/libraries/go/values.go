@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 type Values struct {

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"example.com/bank/ovid"
+	"ovid"
 )
 
 func misbehave(fault string) {

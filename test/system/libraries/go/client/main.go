@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"example.com/subject/ovid"
+	"ovid"
 )
 
 // Counter has the signatures of python/counter.py, which the boxes run.

@@ -1,0 +1,3 @@
+module ovid
+
+go 1.19
