@@ -1,19 +1,3 @@
-// Package ovid implements Ovid's entities in Go.
-//
-// An entity is a struct, of which Ovid stores one value for each key, starting with the zero
-// value. Its handlers are its exported methods of these forms:
-//
-//	func (e *E) Name(ctx *ovid.Context, args A) error
-//	func (e *E) Name(ctx *ovid.Context, args A) (R, error)
-//
-// Clients know PlaceOrder as place_order. A handler's changes and effects commit together if it
-// returns nil, and are discarded if it returns an error or panics. It must not block, and must be
-// deterministic: it may not depend on variables of the package, the clock or the order of a map.
-//
-// States, arguments and results are stored as by encoding/json, but whatever that would drop or
-// change is an error. A nil slice or map is stored as an empty one, and a time keeps its location.
-// A collection that grows belongs in a [Table]. Steps that wait for each other belong in a
-// [Workflow]. A back end calls an application with a [Client].
 package ovid
 
 import (
@@ -30,10 +14,10 @@ import (
 
 // An App declares an application. Its program calls [App.Main].
 type App struct {
-	Version  int // the code version, which a rollout raises; 0 means 1
-	Entities []Entity
-	Tasks    []AnyTask
-	Checks   []Check
+	Version  int       // the code version, which a rollout raises; 0 means 1
+	Entities []Entity  // the types of entities and of workflows
+	Tasks    []AnyTask // every [Task] that a handler or a workflow starts
+	Checks   []Check   // the properties that ovid sim and ovid explore verify
 
 	// Workload makes one round of a simulated caller's calls. A round without calls is the last.
 	// If it is nil, calls are drawn from the types of the public methods.
@@ -82,14 +66,15 @@ type Entity struct {
 type None struct{}
 
 // Refused is the error with which a method, a task or a workflow declines on purpose. A refusal of
-// a send fails its step, because nobody would get it.
+// a send fails its step, because nobody would get it. The string is the reason that the caller
+// gets, also if another error wraps it. [IsRefused] tests for it, and [errors.As] extracts it.
 type Refused string
 
 // Error returns the reason.
 func (r Refused) Error() string { return string(r) }
 
 // ErrNotYet means that a query has no result yet. A client can wait for one.
-var ErrNotYet = errors.New("not yet")
+var ErrNotYet = newError("ErrNotYet", "not yet")
 
 // A program is a validated App. Apart from random and strayUse, it never changes after hello, so
 // tasks can share it.
@@ -205,6 +190,11 @@ func (p *program) addMethods(t *entityType) (methods []object, err error) {
 		}
 		role, isHandler := rolesByContext[m.Type.In(1)]
 		if !isHandler {
+			if other := otherCopyOf(m.Type.In(1)); other != "" && access[m.Func.Pointer()] != "" {
+				return nil, fmt.Errorf("%s.%s takes a context of %q, which is another copy of the "+
+					"library; import %q there, as the App does", t.name, m.Name, other,
+					typeOf[App]().PkgPath())
+			}
 			continue
 		}
 		h := &handler{owner: t, role: role, label: t.name + "." + m.Name, name: snakeCase(m.Name),

@@ -76,38 +76,38 @@ func (c *Client) Close() { c.gateways.close() }
 var (
 	// ErrInvalidCall means that the method, the arguments, an option or the token is wrong. The call
 	// has changed nothing.
-	ErrInvalidCall = errors.New("invalid call")
+	ErrInvalidCall = newError("ErrInvalidCall", "invalid call")
 	// ErrHandlerFailed means that the handler has returned an error other than a [Refused], or has
 	// panicked or hung. The call has changed nothing.
-	ErrHandlerFailed = errors.New("the handler failed")
+	ErrHandlerFailed = newError("ErrHandlerFailed", "the handler failed")
 	// ErrNotExecuted means that no attempt can have been executed.
-	ErrNotExecuted = errors.New("not executed")
+	ErrNotExecuted = newError("ErrNotExecuted", "not executed")
 	// ErrOutcomeUnknown means that the call may have been executed, or may still be. Repeat it with
 	// the error's IdempotencyKey to find out. A query never has this error.
-	ErrOutcomeUnknown = errors.New("outcome unknown")
+	ErrOutcomeUnknown = newError("ErrOutcomeUnknown", "outcome unknown")
 	// ErrBadResult means that the call has succeeded, but its result does not fit the result's type.
-	ErrBadResult = errors.New("the call has succeeded, but its result cannot be decoded")
+	ErrBadResult = newError("ErrBadResult", "the call has succeeded, but its result cannot be decoded")
 )
 
 // A CallError says why a [Client] has neither a result nor a refusal. If the call's context has
 // ended, [errors.Is] also finds the context's error.
 type CallError struct {
 	Call           string // such as "Account/alice/deposit"
-	Kind           error  // [ErrInvalidCall], or another error of its group
+	Kind           error  // [ErrInvalidCall], or another error of its group; test it with [errors.Is]
 	IdempotencyKey string // the key of all attempts; empty for a query
 	Err            error  // the cause
 }
 
 // Error returns the call, the kind and the cause.
 func (e *CallError) Error() string {
-	if e.Kind == ErrOutcomeUnknown {
+	if e.Is(ErrOutcomeUnknown) {
 		return fmt.Sprintf("%s: %v (idempotency key %q): %v", e.Call, e.Kind, e.IdempotencyKey, e.Err)
 	}
 	return fmt.Sprintf("%s: %v: %v", e.Call, e.Kind, e.Err)
 }
 
 // Is returns whether the target is the error's Kind.
-func (e *CallError) Is(target error) bool { return target == e.Kind }
+func (e *CallError) Is(target error) bool { return errors.Is(e.Kind, target) }
 
 // Unwrap returns the cause.
 func (e *CallError) Unwrap() error { return e.Err }

@@ -371,7 +371,7 @@ func (o outcome) abridged() *outcome {
 // refusalOutcome returns nil unless the error is a refusal. One that also wraps a GaveUp is none.
 func refusalOutcome(err error) *outcome {
 	var refusal Refused
-	if errors.As(err, new(GaveUp)) || !errors.As(err, &refusal) {
+	if asInAnyCopy(err, new(GaveUp)) || !asInAnyCopy(err, &refusal) {
 		return nil
 	}
 	reason := truncated(strings.ToValidUTF8(string(refusal), "\ufffd"), cutRefusalBytes)
@@ -383,7 +383,7 @@ func refusalOutcome(err error) *outcome {
 type timedOutEnd struct{ Refused }
 
 func (e timedOutEnd) Unwrap() error      { return e.Refused }
-func (timedOutEnd) Is(target error) bool { return target == ErrTimedOut }
+func (timedOutEnd) Is(target error) bool { return ErrTimedOut.(*sentinel).Is(target) }
 
 // err returns the refusal, if the outcome is one.
 func (o *outcome) err() error {

@@ -76,6 +76,9 @@ type restart struct {
 
 func (*restart) Error() string { return "the workflow restarts" }
 
+// MarkRestartAsked is exported so that IsRestart finds it from every copy of this package.
+func (r *restart) MarkRestartAsked() { r.isAsked.Store(true) }
+
 const restartHint = "ovid.Restart returns an error, so a deferred function must skip its " +
 	"compensation if ovid.IsRestart(err)"
 

@@ -16,9 +16,9 @@ import (
 // Uses, [Sandbox.Attempt] runs its Func against fakes, which the sandbox holds.
 // For a [Workflow], it also has [Start], [Deliver], [Sandbox.Cancel] and [Sandbox.Answer].
 type Sandbox[E any] struct {
-	State E      // is that of a new entity after a deletion; a test may read and change its tables
-	World *World // has the entity's [Messages], [Timers] and [Tasks], and each [FakeState]
-	Log   []string
+	State E        // is that of a new entity after a deletion; a test may read and change its tables
+	World *World   // has the entity's [Messages], [Timers] and [Tasks], and each [FakeState]
+	Log   []string // has the lines that the handlers have written with Logf
 
 	Exists  bool   // whether a step has stored the entity, and none has deleted it since
 	Awaited string // what a workflow waits for, as in "the task charge (trip.go:31)"
@@ -84,6 +84,8 @@ func (s *Sandbox[E]) storeState() string {
 
 // Step runs f, which calls a handler, as one step: if it returns an error, nothing has changed.
 // In a workflow, f can only call a query.
+//
+//	err := alice.Step(func(a *Account, ctx *ovid.Context) error { return a.Deposit(ctx, args) })
 func (s *Sandbox[E]) Step(f func(*E, *Context) error) error {
 	return s.commit(func(req *request, rep *reply) error {
 		return s.World.program.step(s.owner, req, rep, s.owner.function != nil,
@@ -262,7 +264,7 @@ func (s *Sandbox[E]) GiveUp(task AnyTask, index int, lastError string) error {
 }
 
 // ErrAttemptFailed means that the Func of a task has failed in [Sandbox.Attempt].
-var ErrAttemptFailed = errors.New("the attempt has failed")
+var ErrAttemptFailed = newError("ErrAttemptFailed", "the attempt has failed")
 
 // Attempt runs the Func of an open run against the fakes, and its outcome counts: a result or a
 // refusal ends the task, as [Finish] and [Sandbox.Refuse] do. After a failure the error wraps

@@ -189,7 +189,7 @@ func (r *Rand) Intn(n int) int {
 // Float64 returns a number in [0, 1).
 func (r *Rand) Float64() float64 { return float64(r.Intn(math.MaxInt32)) / math.MaxInt32 }
 
-// Pick returns one of the values.
+// Pick returns one of the values at random. It panics if there are none.
 func Pick[T any](r *Rand, values ...T) T { return values[r.Intn(len(values))] }
 
 // invalidCall means that a method is unknown, or that the arguments do not fit it.
@@ -263,14 +263,22 @@ func wrapsDeeper(err error, depth int) bool {
 	if err == nil || depth == 0 {
 		return err != nil
 	}
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		for _, each := range joined.Unwrap() {
-			if wrapsDeeper(each, depth-1) {
-				return true
-			}
+	for _, each := range wrappedBy(err) {
+		if wrapsDeeper(each, depth-1) {
+			return true
 		}
 	}
-	return wrapsDeeper(errors.Unwrap(err), depth-1)
+	return false
+}
+
+func wrappedBy(err error) []error {
+	switch wrapper := err.(type) {
+	case interface{ Unwrap() error }:
+		return []error{wrapper.Unwrap()}
+	case interface{ Unwrap() []error }:
+		return wrapper.Unwrap()
+	}
+	return nil
 }
 
 // decode returns the handler's arguments. Those of a client are the fields of its struct, in order.

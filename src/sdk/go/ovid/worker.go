@@ -12,8 +12,6 @@ import (
 	"io"
 	"os"
 	"reflect"
-	"runtime"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -447,11 +445,11 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	case rep.hasReturned: // The error is a marshaler's, and may wrap anything.
 		rep.Error = err.Error()
 	case (req.Type == "task" || req.Type == "fake" || req.Type == "attempt") &&
-		errors.As(err, &retry):
+		asInAnyCopy(err, &retry):
 		seconds := retry.delay.Seconds()
 		rep.RetryAfter = &seconds
 		rep.Error = orDefault(err.Error(), "an error without a message")
-	case errors.As(err, &refusal):
+	case asInAnyCopy(err, &refusal):
 		rep.Refusal, rep.QueueFull = &refusal, errors.As(err, new(queueFull))
 	case errors.As(err, new(invalidCall)):
 		rep.Invalid = err.Error()
@@ -572,20 +570,4 @@ func (p *program) checkArguments(req *request) (err error) {
 		_, err = h.decode(req.Arguments, false)
 	}
 	return err
-}
-
-// traceback describes the stack of a panic. Unlike debug.Stack, it is equal in every process.
-func traceback() string {
-	var lines []string
-	stack := make([]uintptr, 64)
-	frames := runtime.CallersFrames(stack[:runtime.Callers(3, stack)])
-	for frame, more := frames.Next(); more; frame, more = frames.Next() {
-		if frame.Function == "reflect.Value.call" {
-			break // The remaining frames are this package's.
-		}
-		if !strings.HasPrefix(frame.Function, "runtime.") {
-			lines = append(lines, fmt.Sprintf("%s at %s:%d", frame.Function, frame.File, frame.Line))
-		}
-	}
-	return strings.Join(lines, "\n")
 }

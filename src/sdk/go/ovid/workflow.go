@@ -65,9 +65,9 @@ type anyWorkflow interface {
 var (
 	// ErrTimedOut means that the timeout of an await has passed, or that a child has ended for that
 	// reason. Any work goes on.
-	ErrTimedOut = fmt.Errorf("%w", Refused("timed out"))
+	ErrTimedOut = newRefusal("ErrTimedOut", "timed out")
 	// ErrCancelled means that the workflow was cancelled, or that a child has ended for that reason.
-	ErrCancelled = fmt.Errorf("%w", Refused("cancelled"))
+	ErrCancelled = newRefusal("ErrCancelled", "cancelled")
 )
 
 // GaveUp is the error of an awaited task that has reached its Attempts or its GiveUpAfter. It is no
@@ -526,11 +526,11 @@ func Receive[E, A, V any](ctx *WorkflowContext, signal func(*E, *SignalContext, 
 //
 //	if err != nil && !ovid.IsRestart(err) {
 func IsRestart(err error) bool {
-	var made *restart
+	var made interface{ MarkRestartAsked() }
 	if !errors.As(err, &made) {
 		return false
 	}
-	made.isAsked.Store(true)
+	made.MarkRestartAsked()
 	return true
 }
 

@@ -413,7 +413,7 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	}
 	returned := errorIn(c.results)
 	end, hasRestarted := refusalOutcome(returned), c.restart != nil && errors.Is(returned, c.restart)
-	if errors.As(returned, new(GaveUp)) {
+	if asInAnyCopy(returned, new(GaveUp)) {
 		return false, fmt.Errorf("the work may have happened, so the function must handle "+
 			"ovid.GaveUp: %v", returned)
 	} else if returned != nil && end == nil && !hasRestarted {
