@@ -404,3 +404,11 @@ test("mistakes in a class are named", () => {
   }
   assert.equal(new ovid.Sandbox(Fine, "a").call.go(), null);
 });
+
+test("a sandbox runs where performance.now is read-only, as in Node.js 18", () => {
+  const program = `import * as ovid from "${LIBRARY}";
+    Object.defineProperty(Object.getPrototypeOf(performance), "now", { writable: false });
+    new ovid.Sandbox(class Idle extends ovid.Entity { act() {} }, "k").call.act();`;
+  const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program]);
+  assert.equal(status, 0, String(stderr));
+});

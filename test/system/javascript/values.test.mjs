@@ -145,3 +145,17 @@ test("a client's JSON becomes dates, maps and sets, and so do results become JSO
     /due is a Date outside the years/,
   );
 });
+
+test("dates are stored while a test framework has replaced Date", () => {
+  const [RealDate, earlier] = [Date, new Date(5)];
+  const expected = encode([earlier, earlier], "dates");
+  globalThis.Date = class extends RealDate {
+    static [Symbol.hasInstance] = (value) => value instanceof RealDate;
+  };
+  try {
+    const faked = Object.defineProperty(new Date(5), "constructor", { value: RealDate });
+    assert.equal(encode([earlier, faked], "dates"), expected);
+  } finally {
+    globalThis.Date = RealDate;
+  }
+});

@@ -17,6 +17,9 @@ const UNDEFINED = `{${MARK}}`;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*|[[\]{},:]/g;
 const isMarked = (object) => Object.is(object.$ovid, -0);
 
+// The fake timers of vitest replace Date with a subclass, whose dates have their own `constructor`.
+const DATE_PROTOTYPE = Date.prototype;
+
 /** The first arguments of tasks. They can be stored, without their hidden `signal` and `sleep`. */
 export const attemptArguments = new WeakSet();
 
@@ -86,14 +89,16 @@ export class Encoder {
     const prototype = Object.getPrototypeOf(value);
     if (prototype === null || prototype === Object.prototype) return this.#record(value, path);
     const isArray = prototype === Array.prototype && Array.isArray(value);
-    if (!isArray && ![Date.prototype, Map.prototype, Set.prototype].includes(prototype)) {
+    const isDate = prototype === DATE_PROTOTYPE || prototype === Date.prototype;
+    if (!isArray && !isDate && ![Map.prototype, Set.prototype].includes(prototype)) {
       if (value[Symbol.toStringTag] !== "ovid.Table") {
         refuse(path, `is an instance of ${value.constructor?.name}`);
       }
       fail(`${path} is a Table, which can only be the default of an entity's field`, Unstorable);
     }
     const text = isArray ? this.#items(value, path) : this.#builtIn(value, path);
-    const all = Reflect.ownKeys(value);
+    let all = Reflect.ownKeys(value);
+    if (isDate) all = all.filter((key) => key !== "constructor");
     if (all.length > (isArray ? value.length + 1 : 0)) {
       refuse(path, `has the property ${String(all.at(-1))}`);
     }
