@@ -1,11 +1,12 @@
 // The API of ovid.mjs, for TypeScript 4.8 and later.
 
-declare const valueType: unique symbol;
-declare const inputType: unique symbol;
-declare const inputsType: unique symbol;
-declare const signatureType: unique symbol;
-declare const outsideType: unique symbol;
-declare const workflowType: unique symbol;
+// These keys exist only in types. Unlike symbols, they are equal in all copies of the library.
+declare const valueType: "~ovid.valueType";
+declare const inputType: "~ovid.inputType";
+declare const inputsType: "~ovid.inputsType";
+declare const signatureType: "~ovid.signatureType";
+declare const outsideType: "~ovid.outsideType";
+declare const workflowType: "~ovid.workflowType";
 
 // This merges with the full declaration, if the project has the types of Node.js or of the DOM.
 declare global {
@@ -397,7 +398,8 @@ export interface Started<Result> {
 }
 
 export interface EntityClass {
-  new (): Entity | { [workflowType]: true };
+  // tsc cannot compare the generic methods of two copies of the library.
+  new (): Omit<Entity, "send" | "run"> | { [workflowType]: true };
   /** The public methods, the queries and the signals. All other methods are internal. */
   readonly api?: Record<
     string,
@@ -407,6 +409,8 @@ export interface EntityClass {
   readonly retention?: number;
   /** Describes the class in the OpenAPI document. Subclasses do not inherit it. */
   readonly description?: string;
+  /** Repeats the name that the class has in `serve`, for clients whose bundler renames classes. */
+  readonly servedAs?: string;
   /** The earlier name of a renamed class. */
   readonly storedAs?: string;
   /** The earlier names of renamed fields and methods: `{ total: "cents" }`. */
@@ -896,18 +900,29 @@ export interface WorkflowStatus<T> {
   result(): T;
 }
 
+/** What a client's `call` returns. */
+export type Calls<C extends EntityClass> = {
+  [K in Declared<C, "public" | "query">]: (
+    ...args: ArgumentsOf<C, K>
+  ) => Promise<ClientResult<C, K>>;
+};
+
+/** What a client's `startAndWait` returns. */
+export type Starts<C extends EntityClass> = {
+  [K in Declared<C, "public"> & StartOf<C>]: (
+    ...args: ArgumentsOf<C, K>
+  ) => Promise<WorkflowStatus<ClientResult<C, "result">>>;
+};
+
+/** What a client's `stream` returns. */
+export type Streams<C extends EntityClass> = {
+  [K in Declared<C, "query">]: (...args: ArgumentsOf<C, K>) => Stream<ClientResult<C, K>>;
+};
+
 /** Calls one application through its HTTP gateways. Any number of calls may run at once. */
 export interface Client {
   /** Calls a public method, a signal or a query: `await shop.call(Stock, "tea").add(1)`. */
-  call<C extends EntityClass>(
-    type: C,
-    key: string,
-    options?: CallOptions,
-  ): {
-    [K in Declared<C, "public" | "query">]: (
-      ...args: ArgumentsOf<C, K>
-    ) => Promise<ClientResult<C, K>>;
-  };
+  call<C extends EntityClass>(type: C, key: string, options?: CallOptions): Calls<C>;
   /**
    * Starts a workflow, and waits for its end: `shop.startAndWait(Trip, "17", { wait: 30 }).book()`.
    * It throws only the errors of the start, as `call` does. Otherwise the workflow has started.
@@ -916,17 +931,9 @@ export interface Client {
     type: C,
     key: string,
     options: CallOptions & { readonly wait: number },
-  ): {
-    [K in Declared<C, "public"> & StartOf<C>]: (
-      ...args: ArgumentsOf<C, K>
-    ) => Promise<WorkflowStatus<ClientResult<C, "result">>>;
-  };
+  ): Starts<C>;
   /** Follows a query: `for await (const free of shop.stream(Stock, "tea").available())`. */
-  stream<C extends EntityClass>(
-    type: C,
-    key: string,
-    options?: StreamOptions,
-  ): { [K in Declared<C, "query">]: (...args: ArgumentsOf<C, K>) => Stream<ClientResult<C, K>> };
+  stream<C extends EntityClass>(type: C, key: string, options?: StreamOptions): Streams<C>;
   /**
    * Calls a public method or a signal without its class. `args` has the arguments by name.
    * The result is plain JSON, with a bigint for an integer that is not a safe one.

@@ -14,6 +14,7 @@ import {
   typeOf,
 } from "./entity.mjs";
 import {
+  copyAdvice,
   ERROR_LENGTH_MAX,
   fail,
   failure,
@@ -74,8 +75,16 @@ export class Application {
       return byStoredName(entries, what);
     };
     this.entities = register(entities, "classes", (Class) => ({ type: typeOf(Class) }));
+    for (const { name, type } of this.entities.values()) {
+      type.checkOrder();
+      const servedAs = own(type.Class, "servedAs") ?? name;
+      if (servedAs === name) continue;
+      fail(`${name}.servedAs is ${show(servedAs)}; expected ${show(name)}, its name in ovid.serve`);
+    }
     this.tasks = register(tasks, "tasks", (task) =>
-      task instanceof Task ? task : fail(`${show(task)} is not the result of ovid.task`),
+      task instanceof Task
+        ? task
+        : fail(`${show(task)} is not the result of ovid.task${copyAdvice(task, Task)}`),
     );
     for (const { uses = [] } of this.tasks.values()) {
       for (const { name, Class } of uses.map((each) => services.get(each))) {

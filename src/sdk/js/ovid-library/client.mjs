@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 
-import { checkIdempotencyKey, checkKey, typeOf } from "./entity.mjs";
+import { checkIdempotencyKey, checkKey, Entity, typeOf } from "./entity.mjs";
 import {
   CallError,
   fail,
@@ -71,7 +71,7 @@ function urlTextOf({ name, json, schema }) {
  * Returns the request for an Exchange. A call has `type`, `key`, `method` and `isQuery`. Its
  * function `args` returns the `name`, the `value` and perhaps the `schema` of each argument.
  */
-function requestOf({ type, key, method, isQuery, args }, { idempotencyKey, isStream }) {
+function requestOf({ type, key, method, isQuery, isTyped, args }, { idempotencyKey, isStream }) {
   const label = `${type}.${method}`;
   try {
     const path = `/${[type, checkKey(key), method].map(encodeURIComponent).join("/")}`;
@@ -84,7 +84,7 @@ function requestOf({ type, key, method, isQuery, args }, { idempotencyKey, isStr
       const pairs = given.map((each) => [each.name, urlTextOf(each)]);
       const query = String(new URLSearchParams(pairs.filter(([, text]) => text !== undefined)));
       const headers = { Accept: isStream ? EVENT_STREAM : "application/json" };
-      return { label, target: query ? `${path}?${query}` : path, headers, isStream };
+      return { label, target: query ? `${path}?${query}` : path, headers, isStream, isTyped };
     }
     const body = Buffer.from(
       `{${given.map(({ name, json }) => `${JSON.stringify(name)}:${json}`)}}`,
@@ -94,7 +94,7 @@ function requestOf({ type, key, method, isQuery, args }, { idempotencyKey, isStr
     // A gateway removes the spaces around a header's value, and then one pair of quotes.
     const quoted = /^[" ]| $/.test(idempotencyKey) ? `"${idempotencyKey}"` : idempotencyKey;
     const headers = { "Content-Type": "application/json", "Idempotency-Key": headerValue(quoted) };
-    return { label, target: path, headers, body, idempotencyKey };
+    return { label, target: path, headers, body, idempotencyKey, isTyped };
   } catch (error) {
     // A mismatch with a schema already names its method.
     fail(error instanceof Mismatch ? error.message : `${label}: ${reasonOf(error)}`, InvalidCall);
@@ -121,8 +121,18 @@ function typedCall(method, key, values) {
     return structuredClone(conform(method.result, value, "the result", true));
   };
   const [type, isQuery] = [nameOf(method.type.Class), method.access === "query"];
-  return { type, key, method: method.name, isQuery, args, parse: decodeFromClient, convert };
+  const call = { type, key, method: method.name, isQuery, args, parse: decodeFromClient, convert };
+  return { ...call, startsWorkflow: method.startsWorkflow, isTyped: true };
 }
+
+// A back end often imports classes that extend another copy of the library. Only that copy can
+// inspect them, so it creates their calls. The members of a call must therefore stay compatible.
+const STUB = Symbol.for("ovid.clientStub");
+Entity[STUB] = (Class, key, action) =>
+  typeOf(Class).stub((method, args) => action(typedCall(method, key, args)));
+
+/** Returns an object with a function for each handler, which passes its call to `action`. */
+const stubOf = (Class, key, action) => (Class?.[STUB] ?? Entity[STUB])(Class, key, action);
 
 function namedCall(type, key, method, values, isQuery) {
   const args = () => {
@@ -171,21 +181,17 @@ class Client {
   }
 
   call(Class, key, options) {
-    return typeOf(Class).stub((method, args) => this.#call(typedCall(method, key, args), options));
+    return stubOf(Class, key, (call) => this.#call(call, options));
   }
 
   stream(Class, key, options) {
-    return typeOf(Class).stub((method, args) =>
-      this.#stream(typedCall(method, key, args), options),
-    );
+    return stubOf(Class, key, (call) => this.#stream(call, options));
   }
 
   startAndWait(Class, key, options) {
-    const type = typeOf(Class);
-    return type.stub(async (method, args) => {
-      if (!method.startsWorkflow) fail(`${method.label} starts no workflow`, InvalidCall);
-      const query = type.stub((each) => typedCall(each, key, [])).result();
-      return this.#startAndWait(typedCall(method, key, args), query, options);
+    return stubOf(Class, key, async (call) => {
+      if (!call.startsWorkflow) fail(`${call.type}.${call.method} starts no workflow`, InvalidCall);
+      return this.#startAndWait(call, stubOf(Class, key, (query) => query).result(), options);
     });
   }
 

@@ -6,10 +6,12 @@ import { inspect } from "node:util";
 import { parameterNamesOf } from "./constants.mjs";
 import {
   checkDelay,
+  copyAdvice,
   fail,
   isObject,
   isRecord,
   Mismatch,
+  OTHER_COPY,
   own,
   pathThrough,
   shortened,
@@ -229,7 +231,9 @@ export class Entity {
   }
 
   run(task, ...args) {
-    if (!(task instanceof Task)) fail(`run expects the result of ovid.task, not ${show(task)}`);
+    if (!(task instanceof Task)) {
+      fail(`run expects the result of ovid.task, not ${show(task)}${copyAdvice(task, Task)}`);
+    }
     const start = runOf(task, args);
     stepOf(this, "run").tasks.push(start);
     const continueWith = (action, body, context) => {
@@ -278,11 +282,10 @@ export class Method {
     Object.assign(this, signature);
     if (this.parameters?.length < body.length)
       fail(`${className}.api omits a parameter of ${name}`);
-    if (this.parameters?.length > 0) this.#checkOrder();
   }
 
   /** Arguments are passed by position, so a name at another position would swap them. */
-  #checkOrder() {
+  checkOrder() {
     const plain = (name) => name.replaceAll("_", "").toLowerCase();
     const names = parameterNamesOf(this.body).map(plain);
     for (const [at, { name }] of this.parameters.entries()) {
@@ -428,7 +431,7 @@ export const lineage = (Class, Base) =>
 
 function checkSubclass(Class, Base) {
   if (Class?.prototype instanceof Base) return;
-  fail(`${show(Class)} is not a subclass of ${Base.name}`);
+  fail(`${show(Class)} is not a subclass of ${Base.name}${copyAdvice(Class?.prototype, Base)}`);
 }
 
 /** The fields of a subclass of Entity or Fake, and the bodies of its methods by name. */
@@ -449,6 +452,10 @@ export class StoredType {
       }
     }
     const defaults = new Class();
+    for (const [name, value] of Object.entries(defaults)) {
+      const isForeign = value?.[Symbol.toStringTag] === "ovid.Table" && !(value instanceof Table);
+      if (isForeign) fail(`${Class.name}.${name} is a Table of ${OTHER_COPY}`);
+    }
     this.fields = Object.entries(defaults)
       .map(([name, value]) => ({
         name,
@@ -578,7 +585,8 @@ export class EntityType extends StoredType {
     for (const [name, signature] of Object.entries(Class.api ?? {})) {
       if (this.bodies.has(name) && signature instanceof Signature) continue;
       const kinds = `ovid.public()${Base === Entity ? "" : ", ovid.signal()"} or ovid.query()`;
-      fail(`${Class.name}.api.${name} must be ${kinds}, for a method`);
+      const advice = copyAdvice(signature, Signature);
+      fail(`${Class.name}.api.${name} must be ${kinds}, for a method${advice}`);
     }
     this.methods = this.createMethods();
     this.storedMethods = byStoredName(this.methods, `methods of ${Class.name}`);
@@ -606,6 +614,11 @@ export class EntityType extends StoredType {
         ? method
         : fail(`only a workflow has signals, not ${label}`);
     });
+  }
+
+  /** A client skips this check, because a minifier may have renamed the parameters. */
+  checkOrder() {
+    for (const method of this.methods) if (method.parameters?.length > 0) method.checkOrder();
   }
 
   checkName(property) {

@@ -8,21 +8,47 @@ const TRACEBACK_LENGTH_MAX = 16384;
 export const RESULT_BYTES_MAX = 2 ** 20;
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
 
-// This has the names of the classes of each refusal that has come from a journal.
-const storedClasses = new WeakMap();
+// A process may have several copies of this library, which recognize each other's errors by these
+// two keys. No release may change their meaning.
+const KIND = Symbol.for("ovid.errorKind"); // Each error class of the library has its name here.
+const STORED_CLASSES = Symbol.for("ovid.storedClasses"); // A refusal from a journal has these names.
+const RELEASED_CLASS =
+  /^class (\w+) extends (\w+) \{\n {2}name = "\1";\n(?:\}$|\n {2}constructor\()/;
+
 const storedNameOf = (Class) => own(Class, "storedAs") ?? Class.name;
 const { isPrototypeOf } = Object.prototype;
 
+/** Returns the classes of a value, with its own first. */
+function classesOf(value) {
+  const prototype = isObject(value) && Object.getPrototypeOf(value);
+  if (!prototype) return [];
+  const Class = own(prototype, "constructor");
+  return [...(typeof Class === "function" ? [Class] : []), ...classesOf(prototype)];
+}
+
+/** Returns the name of an error class of any copy of the library, and undefined for other classes. */
+function kindOf(Class) {
+  if (KIND in Class) return own(Class, KIND);
+  // The classes of Ovid 0.6.0 and earlier have no mark, so only their source identifies them.
+  const [, kind, base] = RELEASED_CLASS.exec(Function.prototype.toString.call(Class)) ?? [];
+  const Twin = own(ERROR_CLASSES, kind);
+  return Twin && base === (Object.getPrototypeOf(Twin)[KIND] ?? "Error") ? kind : undefined;
+}
+
+/** Implements `instanceof` for the library's errors and their subclasses. */
+function hasInstance(value) {
+  if (isPrototypeOf.call(this.prototype, value)) return true;
+  const kind = kindOf(this);
+  if (kind) return classesOf(value).some((Class) => kindOf(Class) === kind);
+  // JavaScript cannot list subclasses, so a stored refusal gets its class when code names that.
+  const isNamed = value?.[STORED_CLASSES]?.includes(storedNameOf(this));
+  if (!isNamed || !isPrototypeOf.call(Refused, this)) return false;
+  Object.setPrototypeOf(value, this.prototype);
+  return true;
+}
+
 export class Refused extends Error {
   name = "Refused";
-
-  /** JavaScript cannot list subclasses, so a stored refusal gets its class when code names that. */
-  static [Symbol.hasInstance](value) {
-    if (isPrototypeOf.call(this.prototype, value)) return true;
-    if (!isAuthors(this) || !storedClasses.get(value)?.includes(storedNameOf(this))) return false;
-    Object.setPrototypeOf(value, this.prototype);
-    return true;
-  }
 }
 
 export class TimedOut extends Refused {
@@ -36,21 +62,17 @@ export class Cancelled extends Refused {
 /** Refuses a signal for which a workflow has no room. A box lets a send of it wait. */
 export class QueueFull extends Refused {}
 
-const isAuthors = (Class) => ![Refused, TimedOut, Cancelled, QueueFull].includes(Class);
-
 /** Returns the stored names of the author's classes that a refusal has, with its own first. */
 export function classNamesOf(refusal) {
-  const names = [];
-  for (let each = refusal.constructor; isAuthors(each); each = Object.getPrototypeOf(each)) {
-    names.push(storedNameOf(each));
-  }
-  return (storedClasses.get(refusal) ?? names).filter(Boolean).join(" ") || undefined;
+  const classes = classesOf(refusal);
+  const names = classes.slice(0, Math.max(0, classes.findIndex(kindOf))).map(storedNameOf);
+  return (refusal[STORED_CLASSES] ?? names).filter(Boolean).join(" ") || undefined;
 }
 
 /** Gives a refusal the classes that `classNamesOf` has returned, and runs no constructor. */
 export function withClasses(refusal, names) {
   if (!names) return refusal;
-  storedClasses.set(refusal, names.split(" "));
+  Object.defineProperty(refusal, STORED_CLASSES, { value: names.split(" ") });
   return Object.assign(refusal, { name: names.split(" ")[0] });
 }
 
@@ -102,6 +124,24 @@ export class Mismatch extends TypeError {}
 
 /** A value cannot be stored. The message names its path. */
 export class Unstorable extends TypeError {}
+
+const ERROR_CLASSES = {
+  ...{ Refused, TimedOut, Cancelled, QueueFull, GaveUp, NotYet, RetryAfter, Mismatch, Unstorable },
+  ...{ CallError, InvalidCall, HandlerFailed, NotExecuted, OutcomeUnknown },
+};
+for (const [kind, Class] of Object.entries(ERROR_CLASSES)) {
+  Object.defineProperty(Class, KIND, { value: kind });
+  Object.defineProperty(Class, Symbol.hasInstance, { value: hasInstance });
+}
+
+export const OTHER_COPY =
+  "another copy of Ovid's library; import the same installation of ovid-agents in all modules";
+
+/** Returns advice for a value that is no instance of `Class`, if it has a class of that name. */
+export function copyAdvice(value, Class) {
+  const isTwin = (each) => each !== Class && each.name === Class.name;
+  return classesOf(value).some(isTwin) ? `; it seems to come from ${OTHER_COPY}` : "";
+}
 
 export const show = (value) =>
   inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });

@@ -43,7 +43,10 @@ export const isTemporary = ({ status, name }) =>
   (RETRIED_STATUSES.includes(status) && name !== "not-yet") || (!name && status >= 500);
 
 /** A gateway words some problems in terms of HTTP, which a client's user does not see. */
-function explanationOf({ body }, { status, name, detail }) {
+function explanationOf({ body, isTyped }, { status, name, detail }) {
+  if (name === "not-found" && isTyped) {
+    return `${detail}; if a bundler has renamed the class, declare its \`static servedAs\``;
+  }
   if (name === "method-not-allowed") {
     return body
       ? "it is a query; use queryByName, or a class that declares it with ovid.query"

@@ -5,6 +5,7 @@ import { inspect } from "node:util";
 
 import { readClock, steps, StoredType } from "./entity.mjs";
 import {
+  copyAdvice,
   fail,
   failure,
   isInstance,
@@ -76,7 +77,8 @@ class Service {
     else if (isObject(real)) this.#real = real;
     else fail(`outside expects an object, or a function that creates one, not ${show(real)}`);
     if (!(fake?.prototype instanceof Fake && fake.name)) {
-      fail(`fake is ${show(fake)}; expected a subclass of ovid.Fake that has a name`);
+      const advice = copyAdvice(fake?.prototype, Fake);
+      fail(`fake is ${show(fake)}; expected a subclass of ovid.Fake that has a name${advice}`);
     }
     Object.assign(this, { Class: fake, name: fake.name, isSync: sync });
   }
@@ -95,7 +97,8 @@ class Service {
 
   get real() {
     if (!runsRealTasks) {
-      fail(`only the body of a task can use the outside service of ${this.name}`);
+      const rule = "both must come from the same copy of Ovid's library";
+      fail(`only the body of a task can use the outside service of ${this.name}, and ${rule}`);
     }
     const creation = this.prepare();
     if (creation) fail(`the real service of ${this.name} is not ready; list it in the task's uses`);

@@ -4,6 +4,7 @@
 import { Thread } from "./awaits.mjs";
 import { checkKey, delayUntil, randomOver, typeOf } from "./entity.mjs";
 import {
+  copyAdvice,
   fail,
   isObject,
   isRecord,
@@ -212,7 +213,9 @@ export class Replay {
 
   run(task, args) {
     return this.#handle(() => {
-      if (!(task instanceof Task)) fail(`run expects the result of ovid.task, not ${show(task)}`);
+      if (!(task instanceof Task)) {
+        fail(`run expects the result of ovid.task, not ${show(task)}${copyAdvice(task, Task)}`);
+      }
       const { names, tasks } = this.#step;
       const start = runOf(task, args);
       const label = names.nameOf(task);

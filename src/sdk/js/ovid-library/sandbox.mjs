@@ -6,6 +6,7 @@ import {
   fail,
   failure,
   mapValues,
+  own,
   reasonOf,
   Refused,
   rejectOptions,
@@ -40,7 +41,8 @@ export function noteServed({ entities, tasks, codeVersion }) {
 }
 
 export const nameOf = (member) =>
-  served.get(member)?.name ?? (member instanceof Task ? "without a name" : member.name);
+  served.get(member)?.name ??
+  (member instanceof Task ? "without a name" : (own(member, "servedAs") ?? member.name));
 const names = { nameOf, storedNameOf: nameOf };
 
 /** Returns the outcome that a workflow gets for a result or a `Refused`. */
@@ -70,6 +72,7 @@ export class Sandbox {
 
   constructor(Class, key, fields) {
     this.#type = typeOf(Class);
+    this.#type.checkOrder();
     this.#key = checkKey(key);
     if (fields) this.#begin(fields);
     this.call = this.#type.stub((method, args) =>

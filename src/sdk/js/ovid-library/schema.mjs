@@ -1,13 +1,27 @@
 // The schemas and signatures with which a class declares its `api`.
 
-import { fail, isRecord, mapValues, Mismatch, own, show, unlessThrown } from "./errors.mjs";
+import {
+  fail,
+  isRecord,
+  mapValues,
+  Mismatch,
+  OTHER_COPY,
+  own,
+  show,
+  unlessThrown,
+} from "./errors.mjs";
 import { accepted, jsonSchemaOf, validate } from "./standard-schema.mjs";
 import { copyOf, encode, encodeForClient, pathOf } from "./values.mjs";
 
 // A schema is a JSON Schema. These further keys say what that cannot, and Ovid never gets them.
-const STANDARD = Symbol("the Standard Schema that takes the place of all checks");
-const CLASS = Symbol("Date, Map or Set");
-const IS_OPTIONAL = Symbol("whether the value may be undefined");
+// All copies of the library in a process share the keys, so their descriptions must not change.
+const keyFor = (description) => Symbol.for(`ovid: ${description}`);
+const STANDARD = keyFor("the Standard Schema that takes the place of all checks");
+const CLASS = keyFor("Date, Map or Set");
+const IS_OPTIONAL = keyFor("whether the value may be undefined");
+
+/** Up to Ovid 0.6.0, each copy had private keys with the same descriptions. */
+const isPrivateKey = (key) => [STANDARD, CLASS, IS_OPTIONAL].includes(keyFor(key.description));
 
 /** Ovid fills in this default for an omitted parameter, if null is one of its values. */
 const OMITTED = { $omitted: true };
@@ -150,6 +164,9 @@ export function conform(schema, value, path, isValidated = false) {
 function described(schema, side, path) {
   // A mistake, as in ovid.array(String), would otherwise disable a check.
   if (!isRecord(schema)) fail(`${path} is ${show(schema)}; expected a schema`);
+  if (Object.getOwnPropertySymbols(schema).some(isPrivateKey)) {
+    fail(`${path} comes from ${OTHER_COPY}`);
+  }
   const inner = (each, name) => described(each, side, `${path}.${name}`);
   const result = Object.fromEntries(Object.entries(schema));
   for (const name of ["items", "additionalProperties", "propertyNames"]) {

@@ -20,7 +20,8 @@ export class Task {
       fail(`fake is ${show(fake)}; expected an array of results, or a function`);
     }
     if (uses !== undefined && !(Array.isArray(uses) && uses.every((each) => services.has(each)))) {
-      fail("uses expects an array of results of ovid.outside, as in uses: [bank]");
+      const origin = "from the same copy of Ovid's library";
+      fail(`uses expects an array of results of ovid.outside, as in uses: [bank], ${origin}`);
     }
     if (uses && fake) fail("a task cannot have both `fake` and `uses`");
     this.uses = uses && [...uses];
