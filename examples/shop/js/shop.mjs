@@ -1,5 +1,5 @@
 import * as bank from "./bank.mjs";
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 
 export const charge = ovid.task({
   /** @type {(attempt: ovid.Attempt, order: string, cents: number) => Promise<boolean>} */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert";
 
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 import * as payments from "./payments.mjs";
 
 /** Stands in for the module `payments` in tests. */

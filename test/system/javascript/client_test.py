@@ -41,7 +41,6 @@ def project_of_the_page(directory, language):
         pytest.skip("needs tsc and the packages of .ci/package.json")
     run(directory, support.OVID, "new", "bank", f"--{language}")
     project, files = directory / "bank", {}
-    (project / "node_modules").mkdir()
     for package in "@types", "zod":
         (project / "node_modules" / package).symlink_to(PACKAGES / package)
     for block in re.findall(rf"(?ms)^```{language}\n(.*?)^```$", PAGE):
@@ -73,8 +72,8 @@ def test_the_javascript_of_the_manual_runs(tmp_path):
             assert "is an application for Ovid" in run(project, "node", name, status=2)
         elif "ovid.connect(" not in text:
             run(project, "node", name)
-    (project / "all.mjs").write_text("""import * as ovid from "./ovid.mjs";
-        import { Account } from "./bank.mjs";
+    (project / "all.mjs").write_text("""import * as ovid from "ovid-agents";
+        import { Account } from "./entities.mjs";
         import { charge, Seats, Trip } from "./trip.mjs";
         ovid.serve(import.meta.url, { entities: { Account, Seats, Trip }, tasks: { charge } });""")
     with one_box(project / "all.mjs") as service:

@@ -55,10 +55,10 @@ def test_the_trip_keeps_its_seats_and_charges_exact(tmp_path):
 
 
 def test_a_new_project_passes_its_tests(project):
-    library = ROOT / "src/sdk/js"
+    library, installed = ROOT / "src/sdk/js", project / "node_modules/ovid-agents"
     for name in (path.relative_to(library) for path in library.rglob("*.m?s")):
-        assert not (project / name).is_symlink()
-        assert (project / name).read_text() == (library / name).read_text()
+        assert not (installed / name).is_symlink()
+        assert (installed / name).read_text() == (library / name).read_text()
     assert "crashes and partitions" in run(project, "node", "--test")
 
 
@@ -70,7 +70,6 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     assert "npm test" in run(tmp_path, support.OVID, "new", "bank", "--ts")
     project = tmp_path / "bank"
     assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
-    (project / "node_modules").mkdir()
     (project / "node_modules/@types").symlink_to(types)
     assert "pass 4" in run(project, "npm", "--no-update-notifier", "test")
     run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
@@ -82,7 +81,7 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
 def test_an_await_names_its_line_in_typescript(project):
     if not shutil.which("tsc"):
         pytest.skip("needs tsc")
-    (project / "nap.mts").write_text("""import * as ovid from "./ovid.mjs";
+    (project / "nap.mts").write_text("""import * as ovid from "ovid-agents";
         interface Erased {
         }
         class Nap extends ovid.Workflow { async take() { await this.sleep(5); } }
@@ -99,7 +98,7 @@ def test_an_await_names_its_line_in_typescript(project):
     ("this.cents = /a/", "Account.cents is an instance of RegExp"),
     ("this.cents -= cents; this.after(Math.random(), this.receive, 0)", "determin")])
 def test_a_mistake_in_a_new_project_is_found(project, mistake, message):
-    program = project / "bank.mjs"
+    program = project / "entities.mjs"
     program.write_text(program.read_text().replace("this.cents -= cents", mistake))
     assert message in run(project, support.OVID, "explore", "bank.toml", "--exhaustive",
                           "--calls", "3", status=1)

@@ -32,7 +32,7 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
     shell(tmp_path, f". venv/bin/activate; {install} >&2; rm -rf source\n"
                     "ovid examples; ovid check examples/python/election.toml\n"
                     "ovid new in_go --go; ovid new in_js --js\n"
-                    "test -s in_go/ovid/app.go; test -s in_js/ovid.mjs\n"
+                    "test -s in_go/third_party/ovid/app.go; test -s in_js/ovid-agents.tgz\n"
                     "ovid new app; (cd app; ovid test)\n"
                     "ovid new shop --python; cd shop; ovid test")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))

@@ -329,8 +329,8 @@ class Commands(unittest.TestCase):
         shutil.copytree(ROOT / "examples/shop/js", service.directory, dirs_exist_ok=True)
         service.check("deploy", service.file, "--to", "systemd", "-o", "out")
         self.assertCountEqual(os.listdir(service.directory / "out/a/etc"),
-                              ["environment", "service.toml", "shop.mjs", "bank.mjs", "ovid.mjs",
-                               "ovid-library"])
+                              ["environment", "service.toml", "shop.mjs", "bank.mjs",
+                               "package.json", "node_modules"])
         self.assertIn("MemoryDenyWriteExecute=no",
                       (service.directory / "out/a/install.sh").read_text())
 

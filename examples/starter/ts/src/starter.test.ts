@@ -3,8 +3,10 @@ import { spawnSync } from "node:child_process";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { Sandbox } from "../ovid.mjs";
-import { Account } from "./starter.js";
+import { Sandbox } from "ovid-agents";
+
+import { Account } from "./entities.js";
+import "./starter.js"; // A sandbox takes the code version and the tasks' names from `ovid.serve`.
 
 const service = fileURLToPath(new URL("../starter.toml", import.meta.url));
 
