@@ -161,7 +161,7 @@ Warnings caveats(const config::Configuration& service, const DeployOptions& opti
     if (agent.type.starts_with(workers::kWorkerPrefix))
       warnings.insert(fmt::format("agent {} needs {}", agent.name,
                                   workers::is_node_script(agent.type)
-                                      ? "`node` in PATH, and its npm packages"
+                                      ? "`node` in PATH"
                                       : "a program that is built for each box's system"));
   for (const config::Box& box : service.boxes)
     if (!kubernetes && service.boxes.size() > 1 && net::is_loopback_host(box.host))
