@@ -16,6 +16,14 @@ struct ProgramFiles {
   /// A path is relative to the directory of the code, or absolute if the file is elsewhere.
   std::map<std::string, std::string> contents{};
   std::set<std::string> packages{};  ///< It imports these, apart from its language's library.
+  /// A package of the workspace has another place in a release than here. This has the absolute
+  /// paths of its files, by their paths in `contents`.
+  std::map<std::string, std::string> origins{};
+
+  /// Returns where a file of `contents` is on this machine, in the form of those paths.
+  std::string location_of(const std::string& path) const {
+    return origins.contains(path) ? origins.at(path) : path;
+  }
 };
 
 /// Shared by all copies of the program's kinds.

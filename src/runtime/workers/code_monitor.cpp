@@ -64,8 +64,9 @@ void CodeMonitor::follow(const cluster::Spec& spec, const std::string& box) {
     types_[name] = agent.type;
     auto& files = files_[agent.type];
     if (!files.empty()) continue;
-    for (const auto& [path, contents] : loader->files_of(agent.type).contents)
-      files.try_emplace(path, contents);
+    const app::ProgramFiles program = loader->files_of(agent.type);
+    for (const auto& [path, contents] : program.contents)
+      files.try_emplace(program.location_of(path), contents);
   }
   compare();
 }

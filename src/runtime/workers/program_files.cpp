@@ -20,6 +20,14 @@ bool leaves_directory(const std::filesystem::path& path) {
   return path.empty() || path.is_absolute() || *path.begin() == "..";
 }
 
+/// Returns whether a file is absent from its path in a release, or belongs to a linked package.
+bool is_relocated(const std::filesystem::path& directory, const std::filesystem::path& path,
+                  const std::filesystem::path& source) {
+  std::error_code ignored;
+  return !equivalent(directory / path, source, ignored) ||
+         (*path.begin() == "node_modules" && !source.native().ends_with(path.native()));
+}
+
 /// Returns the items of a list in `hello`; none if it is absent or malformed.
 nlohmann::json list_in(const nlohmann::json& hello, const char* name) {
   const auto found = hello.find(name);
@@ -92,8 +100,9 @@ app::ProgramFiles program_files(const std::filesystem::path& directory,
     const auto source =
         each["source"].is_string() ? directory / each["source"].get<std::string>() : imported;
     const auto below = imported.lexically_relative(directory.lexically_normal());
-    add_program_file(files.contents, is_outside || leaves_directory(below) ? source : below,
-                     source);
+    const bool is_copied = !is_outside && !leaves_directory(below);
+    add_program_file(files.contents, is_copied ? below : source, source);
+    if (is_copied && is_relocated(directory, below, source)) files.origins[below] = source;
   }
   for (const nlohmann::json& name : list_in(program.hello(), "packages"))
     if (name.is_string()) files.packages.insert(name.get<std::string>());

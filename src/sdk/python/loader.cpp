@@ -117,7 +117,8 @@ class Loader final : public app::Interpreter, public app::PreviousPython, public
     const Gil gil;
     const py::object needs = runtime_->attr("needs")(py::bytes(type));
     return {needs.attr("files").cast<std::map<std::string, std::string>>(),
-            needs.attr("packages").cast<std::set<std::string>>()};
+            needs.attr("packages").cast<std::set<std::string>>(),
+            needs.attr("origins").cast<std::map<std::string, std::string>>()};
   }
 
   Workload workload_source(const config::Configuration& service,

@@ -1,11 +1,14 @@
 """Which files of a project `ovid deploy` copies, and what it says about the others."""
+import json
 import os
 import re
 import shutil
+import subprocess
+import tarfile
 import unittest
 
-from manifests import needs_yaml, objects_in
-from support import ROOT, has_feature
+from manifests import files_of, needs_yaml, objects_in
+from support import ROOT, TIMEOUT, has_feature, isolate
 from support.service import Service
 
 PYTHON = "import ovid\nclass A(ovid.Entity):\n    pass\n"
@@ -17,9 +20,22 @@ LIBRARY = {str(path.relative_to(ROOT / "src/sdk/js")): path.read_text()
            for path in (ROOT / "src/sdk/js").rglob("*.mjs")}
 LIBRARY_THAT_LISTS_NOTHING = {name: text.replace("files, packages: [...this.#packages] ", "")
                               for name, text in LIBRARY.items()}
+PACKAGED = '''import * as ovid from "ovid-agents";
+%s
+class A extends ovid.Entity {
+  static api = { get: ovid.query() };
+  get() { return value; }
+}
+ovid.serve(import.meta.url, { entities: { A } });
+'''
 
+needs_npm = unittest.skipUnless(shutil.which("npm"), "npm is not installed")
 needs_node = unittest.skipUnless(shutil.which("node"), "node is not installed")
 needs_python = unittest.skipUnless(has_feature("python"), "this build runs no Python")
+
+
+def manifest(name, **fields):
+    return json.dumps({"name": name, "version": "1.0.0", "type": "module", **fields})
 
 
 class Project(unittest.TestCase):
@@ -46,6 +62,141 @@ class Project(unittest.TestCase):
     def assert_copied(self, names):
         found = {str(each.relative_to(self.etc)) for each in self.etc.rglob("*") if each.is_file()}
         self.assertCountEqual(found - {"environment", "service.toml"}, names)
+
+    def link(self, links):
+        for name, target in links.items():
+            (self.home / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.home / name).symlink_to(self.home / target)
+
+    def pack(self, directory, archive):
+        with tarfile.open(self.home / archive, "w:gz") as file:
+            file.add(self.home / directory, "package")
+
+    def npm(self, directory, *arguments):
+        subprocess.run(["npm", *arguments, "--offline", "--no-audit", "--silent", "--cache",
+                        self.service.directory / ".npm"], cwd=directory, check=True,
+                       timeout=TIMEOUT)
+
+    def on_host(self):
+        """Returns a copy of the release, from which no package of the project can be found."""
+        return shutil.copytree(self.etc, self.enterContext(Service("")).directory / "etc")
+
+    def assert_serves(self, release, value):
+        self.service.spawn("a", "run", release / "service.toml", "a")
+        self.assert_replies(value)
+
+    def assert_replies(self, value):
+        """The code that runs must also count as the same as the project's."""
+        self.assertNotIn("differ", self.service.check("status", "project/app.toml", "--wait", "60"))
+        self.assertEqual(json.loads(self.service.check("call", "project/app.toml", "app",
+                                                       "A/1/get")), value)
+        self.assertFalse(self.has_new_code())
+
+    def has_new_code(self):
+        result = self.service.run("apply", "project/app.toml")
+        self.assertEqual(result.returncode, 0, result)
+        return "differs from what runs" in result.stderr
+
+    def assert_is_code(self, name):
+        text = (self.home / name).read_text()
+        self.write({name: text + "\n"})
+        self.assertTrue(self.has_new_code(), name)
+        self.write({name: text})
+
+    @needs_node
+    def test_the_library_and_the_packages_of_a_workspace_are_deployed_as_code(self):
+        store = "../node_modules/.pnpm/pad@1/node_modules/pad"
+        self.write({
+            "app.mjs": PACKAGED % 'import value from "@our/prices/eu/net";',
+            "../prices/package.json": manifest("@our/prices", exports={
+                "./eu/*": {"types": "./lib/*.d.ts", "import": "./lib/*.js"}}),
+            "../prices/lib/net.js": 'import tax from "tax"; export default 400 + tax;',
+            "../prices/lib/net.d.ts": "", "../prices/rates.csv": "", "../prices/notes.txt": "",
+            "../tax/package.json": '{"main": "lib/main"}', "../tax/rate.json": "50",
+            "../tax/lib/main.js": 'module.exports = require("../rate"); () => require("pad");',
+            f"{store}/package.json": "{}", f"{store}/index.js": ""})
+        shutil.copytree(ROOT / "src/sdk/js", self.home / "../node_modules/ovid-agents")
+        self.link({"../node_modules/@our/prices": "../prices",
+                   "../prices/node_modules/tax": "../tax", "../tax/node_modules/pad": store})
+        said = self.deploy("worker:app.mjs", include=["node_modules/@our/prices/rates.csv"])
+        self.assertRegex(said, r"imports packages .*: pad\n")
+        self.assertIn("left out: node_modules/@our/prices/notes.txt;", said)
+        self.assertTrue((self.etc / "node_modules/@our/prices/rates.csv").exists())
+        self.assertFalse(list(self.etc.rglob("*.d.*ts")))
+        self.assert_serves(self.on_host(), 450)
+        self.assert_is_code("../tax/rate.json")
+        self.assert_is_code("../node_modules/ovid-agents/ovid-library/task.mjs")
+
+    @needs_npm
+    def test_npm_installs_the_locked_versions_in_the_release_of_a_member_of_a_workspace(self):
+        for version in "12":
+            self.write({"../pad/package.json": manifest("pad", version=f"{version}.0.0"),
+                        "../pad/index.js": f"export default {version};"})
+            self.pack("../pad", f"../pad{version}.tgz")
+        self.pack(ROOT / "src/sdk/js", "ovid-agents.tgz")
+        self.write({
+            "../package.json": manifest("all", workspaces=["prices", "project", "types"]),
+            "../types/package.json": manifest("types"),
+            "../prices/package.json": manifest("prices", dependencies={"pad": "file:../pad1.tgz"}),
+            "../prices/index.js": 'export { default } from "pad";',
+            "package.json": manifest("project", dependencies={
+                "ovid-agents": "file:ovid-agents.tgz", "pad": "file:../pad2.tgz", "prices": "*",
+                "types": "*"}),
+            "app.mjs": PACKAGED % """import a from "prices"; import b from "pad";
+                const value = [a, b];"""})
+        self.npm(self.home.parent, "install")
+        self.deploy("worker:app.mjs", include=["package-lock.json"], setup="npm ci --omit=dev")
+        release = self.on_host()
+        self.npm(release, "ci", "--omit=dev")
+        self.assert_serves(release, [1, 2])
+
+    @needs_node
+    def test_a_project_outside_a_workspace_keeps_its_manifest_and_gets_its_archive_for_setup(self):
+        needed = {"app.mjs": PACKAGED % "", "package-lock.json": "{}", "ovid-agents.tgz": "archive",
+                  "package.json": manifest("app", dependencies={
+                      "ovid-agents": "file:ovid-agents.tgz"})}
+        self.write(needed)
+        shutil.copytree(ROOT / "src/sdk/js", self.home / "node_modules/ovid-agents")
+        self.assertNotRegex(self.deploy("worker:app.mjs"), "left out|imports packages")
+        self.deploy("worker:app.mjs", include=["package-lock.json"], setup="npm ci")
+        self.assertEqual({name: (self.etc / name).read_text() for name in needed}, needed)
+
+    @needs_node
+    @needs_yaml
+    def test_pods_get_the_library_from_config_maps_that_kubectl_can_apply(self):
+        self.write({"app.mjs": PACKAGED % ""})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js"})
+        self.assertNotIn("the image", self.deploy("worker:app.mjs", "kubernetes"))
+        objects = objects_in(self.home / "out")
+        self.assertLess(max(len(json.dumps(each)) for each in objects.values()), 256 << 10)
+        pod = objects["StatefulSet", "app-a"]["spec"]["template"]["spec"]
+        for source in pod["volumes"][1]["projected"]["sources"][2:]:
+            files = files_of(objects["ConfigMap", source["configMap"]["name"]])
+            self.write({f"../pod/..data/{item['path']}": files[item["key"]].decode()
+                        for item in source["configMap"]["items"]})
+        self.link({f"../pod/{each.name}": each for each in (self.home / "../pod/..data").iterdir()})
+        self.service.check("check", shutil.copy(self.home / "app.toml", self.home.parent / "pod"))
+
+    @needs_python
+    def test_an_editable_installation_is_deployed_as_code(self):
+        root = self.home.parent
+        self.write({
+            "app.py": "import ovid, prices\nclass A(ovid.Entity):\n    @ovid.query\n"
+                      "    def get(self) -> int: return prices.NET\n",
+            "../src/prices/__init__.py": "from .net import NET", "../src/prices/rates.csv": "",
+            "../src/prices/net.py": "import tax\nNET = 400 + tax.RATE",
+            "../src/tax.py": "RATE = 50", "../site-packages/prices.pth": f"{root}/src\n",
+            "../hook/sitecustomize.py": "import site, os\nif 'EDITABLE' in os.environ:\n"
+                                        f"    site.addsitedir('{root}/site-packages')"})
+        self.service.environment.update(PYTHONPATH=str(root / "hook"), EDITABLE="1")
+        self.assertNotIn("left out", self.deploy("python:app"))
+        self.assert_copied(["app.py", "prices/__init__.py", "prices/net.py", "prices/rates.csv",
+                            "tax.py"])
+        del self.service.environment["EDITABLE"]
+        self.service.spawn("a", "run", self.on_host() / "service.toml", "a")
+        self.service.environment["EDITABLE"] = "1"
+        self.assert_replies(450)
+        self.assert_is_code("../src/tax.py")
 
     @needs_node
     def test_a_script_lists_its_modules_and_packages(self):
@@ -185,4 +336,5 @@ def late(name):
 
 
 if __name__ == "__main__":
+    isolate()
     unittest.main()

@@ -333,10 +333,8 @@ struct CodeMap {
 };
 
 /// The name of the ConfigMap depends on its contents, so a pod keeps its code until it is deleted.
-CodeMap code_map(const Deployment& deployment) {
+CodeMap code_map(const Deployment& deployment, const DeployedFiles& code) {
   const config::Configuration& service = deployment.service;
-  const DeployedFiles& code = deployment.code;
-  if (code.empty()) return {};
   DeployedFiles entries;
   std::string items;
   std::uint64_t hash = 0;
@@ -355,6 +353,30 @@ CodeMap code_map(const Deployment& deployment) {
   return {object_header(service, "v1", "ConfigMap", part) + "immutable: true\n" +
               data_fields(entries, "data", "binaryData"),
           fmt::format(kCodeSource, service.name, part) + items};
+}
+
+std::size_t entry_bytes(const DeployedFiles::value_type& file) {
+  return 2 * file.first.size() + file.second.size();
+}
+
+CodeMap code_maps(const Deployment& deployment) {
+  std::vector<DeployedFiles> parts;
+  std::size_t size = 0;
+  for (const auto& file : deployment.code) {
+    size += entry_bytes(file);
+    if (parts.empty() || size > kConfigMapCodeBytesMax) {
+      parts.emplace_back();
+      size = entry_bytes(file);
+    }
+    parts.back().insert(file);
+  }
+  CodeMap all;
+  for (const DeployedFiles& part : parts) {
+    const CodeMap one = code_map(deployment, part);
+    all.object += one.object;
+    all.volume_source += one.volume_source;
+  }
+  return all;
 }
 
 std::string secret_object(const config::Configuration& service, const std::string& owner,
@@ -383,6 +405,17 @@ std::string exporter_objects(const config::Configuration& service, const std::st
 }
 
 }  // namespace
+
+bool fits_config_maps(const DeployedFiles& code) {
+  std::size_t size = 0;
+  std::size_t names = 0;  // A StatefulSet lists each path twice.
+  for (const auto& file : code) {
+    if (entry_bytes(file) > kConfigMapCodeBytesMax) return false;
+    size += entry_bytes(file);
+    names += 2 * file.first.size();
+  }
+  return size <= kPodCodeBytesMax && names <= kConfigMapCodeBytesMax;
+}
 
 std::string with_pod_addresses(const config::Configuration& service) {
   require_object_name(service.name);
@@ -425,7 +458,7 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const config::Configuration& service = deployment.service;
   const auto quoted_image = yaml_string(image);
   if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
-  const CodeMap code = code_map(deployment);
+  const CodeMap code = code_maps(deployment);
   std::string objects = shared_objects(service) + code.object;
   std::string secrets;
   for (const config::Box& box : service.boxes) {

@@ -9,8 +9,12 @@
 
 namespace ovid::app {
 
-/// `kubectl apply` repeats a ConfigMap in an annotation, which holds at most 256 KiB.
+/// `kubectl apply` repeats an object in an annotation, which holds at most 256 KiB.
 inline constexpr std::size_t kConfigMapCodeBytesMax = std::size_t{160} << 10;
+/// The ConfigMaps of each release stay in the cluster's database until somebody deletes them.
+inline constexpr std::size_t kPodCodeBytesMax = std::size_t{1} << 20;
+
+bool fits_config_maps(const DeployedFiles& code);
 
 /// The service file with the addresses and password files of the pods. Throws base::CannotStart if
 /// one of its names is not valid in Kubernetes.

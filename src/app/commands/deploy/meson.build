@@ -2,6 +2,7 @@ app_commands_deploy_files = files(
   'deploy_command.cpp',
   'install_script.cpp',
   'kubernetes.cpp',
+  'npm_project.cpp',
   'output_directory.cpp',
   'project_files.cpp',
   'rollout.cpp',

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <filesystem>
+#include <map>
 #include <span>
 #include <system_error>
 #include <utility>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "app/commands/deploy/kubernetes.hpp"
+#include "app/commands/deploy/npm_project.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
 #include "platform/os/files.hpp"
@@ -27,6 +29,9 @@ namespace {
 
 constexpr std::size_t kIncludedFileBytesMax = std::size_t{1} << 30;
 constexpr std::size_t kBriefListNamesMax = 20;
+/// This file tells the JavaScript library that a package in node_modules is the application's own.
+/// It holds the path of the original from the service's directory, which rollout.sh follows.
+constexpr const char* kWorkspaceMarker = ".ovid-workspace";
 
 /// No release has a use for what these name, even in an included directory.
 constexpr std::array kDebrisNames{
@@ -34,12 +39,13 @@ constexpr std::array kDebrisNames{
     ".DS_Store", "ovid-data", "ovid-releases", "*.backup",    "*.backup.partial"};
 /// Nobody needs to be told that these are left out.
 constexpr std::array kDevelopmentNames{
-    "test",          "tests",      "testdata",    "__tests__",    "test_*",         "*_test.*",
-    "*.test.*",      "*.spec.*",   "conftest.py", "node_modules", "*.egg-info",     "*.go",
-    "go.mod",        "go.sum",     "*.ts",        "*.[cm]ts",     "tsconfig*.json", "README*",
-    "LICENSE*",      "CHANGELOG*", ".git*",       ".*ignore",     ".idea",          ".vscode",
-    ".editorconfig", ".coverage",  ".tox",        "*.keys",       "*.orig",         "*.orig.[0-9]*",
-    "*.deb",         "*.log",      "*~",          ".ovid-library"};
+    "test",       "tests",          "testdata", "__tests__",     "test_*",
+    "*_test.*",   "*.test.*",       "*.spec.*", "conftest.py",   "node_modules",
+    "*.egg-info", "*.go",           "go.mod",   "go.sum",        "*.ts",
+    "*.[cm]ts",   "tsconfig*.json", "README*",  "LICENSE*",      "CHANGELOG*",
+    ".git*",      ".*ignore",       ".idea",    ".vscode",       ".editorconfig",
+    ".coverage",  ".tox",           "*.keys",   "*.orig",        "*.orig.[0-9]*",
+    "*.deb",      "*.log",          "*~",       ".ovid-library", "ovid-agents*.tgz"};
 constexpr std::array kOvidSecretNames{"*.keys", "*.key_secret", "secrets.env"};
 constexpr std::array kLikelySecretNames{".env",   ".env.*",  "*.env",     ".envrc",
                                         ".netrc", ".npmrc",  ".pypirc",   ".ssh",
@@ -85,8 +91,10 @@ class ProjectFiles {
 
   /// `is_named`: the service file lists this very path, and not only a directory above it.
   void include(const std::filesystem::path& path, bool is_named) {
+    if (path == kNpmLockFile && !has(path) && !npm_.copied.empty())
+      if (const auto lock = npm_lock_file_of(npm_.root); !lock.empty()) origins_[path] = lock;
     std::error_code error;
-    const auto status = std::filesystem::status(root_ / path, error);
+    const auto status = std::filesystem::status(on_disk(path), error);
     if (real(path) == service_file_ || (!is_named && is_debris(path))) return;
     if (error) refuse(path, error.message());
     if (is_environment(path))
@@ -104,17 +112,18 @@ class ProjectFiles {
     }
   }
 
+  void check_exec_agent(const config::AgentPlan& agent) {
+    const std::filesystem::path program = base::halves_of(agent.type, ':').second;
+    if (!deployment_.code.contains(program.lexically_normal()))
+      warnings_.insert(fmt::format(
+          "agent {} needs its program on each host; list it in `[deploy] include`, or install it "
+          "so that a relative path starts at the deployed service file",
+          agent.name));
+  }
+
   void add_agent(const config::AgentPlan& agent, const KindLoader& loader) {
     const std::filesystem::path program = base::halves_of(agent.type, ':').second;
-    if (agent.type.starts_with("exec:")) {
-      if (!deployment_.code.contains(program.lexically_normal()))
-        warnings_.insert(fmt::format(
-            "agent {} needs its program on each host; list it in `[deploy] include`, or install it "
-            "so that a relative path starts at the deployed service file",
-            agent.name));
-      return;
-    }
-    auto [files, packages] = loader.files_of(agent.type);
+    auto [files, packages, origins] = loader.files_of(agent.type);
     std::set<std::string> outside;
     for (const auto& [path, contents] : files)
       if (path.starts_with('/')) outside.insert(path);
@@ -141,7 +150,19 @@ class ProjectFiles {
           "a ConfigMap cannot hold the executable of {}; install it in the image and here, and "
           "name it by that absolute path, such as \"worker:/opt/{}\"",
           agent.name, program.filename().string()));
-    for (auto& [path, contents] : files) add(path, std::move(contents));
+    npm_.imported.merge(packages);
+    origins_.insert(origins.begin(), origins.end());
+    for (const auto& [path, contents] : files) {
+      if (deployment_.code.contains(path) && deployment_.code.at(path) != contents)
+        refuse(path, "the agents import different versions of it; install the same one for all");
+      add(path, contents);
+    }
+    for (const auto& [path, contents] : files) note_package(path);
+  }
+
+  void prepare_setup() {
+    if (!is_for_pods() && !deployment_.service.deploy.setup.empty() && !npm_.copied.empty())
+      prepare_for_npm(deployment_, npm_);
   }
 
   void name_the_rest() {
@@ -150,7 +171,10 @@ class ProjectFiles {
       warnings_.insert(fmt::format(
           "these files in `[deploy] include` are left out, because they look like secrets: {}",
           brief_list(withheld_)));
-    if (const auto rest = left_out({}); !rest.empty() && !deployment_.code.empty())
+    std::set<std::string> rest = left_out({});
+    for (const auto& [name, directory] : npm_.copied)
+      if (name != kJavaScriptLibrary) rest.merge(left_out("node_modules/" + name));
+    if (!rest.empty() && !deployment_.code.empty())
       warnings_.insert(fmt::format(
           "these files are left out: {}; list those that the code needs in `[deploy] include`",
           brief_list(rest)));
@@ -163,14 +187,44 @@ class ProjectFiles {
     throw base::CannotStart(fmt::format("cannot deploy {}: {}", path.string(), why));
   }
 
+  std::filesystem::path on_disk(const std::filesystem::path& path) const {
+    if (origins_.contains(path)) return origins_.at(path);
+    return path.has_relative_path() ? on_disk(path.parent_path()) / path.filename() : root_ / path;
+  }
+
+  /// If this file of an agent marks the directory of a copied package, adds what that one needs.
+  void note_package(const std::filesystem::path& file) {
+    const std::filesystem::path home = file.parent_path();
+    if (file.filename() == "__init__.py" && origins_.contains(file)) {
+      origins_[home] = on_disk(file).parent_path();
+      // The copy hides an installation on the host, so it needs the data files too.
+      if (!origins_.contains(home.parent_path() / file.filename())) include(home, false);
+    }
+    std::filesystem::path modules = home.parent_path();
+    if (modules.filename().native().starts_with('@')) modules = modules.parent_path();
+    if (file.filename() != "package.json" || modules.filename() != "node_modules") return;
+    const std::string name = home.lexically_relative(modules);
+    if (name != kJavaScriptLibrary && !origins_.contains(file) && !has(home / kWorkspaceMarker))
+      return;
+    origins_[home] = real(file).parent_path();
+    if (modules == "node_modules") npm_.copied[name] = on_disk(home);
+    if (name != kJavaScriptLibrary)
+      add(home / kWorkspaceMarker, on_disk(home).lexically_relative(npm_.root).string() + '\n');
+  }
+
+  bool is_deployed_elsewhere(const std::filesystem::path& path) const {
+    return std::ranges::any_of(
+        origins_, [target = real(path)](const auto& each) { return each.second == target; });
+  }
+
   std::filesystem::path real(const std::filesystem::path& path) const {
     std::error_code ignored;
-    return std::filesystem::canonical(root_ / path, ignored);
+    return std::filesystem::canonical(on_disk(path), ignored);
   }
 
   bool has(const std::filesystem::path& path) const {
     std::error_code ignored;
-    return exists(root_ / path, ignored);
+    return exists(on_disk(path), ignored);
   }
 
   /// A symbolic link does not hide what it leads to.
@@ -180,7 +234,7 @@ class ProjectFiles {
   }
 
   bool is_environment(const std::filesystem::path& path) const {
-    return !path.empty() && is_virtual_environment(root_ / path);
+    return !path.empty() && is_virtual_environment(on_disk(path));
   }
 
   /// This includes the output of any `ovid deploy`, which has secrets.
@@ -198,7 +252,7 @@ class ProjectFiles {
     if (!open_directories_.insert(real(path)).second)
       refuse(path, "it is a link to a directory that contains it");
     std::error_code error;
-    for (const std::filesystem::path& name : names_in(root_ / path, error))
+    for (const std::filesystem::path& name : names_in(on_disk(path), error))
       include(path / name, false);
     if (error) refuse(path, error.message());
     open_directories_.erase(real(path));
@@ -206,7 +260,8 @@ class ProjectFiles {
 
   void include_file(const std::filesystem::path& path, bool is_named) {
     std::string contents;
-    if (const auto error = read_file(root_ / path, contents, kIncludedFileBytesMax); !error.empty())
+    if (const auto error = read_file(on_disk(path), contents, kIncludedFileBytesMax);
+        !error.empty())
       refuse(path, error);
     if (is_private_key(contents) || is_called(path, kLikelySecretNames)) {
       if (!is_named) {
@@ -224,7 +279,7 @@ class ProjectFiles {
     const std::string top = *path.begin();
     if (is_reserved_name(top) && !(top == "environment" && is_for_pods()))
       refuse(path, "the name " + top + " is reserved");
-    if (access((root_ / path).c_str(), X_OK) == 0) deployment_.executables.insert(path);
+    if (access(on_disk(path).c_str(), X_OK) == 0) deployment_.executables.insert(path);
     deployment_.code[path] = std::move(contents);
   }
 
@@ -232,20 +287,22 @@ class ProjectFiles {
   std::set<std::string> left_out(const std::filesystem::path& directory, bool any = false) const {
     std::set<std::string> rest;
     std::error_code ignored;
-    for (const std::filesystem::path& name : names_in(root_ / directory, ignored)) {
+    for (const std::filesystem::path& name : names_in(on_disk(directory), ignored)) {
       const std::filesystem::path path = directory / name;
       const std::string prefix = (path / "").string();
       const auto below = deployment_.code.lower_bound(prefix);
       if (deployment_.code.contains(path) || withheld_.contains(path) ||
           has_name_among(path, kDevelopmentNames) || is_debris(path) ||
-          (name == "package-lock.json" && deployment_.service.deploy.setup.empty()) ||
-          secrets_.contains(real(path)) || real(path) == service_file_)
+          (name == kNpmLockFile &&
+           (deployment_.service.deploy.setup.empty() || origins_.contains(directory))) ||
+          secrets_.contains(real(path)) || real(path) == service_file_ ||
+          is_deployed_elsewhere(path))
         continue;
       if (below != deployment_.code.end() && below->first.starts_with(prefix))
         rest.merge(left_out(path));
-      else if (!is_directory(root_ / path, ignored))
+      else if (!is_directory(on_disk(path), ignored))
         rest.insert(path);
-      else if (is_symlink(root_ / path, ignored) || !left_out(path, true).empty())
+      else if (is_symlink(on_disk(path), ignored) || !left_out(path, true).empty())
         rest.insert(prefix);
       if (any && !rest.empty()) break;
     }
@@ -256,7 +313,10 @@ class ProjectFiles {
   const DeployOptions& options_;
   std::set<std::string>& warnings_;
   const std::filesystem::path root_;
+  /// This has the absolute paths of the files and directories that a release takes from elsewhere.
+  std::map<std::filesystem::path, std::filesystem::path> origins_;
   const std::filesystem::path service_file_;
+  NpmProject npm_{real({})};
   std::set<std::filesystem::path> secrets_;           // the real paths of the gateways' files
   std::set<std::filesystem::path> open_directories_;  // the real paths of those being included
   std::set<std::string> withheld_;
@@ -267,6 +327,12 @@ class ProjectFiles {
 void add_project_files(Deployment& deployment, const DeployOptions& options,
                        std::set<std::string>& warnings) {
   ProjectFiles project(deployment, options, warnings);
+  // The agents come first, because `include` may name files of the packages that they import.
+  for (const auto& [id, agent] : deployment.service.agents)
+    if (const KindLoader* loader = loader_of(options.kinds, agent.type)) {
+      deployment.runs_own_code = true;
+      if (!agent.type.starts_with("exec:")) project.add_agent(agent, *loader);
+    }
   for (const std::string& entry : deployment.service.deploy.include) {
     std::filesystem::path path;
     for (const std::filesystem::path& part : std::filesystem::path(entry))
@@ -274,19 +340,16 @@ void add_project_files(Deployment& deployment, const DeployOptions& options,
     project.include(path, true);
   }
   for (const auto& [id, agent] : deployment.service.agents)
-    if (const KindLoader* loader = loader_of(options.kinds, agent.type)) {
-      deployment.runs_own_code = true;
-      project.add_agent(agent, *loader);
-    }
+    if (agent.type.starts_with("exec:")) project.check_exec_agent(agent);
+  project.prepare_setup();
   project.name_the_rest();
-  std::size_t size = 0;
-  for (const auto& [path, contents] : deployment.code) size += 2 * path.size() + contents.size();
-  if (options.target == DeployOptions::Target::Systemd || size <= kConfigMapCodeBytesMax) return;
+  if (options.target == DeployOptions::Target::Systemd || fits_config_maps(deployment.code)) return;
   deployment.code.clear();
-  warnings.insert(fmt::format(
-      "the code exceeds the {} KiB of a ConfigMap, so install it in the image: Python modules in "
-      "PYTHONPATH, and a program at the absolute path that its `type` must name",
-      kConfigMapCodeBytesMax >> 10));
+  warnings.insert(
+      fmt::format("the code exceeds what ConfigMaps hold, which is {} KiB for a file and {} MiB in "
+                  "all, so install it in the image: Python modules in "
+                  "PYTHONPATH, and a program at the absolute path that its `type` must name",
+                  kConfigMapCodeBytesMax >> 10, kPodCodeBytesMax >> 20));
 }
 
 bool is_reserved_name(const std::string& name) {

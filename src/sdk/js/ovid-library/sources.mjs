@@ -1,7 +1,7 @@
 // Finds the files and the packages of a program, for its hash and for `ovid deploy`, and its lines
 // in stacks.
 
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, lstatSync, readFileSync, realpathSync } from "node:fs";
 import { builtinModules, createRequire, SourceMap } from "node:module";
 import { basename, dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -14,8 +14,22 @@ const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
 // After an fstat of a socket, the other implementation leaves symbolic links unresolved.
 const realPath = realpathSync.native;
 
-/** Returns whether a file belongs to a package or to this library. */
-export const isLibraryFile = (path) => /\/node_modules\/|\/ovid-library\/[^/]*$/.test(path);
+const LIBRARY = "ovid-agents";
+// `ovid deploy` puts this file into its copy of a package of the workspace.
+const WORKSPACE_MARKER = ".ovid-workspace";
+
+/** Returns whether a real path or a file URL lies in a package of a third party. */
+function isThirdParty(path) {
+  const [root] = /.*\/node_modules\/(@[^/]+\/)?([^/]+\/)?/.exec(path) ?? [];
+  if (!root) return false;
+  return !existsSync(
+    root.startsWith("file:") ? new URL(WORKSPACE_MARKER, root) : root + WORKSPACE_MARKER,
+  );
+}
+
+/** Returns whether a file belongs to this library or to a third party. */
+export const isLibraryFile = (path) =>
+  /\/(ovid-library\/[^/]*|ovid\.mjs)$/.test(path) || isThirdParty(path);
 
 const sourceMaps = new Map();
 
@@ -34,35 +48,58 @@ function sourceMapOf(path) {
 
 /**
  * Names the innermost line of the application in a stack, such as " (shop.mjs:17)", if any.
- * The first file of a stack that this library has captured is the library's, even in a bundle.
+ * Without a source map, the first file of a stack that this library has captured is the library's,
+ * even in a bundle.
  */
 export function placeIn(stack, { isOfError = false } = {}) {
   const places = Array.from(String(stack).matchAll(/(file:)?(\/.*):(\d+):(\d+)\)?$/gm));
-  const isOwn = ([, , path]) =>
-    (isOfError || path !== places[0][2]) && /\.[cm]?[jt]s$/.test(path) && !isLibraryFile(path);
-  const [, scheme, name, line, column] = places.find(isOwn) ?? [];
-  if (!name) return "";
-  const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;
-  const { originalSource, originalLine } = sourceMapOf(path)?.findEntry(line - 1, column - 1) ?? {};
-  return ` (${basename(originalSource ?? path)}:${originalSource ? originalLine + 1 : line})`;
+  for (const [, scheme, name, line, column] of places) {
+    const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;
+    if (!/\.[cm]?[jt]s$/.test(path) || isLibraryFile(path)) continue;
+    const { originalSource, originalLine } =
+      sourceMapOf(path)?.findEntry(line - 1, column - 1) ?? {};
+    if (!originalSource) {
+      if (isOfError || name !== places[0][2]) return ` (${basename(path)}:${line})`;
+    } else if (!isLibraryFile(resolve(dirname(path), originalSource))) {
+      return ` (${basename(originalSource)}:${originalLine + 1})`;
+    }
+  }
+  return "";
 }
+
+// Node.js accepts a byte order mark, which trim() removes.
+const manifestIn = (directory) =>
+  unlessThrown(() => JSON.parse(readFileSync(join(directory, "package.json"), "utf8").trim()));
 
 /** Returns the package.json that applies to a module, with its path from the module's directory. */
 function packageOf(module) {
   for (let directory = dirname(module); ; directory = dirname(directory)) {
-    const file = join(directory, "package.json");
-    try {
-      return { ...JSON.parse(readFileSync(file, "utf8")), file: relative(dirname(module), file) };
-    } catch {
-      if (directory === dirname(directory)) return {};
-    }
+    const manifest = manifestIn(directory);
+    if (manifest)
+      return { ...manifest, file: relative(dirname(module), join(directory, "package.json")) };
+    if (directory === dirname(directory)) return {};
   }
+}
+
+/** Returns whether an installed package is this library or belongs to the workspace. */
+function isDeployed(directory) {
+  const manifest = manifestIn(directory);
+  if (!manifest) return false;
+  if (manifest.name === LIBRARY || existsSync(join(directory, WORKSPACE_MARKER))) return true;
+  // pnpm links every package, but those of third parties lead into another node_modules.
+  return (
+    directory.includes("/node_modules/") &&
+    lstatSync(directory).isSymbolicLink() &&
+    !isThirdParty(`${realPath(directory)}/`)
+  );
 }
 
 /** Returns what `imports` or `exports` of a package.json map a name to, under any condition. */
 function targetsOf(map, name) {
   const strings = (value) =>
-    typeof value === "string" ? [value] : Object.values(value ?? {}).flatMap(strings);
+    typeof value === "string"
+      ? [value].filter((each) => !/\.d\.[cm]?ts$/.test(each))
+      : Object.values(value ?? {}).flatMap(strings);
   const entries = Object.entries(typeof map === "string" ? { ".": map } : (map ?? {}));
   return entries.flatMap(([key, value]) => {
     const [start, end] = (/^[.#]/.test(key) ? key : ".").split("*");
@@ -73,11 +110,16 @@ function targetsOf(map, name) {
   });
 }
 
-/** Finds the modules and the packages that a program imports by literal names, early or late. */
+/**
+ * Finds the modules and the packages that a program imports by literal names, early or late.
+ * This library and the packages of the workspace count as modules. Their paths are relative to the
+ * service's directory, because a release has them in its node_modules wherever they are here.
+ */
 export class Sources {
   #files = new Map(); // This has the real path of each file, by the path at which it is imported.
   #paths = new Map(); // This counts those paths for each real path.
   #packages = new Set();
+  #homes = new Map(); // This has the real directory of each such package, by its path.
   #hashed = "";
   texts = []; // These are the application's own modules, without this library.
 
@@ -117,10 +159,10 @@ export class Sources {
       if (targets.length > 0) addFile(scope.file);
       for (const target of targets) {
         if (target.startsWith(".")) addFile(join(dirname(scope.file), target));
-        else this.#addPackage(source, scope, target);
+        else this.#addPackage(path, source, scope, target);
       }
       if (/^(\.|\/|file:)/.test(name)) addFile(name);
-      else if (targets.length === 0) this.#addPackage(source, scope, name);
+      else if (targets.length === 0) this.#addPackage(path, source, scope, name);
     }
   }
 
@@ -133,7 +175,7 @@ export class Sources {
         const wanted = locate();
         const source = realPath(createRequire(wanted).resolve(wanted));
         const start = /^(\/|file:)/.test(name) ? realDirectory : directory;
-        const path = resolve(start, relative(realDirectory, wanted));
+        const path = join(start, relative(realDirectory, wanted));
         const ending = ["", ".js", ".json", ".node"].find(
           (each) => existsSync(wanted + each) && realPath(wanted + each) === source,
         );
@@ -146,11 +188,29 @@ export class Sources {
     }
   }
 
-  #addPackage(source, { dependencies }, name) {
+  #addPackage(path, source, { dependencies, file }, name) {
     if (name.startsWith("node:") || builtinModules.includes(name)) return;
     const wanted = name.split("/", name.startsWith("@") ? 2 : 1).join("/");
     const directories = createRequire(source).resolve.paths(wanted) ?? [];
-    const isInstalled = directories.some((directory) => existsSync(join(directory, wanted)));
-    if (isInstalled || Object.hasOwn(dependencies ?? {}, wanted)) this.#packages.add(wanted);
+    const installed = directories.map((each) => join(each, wanted)).find(existsSync);
+    if (!installed || !isDeployed(installed)) {
+      if (installed || Object.hasOwn(dependencies ?? {}, wanted)) this.#packages.add(wanted);
+      return;
+    }
+    let home = join("node_modules", wanted);
+    // A program needs only one copy of this library, whereas other packages may share a name.
+    if (
+      wanted !== LIBRARY &&
+      this.#homes.has(home) &&
+      this.#homes.get(home) !== realPath(installed)
+    ) {
+      home = join(dirname(path), dirname(file ?? "."), home);
+    }
+    if (!this.#homes.has(home)) this.#homes.set(home, realPath(installed));
+    const directory = this.#homes.get(home);
+    const { exports } = manifestIn(directory);
+    const subpath = `.${name.slice(wanted.length)}`;
+    const targets = exports ? targetsOf(exports, subpath) : [subpath === "." ? "./" : subpath];
+    for (const each of ["package.json", ...targets]) this.#addImported(home, directory, each);
   }
 }

@@ -34,6 +34,24 @@ on_host() {
   fi
 }
 
+# Lets the directory $2 import the packages that Node.js finds from $1, unless the release has them.
+link_packages() (
+  cd -P "$1" 2>/dev/null || exit 0
+  while :; do
+    for name in node_modules/[!@]* node_modules/@*/*; do
+      if [ ! -e "$name" ] || [ -e "$2/$name" ]; then continue; fi
+      # shellcheck disable=SC3013 # Both dash and bash have -ef.
+      if [ -e "$work/boxes/${boxes%% *}/etc/$name" ] || [ "$name" -ef "$work/code/$name" ]; then
+        continue
+      fi
+      [ -d "$2/${name%/*}" ] || mkdir -p "$2/${name%/*}"
+      ln -s "$PWD/$name" "$2/$name"
+    done
+    [ "$PWD" != / ] || break
+    cd ..
+  done
+)
+
 # Works on a copy of the release, so that another `ovid deploy` cannot change it midway.
 prepare() {
   mkdir "$work/boxes"
@@ -42,9 +60,11 @@ prepare() {
   [ "$file" = service.toml ] || cp "$work/code/service.toml" "$work/code/$file"
   chmod -R u+x "$work/code"
   # The code is the release's own, but its libraries are those of this machine.
-  if [ -e "$project/node_modules" ] && [ ! -e "$work/code/node_modules" ]; then
-    ln -s "$project/node_modules" "$work/code"
-  fi
+  link_packages "$project" "$work/code"
+  for package in "$work"/code/node_modules/* "$work"/code/node_modules/@*/*; do
+    [ ! -f "$package/.ovid-workspace" ] ||
+      link_packages "$project/$(cat "$package/.ovid-workspace")" "$package"
+  done
   store=$kept
 }
 

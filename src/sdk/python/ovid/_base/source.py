@@ -1,5 +1,7 @@
 """Identifies the code of an agent class or an application, so that boxes can compare theirs."""
 import ast
+import contextlib
+import functools
 import importlib.util
 import pathlib
 import sys
@@ -39,6 +41,31 @@ def imports_in(tree: ast.AST, package: str) -> Iterator[str]:
             yield from (f"{module}.{each.name}" for each in node.names)
 
 
+@functools.cache
+def _editable_directories() -> list[tuple[str, pathlib.Path]]:
+    """Lists what editable installations provide: a module's name, or "" for any, and its path."""
+    found: list[tuple[str, pathlib.Path]] = []
+    entries = [pathlib.Path(each).resolve() for each in sys.path]
+    for site in (each for each in entries if each.name in LIBRARY_DIRECTORIES):
+        for file in sorted(site.glob("*.pth")):
+            with contextlib.suppress(OSError, ValueError):
+                paths = ((site / line).resolve() for line in file.read_text().splitlines())
+                found += (("", path) for path in paths if path in entries)
+    for name, module in list(sys.modules.items()):
+        if name.startswith("__editable__"):  # This is an import hook of setuptools.
+            found += ((each, pathlib.Path(path))
+                      for each, path in getattr(module, "MAPPING", {}).items())
+    return [each for each in found if LIBRARY_DIRECTORIES.isdisjoint(each[1].parts)]
+
+
+def editable_paths(name: str) -> Iterator[pathlib.Path]:
+    """Yields where an editable installation may have this module, without a suffix."""
+    if name.partition(".")[0] not in sys.stdlib_module_names:
+        for package, path in _editable_directories():
+            if not package or f"{name}.".startswith(f"{package}."):
+                yield path.joinpath(*name.removeprefix(package).split("."))
+
+
 def _read(name: str, path: pathlib.Path) -> bytes:
     if not pinned:
         return path.read_bytes()
@@ -48,7 +75,7 @@ def _read(name: str, path: pathlib.Path) -> bytes:
 
 
 def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> None:
-    """Adds the module and what it imports from its own directory tree.
+    """Adds the module and what it imports from its own directory tree or an editable installation.
 
     It goes by the files, because `sys.modules` depends on what else the process has done.
     """
@@ -61,8 +88,10 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> 
                 is_shared and top != name.partition(".")[0]):
             continue
         wanted.append(parent)
-        base = root.joinpath(*each.split("."))
-        for path, package in (base / "__init__.py", each), (base.with_suffix(".py"), parent):
+        bases = root.joinpath(*each.split(".")), *editable_paths(each)
+        for path in (one for base in bases
+                     for one in (base / "__init__.py", base.with_suffix(".py"))):
+            package = each if path.stem == "__init__" else parent
             try:
                 sources[each] = Source(path, _read(each, path))
                 wanted += imports_in(ast.parse(sources[each].code), package)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 
-from .._base.source import LIBRARY_DIRECTORIES, Source, imports_in
+from .._base.source import LIBRARY_DIRECTORIES, Source, editable_paths, imports_in
 
 _PROVIDED = sys.stdlib_module_names | {"", "ovid", "__main__"}
 _DEPTH_MAX = 16  # Symbolic links may form a cycle.
@@ -83,19 +83,21 @@ class Needs:
 
     `sources` are those of its hash, and `imported` names the modules that loading it has imported.
     A package counts with all its modules. Whatever is found through `library_path` is no file of
-    the service, even below `directory`, because a host has another path.
+    the service, even below `directory`, because a host has another path. An editable
+    installation is the exception: a release has its modules beside the service file.
     """
 
     def __init__(self, path: str, sources: dict[str, Source], imported: Iterable[str],
                  directory: str, library_path: list[str]) -> None:
         self.files: dict[bytes, bytes] = {}  # as in app::ProgramFiles
         self.packages: set[str] = set()
+        self.origins: dict[bytes, bytes] = {}
         self._roots = Path(directory), Path(directory).resolve()
         entries = (Path(os.path.abspath(each)) for each in library_path)
         self._libraries = [each for each in entries
                            if not any(root.is_relative_to(each) for root in self._roots)]
-        wanted = [path, *(name for name in imported
-                          if (spec := _loaded_spec(name)) and self._own_path(_file_of(spec)))]
+        wanted = [path, *(name for name in imported if (spec := _loaded_spec(name))
+                          and self._own_path(name, _file_of(spec)))]
         seen: set[str] = set()
         while wanted:
             name = wanted.pop()
@@ -103,12 +105,21 @@ class Needs:
                 seen.add(name)
                 wanted += [name.rpartition(".")[0], *self._visit(name)]
         is_installed = all(map(os.path.isabs, self.files))
-        for source in sources.values():
-            own = self._own_path(file := Path(os.path.abspath(source.path)))
+        for name, source in sources.items():
+            own = self._own_path(name, file := Path(os.path.abspath(source.path)))
             if own or is_installed or LIBRARY_DIRECTORIES.isdisjoint(file.parts):
                 self.files[bytes(own or file)] = source.code
 
-    def _own_path(self, file: Path | None) -> Path | None:
+    def _own_path(self, name: str, file: Path | None) -> Path | None:
+        """Returns the path of a module in a release, if any, and notes its origin."""
+        if file and name.partition(".")[0] not in _PROVIDED:
+            is_package = file.name.startswith("__init__.")
+            stem = file.parent if is_package else file.with_name(file.name.partition(".")[0])
+            if any(stem.resolve() == each.resolve() for each in editable_paths(name)):
+                path = Path(*name.split(".")[:None if is_package else -1], file.name)
+                if all(root / path != file for root in self._roots):
+                    self.origins[bytes(path)] = bytes(file)
+                return path
         if file and not any(map(file.is_relative_to, self._libraries)):
             for root in self._roots:
                 if file.is_relative_to(root):
@@ -122,7 +133,7 @@ class Needs:
             if not spec and "." not in name:
                 self.packages.add(name)
             return
-        own = self._own_path(file)
+        own = self._own_path(name, file)
         if not own and not LIBRARY_DIRECTORIES.isdisjoint(file.parts):
             self.packages.add(name.partition(".")[0])
             return
@@ -135,7 +146,8 @@ class Needs:
             path = own or file
             archives = (each for each in path.parents if (self._roots[0] / each).is_file())
             path = next(archives, path)
-            code = self.files[bytes(path)] = (self._roots[0] / path).read_bytes()
+            origin = file if bytes(path) in self.origins else self._roots[0] / path
+            code = self.files[bytes(path)] = origin.read_bytes()
             if own and path.suffix == ".py":
                 tree = ast.parse(code)
                 package = name if is_package else name.rpartition(".")[0]
