@@ -201,6 +201,43 @@ ovid.serve(import.meta.url, { entities: { Counter } });
         assert project.add() == "three 3" and "Error" not in project.log("grid")
 
 
+@pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+def test_watch_restarts_for_a_package_of_the_workspace(tmp_path):
+    (tmp_path / "package.json").write_text('{"exports": "./index.mjs"}')
+    (tmp_path / "index.ts").write_text("export default 'one';")
+    with Project("worker:app/app.mjs") as project:
+        modules = project.directory / "app/node_modules"
+        shutil.copytree(ROOT / "src/sdk/js", modules / "ovid-agents")
+        (modules / "@our").mkdir()
+        (modules / "@our/word").symlink_to(tmp_path)
+        project.save_as("app/app.mjs", """import * as ovid from "ovid-agents";
+import word from "@our/word";
+class Counter extends ovid.Entity {
+  static api = { add: ovid.public().returns(ovid.string) };
+  add() { return word; }
+}
+ovid.serve(import.meta.url, { entities: { Counter } });
+""")
+        project.reload(project.launch, "--watch", "--build",
+                       f"cd {tmp_path} && cp index.ts index.mjs")
+        project.reload((tmp_path / "index.ts").write_text, "export default 'two';")
+        assert project.add() == "two" and project.warnings() == ""
+        assert project.log("grid").count("ovid: running cd") == 2
+
+
+def test_watch_builds_after_an_edit_in_a_local_module_of_go():
+    with Project() as project:
+        for name, text in {"go.work": 'use (\n\t./app\n\t"./used one" // ./other\n)\n',
+                           "app/go.mod": "replace a => ../replaced\n", "app/cmd/dev.toml": "",
+                           "used one/go.mod": "", "replaced/go.mod": ""}.items():
+            project.save_as(name, text)
+        project.expect("waiting", project.spawn, "grid", "grid", "app/cmd/dev.toml", "--watch",
+                       "--build", "cat */inner/*.go; false")
+        for name in "app", "used one", "replaced":
+            project.expect(f"edited {name}", project.save_as, f"{name}/inner/a.go",
+                           f"edited {name}")
+
+
 def test_status_and_apply_say_when_the_files_are_not_what_runs():
     with Project() as project:
         project.start_all()

@@ -83,16 +83,18 @@ FileHashes hashes_of_code(const config::Configuration& grid, const GridOptions& 
   const std::filesystem::path directory = code_directory(options.file);
   FileHashes hashes;
   for (const auto& [id, agent] : grid.agents)
-    if (const KindLoader* loader = loader_of(options.kinds, agent.type))
-      for (const auto& [path, contents] : loader->files_of(agent.type).contents)
-        hashes[(directory / path).lexically_normal()] = base::text_hash(contents);
+    if (const KindLoader* loader = loader_of(options.kinds, agent.type)) {
+      const ProgramFiles files = loader->files_of(agent.type);
+      for (const auto& [path, text] : files.contents)
+        hashes[(directory / files.location_of(path)).lexically_normal()] = base::text_hash(text);
+    }
   return hashes;
 }
 
 }  // namespace
 
 void declare_grid_command(CLI::App& grid, GridOptions& options) {
-  add_text(grid, "file", "FILE", options.file, "configuration file").required();
+  add_text(grid, "file", "FILE", options.file, "service file or JSON configuration").required();
   add_flag(grid, "--watch", options.watch, "restart the boxes when the code or FILE changes");
   add_text(grid, "--build", "COMMAND", options.build,
            "with --watch: run this shell command first, and again when a source file changes");

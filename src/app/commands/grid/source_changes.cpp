@@ -11,6 +11,7 @@
 
 #include <fcntl.h>
 
+#include "app/commands/grid/linked_directories.hpp"
 #include "core/base/text_hash.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/os/files.hpp"
@@ -23,7 +24,8 @@ namespace {
 constexpr std::size_t kScannedEntriesMax = 20'000;
 
 bool is_source_name(const std::filesystem::path& name) {
-  constexpr std::array<std::string_view, 5> kOtherInputs{".h", ".jsx", ".mod", ".proto", ".sum"};
+  constexpr std::array<std::string_view, 6> kOtherInputs{".h",     ".jsx", ".mod",
+                                                         ".proto", ".sum", ".work"};
   return is_source_file(name.native()) || name == "package.json" || name == "tsconfig.json" ||
          std::ranges::count(kOtherInputs, name.extension().native()) > 0;
 }
@@ -62,14 +64,28 @@ SourceChanges::Stamps SourceChanges::scan() const {
   for (const std::string& path : program_) stamps[path];
   for (const auto& [path, known] : known_)
     if (is_source_name(std::filesystem::path(path).filename())) stamps[path];
+  std::error_code ignored;
+  const std::filesystem::path real_root = canonical(root_, ignored);
+  std::set<std::filesystem::path> linked = directories_linked_above(real_root);
+  std::set<std::filesystem::path> visited;
   std::size_t entries = 0;
-  for (std::deque directories{root_}; !directories.empty(); directories.pop_front()) {
+  for (std::deque directories{root_}; !directories.empty() || !linked.empty();
+       directories.pop_front()) {
+    if (directories.empty()) {
+      // A file below the root keeps one name, even if the path of the root has a symbolic link.
+      const std::filesystem::path next = linked.extract(linked.begin()).value();
+      const std::filesystem::path below = next.lexically_relative(real_root);
+      directories.push_back(
+          below.empty() || below == "." || *below.begin() == ".." ? next : root_ / below);
+    }
+    if (!visited.insert(directories.front() == real_root ? root_ : directories.front()).second)
+      continue;
     std::error_code error;
     for (std::filesystem::directory_iterator each(directories.front(), error), end;
          !error && each != end && ++entries <= kScannedEntriesMax; each.increment(error)) {
       const std::filesystem::path& path = each->path();
-      std::error_code ignored;
       if (path.filename().native().starts_with('.')) continue;
+      linked.merge(directories_linked_by(path));
       if (!each->is_directory(ignored)) {
         if (is_source_name(path.filename())) stamps[path];
       } else if (!each->is_symlink(ignored) && path != data_ && !is_foreign_directory(path)) {

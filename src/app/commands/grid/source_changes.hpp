@@ -17,7 +17,8 @@ namespace ovid::app {
 /// The hashes of files' contents (base::text_hash), by absolute path.
 using FileHashes = std::map<std::string, std::uint64_t>;
 
-/// Watches the source files below a directory, and the files of the program wherever they are.
+/// Watches the source files below a directory and in its workspace, and the files of the program
+/// wherever they are.
 class SourceChanges {
  public:
   struct Change {
