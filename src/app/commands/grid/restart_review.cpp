@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -14,6 +15,7 @@
 #include <nlohmann/json.hpp>
 #include <sys/mman.h>
 
+#include "platform/cli/data_mismatch.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/os/child_process.hpp"
@@ -29,12 +31,14 @@ constexpr std::chrono::seconds kUsualRestartMax{10};
 constexpr std::chrono::seconds kReviewTimeMax{120};
 /// The state of a larger application is not decoded after each save.
 constexpr std::uint64_t kDecodedStateBytesMax = std::uint64_t{16} << 20;
+/// Only proof that the data does not fit justifies this advice. A command may fail for any reason.
 constexpr const char* kFreshAdvice = "start `ovid grid` with --fresh, which deletes the data";
 
 struct ReviewAbandoned {};
 
 struct CommandOutcome {
   bool has_succeeded = false;
+  bool has_found_mismatch = false;  ///< see DataMismatch
   std::string output{};
   std::string errors{};
 };
@@ -47,12 +51,14 @@ CommandOutcome run_on_service(const RestartReview& review, const std::string& co
   const disk::Descriptor errors(memfd_create("errors", MFD_CLOEXEC));
   const ChildProcess child({ChildProcess::kDevNull, output.number(), errors.number(), true}, [&] {
     unblock_all_signals();
+    setenv(kDataMismatchVariable, "1", 1);
     exec_self(arguments);
   });
   do {
     if (!review.goes_on()) throw ReviewAbandoned();
   } while (!child.wait_for({}));
-  CommandOutcome outcome{child.wait().status == 0};
+  const auto status = child.wait().status;
+  CommandOutcome outcome{status == 0, status == kDataMismatchStatus};
   // The cause of a failure may be an edit that the watcher has not noticed yet.
   const auto noticed_at = std::chrono::steady_clock::now() + kEditNoticeTime;
   while (!outcome.has_succeeded && std::chrono::steady_clock::now() < noticed_at)
@@ -69,9 +75,12 @@ void apply_edited_file(const RestartReview& review) {
         "ovid: some boxes run elsewhere, so the edited file is not applied; run `{}`\n", command));
   const CommandOutcome applied = run_on_service(review, "apply", {"--yes"});
   print_error(applied.output + (applied.has_succeeded ? "" : applied.errors));
-  if (!applied.has_succeeded)
-    print_error(fmt::format("ovid: the edited file is not in effect; use `{}`, or {}\n", command,
-                            kFreshAdvice));
+  if (applied.has_found_mismatch)
+    print_error(
+        fmt::format("ovid: the edited file is not in effect; use `{} --delete-data`, or {}\n",
+                    command, kFreshAdvice));
+  else if (!applied.has_succeeded)
+    print_error(fmt::format("ovid: the edited file is not in effect; `{}` tries again\n", command));
 }
 
 /// Returns an empty string unless the code of a group is older than its data.
@@ -91,39 +100,6 @@ std::string lowered_version_advice(const nlohmann::json& status) {
   return {};
 }
 
-/// Returns the status of the healthy grid, or nullopt after saying why there is none.
-std::optional<nlohmann::json> await_health(const RestartReview& review) {
-  const auto began = std::chrono::steady_clock::now();
-  for (bool has_applied = false, has_complained = false;;) {
-    const auto status = nlohmann::json::parse(
-        run_on_service(review, "status", {"--json", "--wait", "2"}).output, nullptr, false);
-    if (!status.is_object()) return std::nullopt;  // A JSON configuration has no status.
-    const auto waited = std::chrono::steady_clock::now() - began;
-    const nlohmann::json& problems = status.at("problems");
-    const nlohmann::json& groups = status.at("groups");
-    const auto is_led = [](const nlohmann::json& group) { return !group.at("leader").is_null(); };
-    const bool can_apply = std::all_of(groups.begin(), groups.end(), is_led) ||
-                           (waited > kUsualRestartMax && status.at("founded") == true);
-    if (can_apply && !groups.empty() && status.at("file_applied") == false &&
-        !std::exchange(has_applied, true)) {
-      apply_edited_file(review);
-    } else if (problems.empty()) {
-      return std::optional<nlohmann::json>(std::in_place, status);
-    } else if (const std::string advice = lowered_version_advice(status); !advice.empty()) {
-      print_error(advice);
-      return std::nullopt;
-    } else if (waited > kUsualRestartMax && !std::exchange(has_complained, true)) {
-      print_error("ovid: the grid is not healthy:\n");
-      for (const nlohmann::json& each : problems)
-        print_error("  " + each.get<std::string>() + "\n");
-      if (status.at("founded") == true)
-        print_error(fmt::format("ovid: if earlier data is the cause, {}\n", kFreshAdvice));
-    } else if (waited > kReviewTimeMax) {
-      return std::nullopt;
-    }
-  }
-}
-
 void check_stored_state(const RestartReview& review, const nlohmann::json& status) {
   std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> sizes;  // entities and bytes
   for (const nlohmann::json& group : status.at("groups")) {
@@ -139,10 +115,46 @@ void check_stored_state(const RestartReview& review, const nlohmann::json& statu
     const TemporaryDirectory directory(parent / "ovid-watch-");
     const std::string backup = directory.path() + "/backup";
     if (!run_on_service(review, "backup", {agent, "-o", backup}).has_succeeded) continue;
-    const CommandOutcome trial = run_on_service(review, "restore", {agent, backup, "--dry-run"});
-    if (!trial.has_succeeded)
+    const CommandOutcome trial =
+        run_on_service(review, "restore", {agent, backup, "--dry-run", "--offline"});
+    if (trial.has_found_mismatch)
       print_error(fmt::format("{}ovid: the data of {} does not fit the code; correct that, or {}\n",
                               trial.errors, agent, kFreshAdvice));
+    else if (!trial.has_succeeded)
+      print_error(fmt::format("{}ovid: the data of {} was not checked\n", trial.errors, agent));
+  }
+}
+
+/// Returns the status of the healthy grid, or nullopt after saying why there is none.
+std::optional<nlohmann::json> await_health(const RestartReview& review) {
+  const auto began = std::chrono::steady_clock::now();
+  for (bool has_applied = false, has_complained = false;;) {
+    const auto status = nlohmann::json::parse(
+        run_on_service(review, "status", {"--json", "--wait", "2"}).output, nullptr, false);
+    if (!status.is_object()) return std::nullopt;  // A JSON configuration has no status.
+    const auto waited = std::chrono::steady_clock::now() - began;
+    const nlohmann::json& problems = status.at("problems");
+    const nlohmann::json& groups = status.at("groups");
+    const auto is_led = [](const nlohmann::json& group) { return !group.at("leader").is_null(); };
+    const bool has_leaders = std::all_of(groups.begin(), groups.end(), is_led);
+    const bool can_apply =
+        has_leaders || (waited > kUsualRestartMax && status.at("founded") == true);
+    if (can_apply && !groups.empty() && status.at("file_applied") == false &&
+        !std::exchange(has_applied, true)) {
+      apply_edited_file(review);
+    } else if (problems.empty()) {
+      return std::optional<nlohmann::json>(std::in_place, status);
+    } else if (const std::string advice = lowered_version_advice(status); !advice.empty()) {
+      print_error(advice);
+      return std::nullopt;
+    } else if (waited > kUsualRestartMax && !std::exchange(has_complained, true)) {
+      print_error("ovid: the grid is not healthy:\n");
+      for (const nlohmann::json& each : problems)
+        print_error("  " + each.get<std::string>() + "\n");
+      if (has_leaders) check_stored_state(review, status);
+    } else if (waited > kReviewTimeMax) {
+      return std::nullopt;
+    }
   }
 }
 

@@ -16,6 +16,7 @@
 #include "app/commands/operate/progress.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "platform/cli/data_mismatch.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/cluster/layout/controller.hpp"
@@ -82,6 +83,17 @@ rpc::Errors outdated_boxes(const Survey& survey, const cluster::Change& change) 
             "box {}: {}", box,
             base::on_one_line(cluster::program_too_old(report.release, survey.layout.level))));
   return objections;
+}
+
+/// Throws if the grid would refuse the change: DataMismatch if the change would delete data.
+void require_applicable(const Survey& survey, const cluster::Change& change, bool delete_data) {
+  const rpc::Errors objections = apply_objections(survey, change, delete_data);
+  try {
+    refuse_on(objections);
+  } catch (const base::CannotStart& refusal) {
+    if (objections == apply_objections(survey, change, true)) throw;
+    throw DataMismatch(refusal.what());
+  }
 }
 
 /// Warns of each agent whose boxes run other code than this command has loaded.
@@ -215,7 +227,7 @@ int run_apply(const OperatorOptions& options) {
     print_error(fmt::format("warning: {}\n", warning));
   refuse_on(lockouts(grid, survey));
   refuse_on(outdated_boxes(survey, change));
-  refuse_on(apply_objections(survey, change, options.delete_data));
+  require_applicable(survey, change, options.delete_data);
   if (options.dry_run) return 0;
   if (!options.yes) require_confirmation("Apply these steps?");
   const auto apply = [&](OperatorSession& session, const OnSurvey& done) {

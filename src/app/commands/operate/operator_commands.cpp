@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -15,6 +16,8 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
+#include "platform/cli/data_mismatch.hpp"
+#include "platform/cli/results.hpp"
 #include "platform/os/invocation.hpp"
 #include "runtime/server/security/credentials.hpp"
 
@@ -91,15 +94,15 @@ void declare_upgrade(CLI::App& command, OperatorOptions& options) {
 void declare_backup(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_backup);
   add_text(command, "agent", "AGENT", options.agent, "agent to back up").required();
-  add_text(command, "-o,--output", "FILE", options.output, "backup file to write").required();
+  add_text(command, "-o,--output", "BACKUP", options.output, "backup file to write").required();
 }
 
 void declare_restore(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_restore);
   add_text(command, "agent", "AGENT", options.agent,
-           "agent that receives the data; AGENT=PATH... restores several together")
+           "agent that receives the data; AGENT=SOURCE... restores several together")
       .required();
-  add_texts(command, "source", "PATH", options.sources,
+  add_texts(command, "source", "SOURCE", options.sources,
             "directories of surviving boxes, a backup file, or both");
   add_text(command, "--from-agent", "NAME", options.from_agent,
            "the agent's name in the directories, if it differs");
@@ -137,7 +140,11 @@ std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions o
 int run_operator(const OperatorOptions& options) try {
   return options.run(options);
 } catch (const base::CannotStart& error) {
-  throw base::CannotStart(with_complete_commands(error.what(), options));
+  const std::string text = with_complete_commands(error.what(), options);
+  if (!dynamic_cast<const DataMismatch*>(&error) || !std::getenv(kDataMismatchVariable))
+    throw base::CannotStart(text);
+  print_error("ovid: " + base::printable_lines(text) + "\n");
+  return kDataMismatchStatus;
 }
 
 std::string with_complete_commands(std::string text, const OperatorOptions& options) {

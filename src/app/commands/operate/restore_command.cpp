@@ -15,6 +15,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "platform/cli/data_mismatch.hpp"
 #include "platform/cli/results.hpp"
 #include "replication/cluster/box/supervisor.hpp"
 #include "runtime/operator/changes.hpp"
@@ -31,16 +32,15 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   const auto file = read_configuration(options.file, options.kinds);
   const auto* service = std::get_if<config::Configuration>(&file);
   if (!service) throw base::CannotStart("cannot use " + options.file);
-  std::string failure = cluster::rehearse_start(spec_of(*service, options.kinds), options.agent,
-                                                backup.images, kind_finder(options.kinds));
-  if (const auto application = target_application(backup.header.type, options);
-      application && failure.empty()) {
-    entities::DecodingReport report = entities::decode_images(backup.images, *application);
+  const std::string prefix = "the agent cannot start from this source: ";
+  const std::string failure = cluster::rehearse_start(
+      spec_of(*service, options.kinds), options.agent, backup.images, kind_finder(options.kinds));
+  if (!failure.empty()) throw base::CannotStart(prefix + failure);
+  if (const auto application = target_application(backup.header.type, options)) {
+    const entities::DecodingReport report = entities::decode_images(backup.images, *application);
     for (const std::string& warning : report.warnings) print_error("warning: " + warning + "\n");
-    failure = std::move(report.objection);
+    if (!report.objection.empty()) throw DataMismatch(prefix + report.objection);
   }
-  if (!failure.empty())
-    throw base::CannotStart("the agent cannot start from this source: " + failure);
 }
 
 /// Reads the source of each agent, and in a dry run starts the agent from it.
