@@ -503,7 +503,7 @@ OTHER = "class Other(ovid.Entity):\n    def f(self): ..."
 def test_the_receiver_tells_the_ends_of_a_step_apart(load, method, arguments, end, text):
     outcome = handle(load(ENDS, app_other=OTHER), method, arguments)
     assert outcome[0] == end and text in outcome[1]
-    assert any(b"app.py" in line for _, line in outcome[8]) == (end == End.FAILED)  # the traceback
+    assert ("app.py" in outcome[-1]) == (end == End.FAILED)  # the traceback
 
 
 FORMATS = """

@@ -309,7 +309,7 @@ def test_a_traceback_has_only_the_lines_of_the_author(load):
         """)
     outcome = application.handle("A", "k", "cancel", b"[]", step(application, "go", []), 1,
                                  lambda *_: 5, None)
-    trace = b"".join(line for _, line in outcome.log).decode()
+    trace = outcome.traceback
     assert re.findall(r'(\w+.py)", line (\d+)', trace) == [("flows.py", "6"), ("flows.py", "8")]
 
 

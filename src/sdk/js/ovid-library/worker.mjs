@@ -12,6 +12,7 @@ import { fail, failure, unlessThrown } from "./errors.mjs";
 import { allowRealServices } from "./outside.mjs";
 import { noteServed } from "./sandbox.mjs";
 import { Sources } from "./sources.mjs";
+import { withOwnFrames } from "./tracebacks.mjs";
 
 const PROTOCOL = 1;
 const DESCRIPTOR = 3;
@@ -20,7 +21,7 @@ const READS_PER_TURN = 64;
 
 /** Logs an exception or a rejection that nothing has caught, which would end the process. */
 function reportStray(kind, error) {
-  process.stderr.write(`${kind}: ${failure(error).traceback}\n`);
+  process.stderr.write(`${kind}: ${withOwnFrames(failure(error).traceback)}\n`);
 }
 
 /** Returns a function that takes the next bytes of the stream, and returns complete requests. */
@@ -37,6 +38,7 @@ function requestParser() {
 
 function replyLine({ id }, reply) {
   reply.id = id;
+  reply.traceback &&= withOwnFrames(reply.traceback);
   // A lone surrogate, as in a text that was cut short, would make the line malformed.
   const repair = (text) =>
     text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd");
@@ -156,7 +158,12 @@ async function work(file, definition) {
 const hasSocket = () => unlessThrown(() => fstatSync(DESCRIPTOR).isSocket());
 
 export function serve(main, definition) {
-  if (typeof main !== "string") fail("serve expects import.meta.url as its first argument");
+  if (typeof main !== "string") {
+    fail(
+      "serve expects import.meta.url as its first argument, or __filename in CommonJS; " +
+        "a bundled back end must not import the module that calls serve",
+    );
+  }
   unlessThrown(() => noteServed(definition));
   const file = main.startsWith("file:") ? fileURLToPath(main) : main;
   const started = process.argv[1] ?? "";
@@ -171,7 +178,8 @@ export function serve(main, definition) {
   const names = [...new Application(definition).entities.values()].map(({ name }) => name);
   console.error(
     `${basename(file)} is an application for Ovid, with the entities ${names.join(", ")}.\n` +
-      `Write type = "worker:${basename(file)}" in a service file, and run \`ovid grid FILE\`.`,
+      `Write type = "worker:${basename(file)}" in a service file, and run \`ovid grid FILE\`.\n` +
+      "If it is a bundled back end, import the classes from a module that does not call serve.",
   );
   process.exit(2);
 }

@@ -7,11 +7,10 @@ import types
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from .._base.errors import explain, reason_of, shortened, text_of
+from .._base.errors import explain, reason_of, text_of
 from .._base.features import STOPPING_LEVEL
 from .._base.importing import LoadError, import_module
 from .._base.source import hash_of, sources_of, version_of
-from .._base.step import severity_of
 from .._entities.entity import Addressed, NotYet
 from .._entities.entity_step import Continuation, Environment, Handler, Step, storage_of
 from .._entities.entity_type import EntityType, by_stored_name
@@ -210,16 +209,16 @@ class Application:
                 text, after, changes = isolated(step, functools.partial(
                     kind.run, handler, values, step, state, self._old(version), read, self.version))
         except BaseException as error:
-            end, text = self._failure(error, step, has_begun=values is not None)
+            end, text, trace = self._failure(error, step, has_begun=values is not None)
             has_class = reply_to and environment(Question.LEVEL, 0) >= STOPPING_LEVEL
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step),
-                           queue_full=type(error) is QueueFull,
+                           queue_full=type(error) is QueueFull, traceback=trace,
                            refusal_class=class_names(error) if has_class else "")
         if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
             # The constructor of a named tuple takes twice as long.
             return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
                                            (), changes, step.awaited, step.sends_before_restart,
-                                           False, ""))
+                                           False, "", ""))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(owner, target, to.stored_name, encoded, context)
@@ -259,20 +258,20 @@ class Application:
         return [(level, _utf8(text)) for level, text in step.log]
 
     @staticmethod
-    def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str]:
+    def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str, str]:
+        """Returns the end, its text, and the traceback."""
         cls = type(error)  # isinstance() would run the error's own code.
         if issubclass(cls, Refused):
-            return End.REFUSED, reason_of(error)
+            return End.REFUSED, reason_of(error), ""
         if issubclass(cls, NotYet) and step.read_only:
-            return End.NOT_YET, text_of(error)
+            return End.NOT_YET, text_of(error), ""
         if issubclass(cls, NotYet):
-            return End.FAILED, f"{explain(error)[0]}: only a method with @ovid.query may raise it"
+            return (End.FAILED,
+                    f"{explain(error)[0]}: only a method with @ovid.query may raise it", "")
         if issubclass(cls, InvalidCall) and not has_begun:
-            return End.INVALID, text_of(error)
-        summary, trace = explain(error)
-        if has_begun:
-            step.log += [(severity_of("error"), line) for line in shortened(trace).splitlines()]
-        return End.FAILED, summary
+            return End.INVALID, text_of(error), ""
+        summary, trace = explain(error, for_log=True)
+        return End.FAILED, summary, trace if has_begun else ""
 
     def task(self, name: str) -> TaskFunction[..., Any]:
         if name not in self.tasks:

@@ -33,6 +33,7 @@ class Outcome(NamedTuple):
     sends_before_restart: int | None = None
     queue_full: bool = False
     refusal_class: str = ""
+    traceback: str = ""
 
     def line(self, envelope: str = "") -> str:
         """Returns the reply to `handle`. `envelope` has its other members, each with a comma."""
@@ -89,4 +90,6 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         fields["queue_full"] = True
     if outcome.refusal_class:
         fields["refusal_class"] = outcome.refusal_class
+    if outcome.traceback:
+        fields["traceback"] = outcome.traceback
     return fields

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from .._base.errors import explain, reason_of, shortened, text_of
+from .._base.errors import explain, reason_of, text_of
 from .._entities.refusal_classes import class_names
 from .._entities.task import Refused, RetryAfter, TaskFunction
 from .._native import JSON_BYTES_MAX, TaskEnd
@@ -81,12 +81,12 @@ def raised(error: BaseException) -> TaskResult:
     if issubclass(type(error), Refused):  # The box shortens a reason that is too long.
         return TaskResult(TaskEnd.REFUSED, to_json(reason_of(error)[:JSON_BYTES_MAX]),
                           refusal_class=class_names(error))
-    summary, trace = explain(error)
+    summary, trace = explain(error, for_log=True)
     with contextlib.suppress(BaseException):  # A subclass may lack the delay.
         if isinstance(error, RetryAfter):
             delay = round(RetryAfter(error.seconds).seconds * 10**9)
             return TaskResult(TaskEnd.FAILED, _summary(summary), delay)
-    return TaskResult(TaskEnd.FAILED, _summary(summary), None, shortened(trace))
+    return TaskResult(TaskEnd.FAILED, _summary(summary), None, trace)
 
 
 def other_code_behind(error: BaseException) -> OtherCode | None:

@@ -9,9 +9,12 @@ from typing import Any, NoReturn
 from .. import _native
 from . import coverage
 from .package import DIRECTORY
+from .step import SEVERITIES
 
 _INTERNAL = (DIRECTORY, "<frozen ", "<ovid>")
 _TRACEBACK_CHARACTERS_MAX = 16384
+_FRAMES_MAX = 10
+_STANDARD_LIBRARY = os.path.dirname(traceback.__file__) + os.sep
 can_debug = True  # Quitting the debugger ends this process. A box's worker has no debugger.
 
 
@@ -33,22 +36,27 @@ def reason_of(refusal: BaseException) -> str:
     return text_of(refusal, lambda each: each.reason)
 
 
-def explain(error: BaseException) -> tuple[str, str]:
-    """Returns one line that names the place, and the traceback. It never raises."""
+def explain(error: BaseException, for_log: bool = False) -> tuple[str, str]:
+    """Returns one line that names the place, and the traceback. It never raises.
+
+    A traceback for the log is short, and leaves out the frames of libraries.
+    """
     name: str = vars(type)["__name__"].__get__(type(error))  # A metaclass cannot intercept this.
     if name == "BdbQuit" and can_debug:
         exit_now(1)
     try:
-        return _explained(error)
+        return _explained(error, for_log)
     except BaseException:
         return f"{name:.300}: {text_of(error):.300}", ""
 
 
-def _explained(error: BaseException) -> tuple[str, str]:
+def _explained(error: BaseException, for_log: bool) -> tuple[str, str]:
     shown = traceback.TracebackException.from_exception(error)
     for link in (chain := [shown]):  # It grows meanwhile, and never has a cycle.
         link.stack = _users(link.stack)
-        chain += filter(None, (link.__cause__, link.__context__))
+        members = getattr(link, "exceptions", None) or ()  # of an ExceptionGroup
+        chain += filter(None, (link.__cause__, link.__context__, *members))
+    trace = _short_traceback(chain) if for_log else "".join(shown.format())
     places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
                                         if each.filename != "<string>"]  # generated code
     text = str(shown).partition("\n")[0].replace("\0", "\\x00")  # a NUL would end it in C++
@@ -57,21 +65,38 @@ def _explained(error: BaseException) -> tuple[str, str]:
     if not text or not isinstance(error, AssertionError):
         text = f"{type(error).__name__}: {text}".removesuffix(": ")
     text = text[:300] + "".join(f" ({os.path.basename(file)}:{line})" for file, line in places[-1:])
-    return text.encode(errors="backslashreplace").decode(), "".join(shown.format())
+    return text.encode(errors="backslashreplace").decode(), trace
 
 
-def shortened(trace: str) -> str:
-    """Keeps the end of a traceback. A long line is cut first, so that it displaces no frames."""
+def _is_of_library(frame: traceback.FrameSummary) -> bool:
+    return frame.filename.startswith((_STANDARD_LIBRARY, "<string>")) or any(
+        each in frame.filename for each in ("/site-packages/", "/dist-packages/"))
+
+
+def _short_traceback(chain: list[traceback.TracebackException]) -> str:
+    """Shortens the stacks of `chain`, which has an exception and those that have led to it."""
+    # An application that is installed as a package looks like a library.
+    is_installed = all(_is_of_library(frame) for link in chain for frame in link.stack)
+    for link in reversed(chain):
+        own = [frame for frame in link.stack if is_installed or not _is_of_library(frame)]
+        link.stack = traceback.StackSummary(own[-_FRAMES_MAX:])
+        if link.__context__ and not link.__context__.stack:  # A library has handled that one.
+            link.__context__ = link.__context__.__context__
+    trace = "".join(chain[0].format()).encode(errors="backslashreplace").decode()
+    # A long line is cut first, so that it displaces no frames.
     return "".join(f"{line:.1000}\n" for line in trace.splitlines())[-_TRACEBACK_CHARACTERS_MAX:]
 
 
-def write(descriptor: int, text: str) -> None:
-    """Bypasses sys.stdout and sys.stderr, which agents may have replaced, and escapes controls."""
+def write(descriptor: int, text: str, severity: str = "error") -> None:
+    """Bypasses sys.stdout and sys.stderr, which agents may have replaced, and escapes controls.
+
+    Only systemd's journal shows the severity.
+    """
     text = "".join(c if c.isprintable() or c in "\n\t" else repr(c)[1:-1] for c in text)
     _native.flush()
     try:
         with open(descriptor, "wb", closefd=False) as stream:
-            stream.write(text.encode())
+            stream.write(_native.for_stream(descriptor, SEVERITIES[severity], text.encode()))
     except OSError:
         pass  # a box keeps running when its log is closed
 
@@ -95,4 +120,4 @@ def handler_stack() -> str:
 
 
 def print_handler_stack() -> None:
-    write(2, handler_stack())
+    write(2, handler_stack(), "warning")
