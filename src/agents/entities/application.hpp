@@ -257,6 +257,7 @@ struct StoredArguments {
 struct LogLine {
   base::Severity severity = base::Severity::Info;
   std::string text{};
+  bool is_traceback = false;  ///< Only the log needs this, so it is not encoded.
 
   static auto fields(auto& self) { return std::tie(self.severity, self.text); }
   auto operator<=>(const LogLine&) const = default;

@@ -15,6 +15,7 @@
 #include "agents/entities/handler_runs.hpp"
 #include "agents/entities/limits.hpp"
 #include "agents/entities/look_ahead.hpp"
+#include "agents/entities/traceback_counts.hpp"
 #include "core/table/keyed.hpp"
 #include "ovid/agent/agent.hpp"
 
@@ -42,6 +43,7 @@ struct HostState {
   base::Duration warns_of_capacity_at{};  ///< No earlier step logs that the shard is full.
   std::uint64_t wakes = 0;                ///< counts the steps of the timer
   std::set<std::string> large_types{};    ///< The log has warned of a large state of each.
+  TracebackCounts tracebacks{};
 };
 
 class Host final : public agent::Agent, public table::Keyed {

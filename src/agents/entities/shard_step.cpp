@@ -449,21 +449,30 @@ bool ShardStep::is_exhausted() const {
 void ShardStep::report_failure(const Message& message, const Outcome& outcome,
                                const std::string& idempotency_key) {
   const Event& event = message.event;
-  write_log(event, outcome);
+  const std::uint64_t count = write_log(event, outcome);
+  const std::string repetition = count > 1 ? fmt::format(" (same traceback, {} times)", count) : "";
   if (!event.has_caller() || outcome.end == Outcome::End::Failed)
-    effects.write_log(base::Severity::Error,
-                      fmt::format("{} {}: {}", shown_handler(host.application->schema(), event),
-                                  event.has_caller() ? "failed" : "is parked", error_of(outcome)));
+    effects.write_log(
+        base::Severity::Error,
+        fmt::format("{} {}: {}{}", shown_handler(host.application->schema(), event),
+                    event.has_caller() ? "failed" : "is parked", error_of(outcome), repetition));
   // An event that only has to wait for its turn has not been handled, unless a client is told so.
   if (access.is_observed() &&
       (event.has_caller() || outcome.obstacle != Outcome::Obstacle::Timeout))
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
 }
 
-void ShardStep::write_log(const Event& event, const Outcome& outcome) {
+std::uint64_t ShardStep::write_log(const Event& event, const Outcome& outcome) {
+  std::string traceback;
   for (const LogLine& line : outcome.log)
-    effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +
-                                         ": " + base::truncated(line.text, kLogLineBytesMax));
+    if (line.is_traceback) traceback += line.text + '\n';
+  const std::uint64_t count =
+      traceback.empty() ? 0 : host.tracebacks.add(traceback, access.peek_time().elapsed);
+  for (const LogLine& line : outcome.log)
+    if (!line.is_traceback || count == 1)
+      effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +
+                                           ": " + base::truncated(line.text, kLogLineBytesMax));
+  return count;
 }
 
 void ShardStep::observe(const Observation& observation) {

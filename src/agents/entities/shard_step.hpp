@@ -119,7 +119,8 @@ class ShardStep {
   void write_timer(const EntityId& entity, const TimerChange& timer);
   void remove_entity(const EntityId& entity);
   void record_failure(Parked& parked, const Outcome& failure);
-  void write_log(const Event& event, const Outcome& outcome);
+  /// Returns how often the outcome's traceback has occurred, or 0 if it has none.
+  std::uint64_t write_log(const Event& event, const Outcome& outcome);
 
   int handlers_ = 0;  // that have finished
   // The current handler has failed for a reason that may end without a change of the code.

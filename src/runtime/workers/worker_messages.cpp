@@ -215,7 +215,8 @@ std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
   }
   if (reply_field(reply, "traceback").is_null()) return log;
   std::istringstream lines(reply_text(reply, "traceback"));
-  for (std::string line; std::getline(lines, line);) log.push_back({Severity::Error, line});
+  for (std::string line; std::getline(lines, line);)
+    log.push_back({.severity = Severity::Error, .text = line, .is_traceback = true});
   return log;
 }
 

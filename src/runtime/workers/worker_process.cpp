@@ -152,17 +152,27 @@ void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_fi
 }
 
 void WorkerProcess::run(const entities::TaskAttempt& attempt, entities::TaskRunner::OnResult done) {
-  // The relay logs the same attempts, with the first line of their error.
-  const bool logs = std::has_single_bit(attempt.number);
-  const auto on_reply = [this, logs, done = std::move(done)](const nlohmann::json& reply) {
-    if (const auto trace = reply.find("traceback");
-        logs && trace != reply.end() && trace->is_string()) {
-      std::istringstream lines(base::truncated(trace->get<std::string>(), kTracebackBytesMax));
-      for (std::string line; std::getline(lines, line);) setup_.log(base::Severity::Warning, line);
-    }
+  const auto on_reply = [this, task = attempt.name, number = attempt.number,
+                         done = std::move(done)](const nlohmann::json& reply) {
+    if (const auto trace = reply.find("traceback"); trace != reply.end() && trace->is_string())
+      log_traceback(task, number, base::truncated(trace->get<std::string>(), kTracebackBytesMax));
     done(task_result_in(reply, setup_.program.checks_json));
   };
   request(task_request("task", attempt), on_reply);
+}
+
+void WorkerProcess::log_traceback(const std::string& task, std::uint32_t attempt,
+                                  const std::string& traceback) {
+  // The host logs the same attempts, with the first line of their error.
+  if (!std::has_single_bit(attempt) && !task_tracebacks_.contains(traceback)) return;
+  const std::uint64_t count = task_tracebacks_.add(traceback, net::now() - base::Time());
+  if (count == 1) {
+    std::istringstream lines(traceback);
+    for (std::string line; std::getline(lines, line);) setup_.log(base::Severity::Warning, line);
+  } else if (std::has_single_bit(count)) {
+    setup_.log(base::Severity::Warning,
+               fmt::format("task {} failed (same traceback, {} times)", task, count));
+  }
 }
 
 void WorkerProcess::cancel(const std::string& task_id) {

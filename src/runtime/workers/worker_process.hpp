@@ -13,6 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agents/entities/traceback_counts.hpp"
 #include "core/wire/line_splitter.hpp"
 #include "platform/os/child_process.hpp"
 #include "platform/os/environment.hpp"
@@ -85,6 +86,7 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
   bool read_output();
   void receive(std::string_view line);
   void write_requests();
+  void log_traceback(const std::string& task, std::uint32_t attempt, const std::string& traceback);
 
   const Setup& setup_;
   const app::Redactor redactor_;              // for the secrets that the worker inherits
@@ -104,6 +106,7 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
   nlohmann::json hello_;
   bool is_pipelined_ = false;
   std::string first_output_;  // the end of what it has printed before its greeting
+  entities::TracebackCounts task_tracebacks_;
 };
 
 }  // namespace ovid::workers

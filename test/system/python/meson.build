@@ -7,11 +7,11 @@ if python_package.length() > 0
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'containment', 'developing', 'draining', 'durable',
       'chat_room', 'entity_api', 'entity_client', 'entity_sim', 'environment', 'failing_methods',
-      'examples', 'go', 'go_page', 'handover',
+      'examples', 'go', 'go_module', 'go_page', 'handover',
       'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
       'outside', 'public_names', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables',
-      'task_worker',
+      'task_worker', 'tracebacks', 'watch_advice',
       'streams', 'time', 'trace', 'tutorial', 'values',
       'transfers', 'trips', 'versions', 'workers', 'workflow_api', 'workflow_operations'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])

@@ -1,0 +1,7 @@
+module example.com/buggy
+
+go 1.19
+
+require ovid v0.0.0
+
+replace ovid => ./third_party/ovid
