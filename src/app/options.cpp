@@ -19,33 +19,59 @@
 namespace ovid::app {
 namespace {
 
-std::vector<Command> service_commands(const Surroundings& surroundings) {
-  const auto box_options = [&surroundings](const CLI::App& run, RawBox& raw) {
-    return box_options_of(run, raw, surroundings);
+auto operator_options(const Surroundings& surroundings) {
+  return [&surroundings](OperatorOptions& typed) {
+    return operator_options_of(typed, surroundings.kinds);
   };
+}
+
+/// A newcomer needs these, in this order.
+std::vector<Command> basic_commands(const Surroundings& surroundings) {
+  const auto options = operator_options(surroundings);
   return {
       command("new",
               {"NAME [--go|--js|--ts|--python|--cpp] | --update [DIR]",
                "create a project with an application and its test",
                "--go --js --ts --python --cpp --update", "shop"},
               declare_new, new_options_of),
+      command<PythonOptions>(
+          "test",
+          {"[arguments of pytest]", "run tests in Python with pytest", "", "-q -k transfer"},
+          [](CLI::App&, PythonOptions&) {}, as_typed<PythonOptions>),
+      command("grid",
+              {"FILE [options] [-- options of run]", "run all local boxes of a service file",
+               "--watch --build --fresh --terminal --restart", "examples/store.toml"},
+              declare_grid_command, as_typed<GridOptions>),
+      command(
+          "call",
+          {"FILE AGENT TEXT [JSON] [options]", "call an entity, or send a request to an agent",
+           "--idempotency-key --wait --box --timeout --key", "examples/store.toml kv 'get colour'"},
+          declare_call, options),
+      command("status",
+              {"FILE [options]", "show the health of a running service",
+               "--serve --json --wait --box --probe --key", "examples/store.toml"},
+              declare_status, options),
+  };
+}
+
+std::vector<Command> service_commands(const Surroundings& surroundings) {
+  const auto box_options = [&surroundings](const CLI::App& run, RawBox& raw) {
+    return box_options_of(run, raw, surroundings);
+  };
+  return {
       command("examples",
               {"[DIR]", "copy the manual's examples into a new directory", "", "samples"},
               declare_examples, as_typed<ExamplesOptions>),
-      command("grid",
-              {"FILE [options] [-- options of run]", "run all local boxes of a configuration",
-               "--watch --build --fresh --terminal --restart", "examples/store.toml"},
-              declare_grid_command, as_typed<GridOptions>),
       command("run",
-              {"FILE BOX [options]", "run one box of a configuration",
+              {"FILE BOX [options]", "run one box of a service file",
                "--data --log --log-level --record --no-input", "examples/store.toml a"},
               declare_run, box_options),
       command(
           "check",
-          {"FILE [options]", "validate a configuration", "--master-ports", "examples/store.toml"},
+          {"FILE [options]", "validate a service file", "--master-ports", "examples/store.toml"},
           declare_check, as_typed<CheckOptions>),
       command("plan",
-              {"FILE [options]", "show a configuration as a table and a diagram", "--output",
+              {"FILE [options]", "show a service file as a table and a diagram", "--output",
                "examples/store.toml -o store.svg"},
               declare_plan, as_typed<PlanOptions>),
       command("deploy",
@@ -60,24 +86,13 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
 }
 
 std::vector<Command> operator_commands(const Surroundings& surroundings) {
-  const auto options = [&surroundings](OperatorOptions& typed) {
-    return operator_options_of(typed, surroundings.kinds);
-  };
+  const auto options = operator_options(surroundings);
   return {
-      command(
-          "call",
-          {"FILE AGENT TEXT [JSON] [options]", "send a request to an agent",
-           "--idempotency-key --wait --box --timeout --key", "examples/store.toml kv 'get colour'"},
-          declare_call, options),
       command("entities",
               {"FILE AGENT ACTION [WHAT] [options]",
                "inspect an application, and resolve its parked work", "--all --json --yes --key",
                "shop.toml shop show Order/17"},
               declare_entities, options),
-      command("status",
-              {"FILE [options]", "show the health of a running service",
-               "--serve --json --wait --box --probe --key", "examples/store.toml"},
-              declare_status, options),
       command("apply",
               {"FILE [options]", "change a running service to match its file",
                "--yes --dry-run --delete-data --abort --key", "examples/store.toml --dry-run"},
@@ -159,10 +174,6 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
                "examples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command<PythonOptions>(
-          "test",
-          {"[arguments of pytest]", "run tests in Python with pytest", "", "-q -k transfer"},
-          [](CLI::App&, PythonOptions&) {}, as_typed<PythonOptions>),
-      command<PythonOptions>(
           "python", {"[arguments of Python]", "run the Python that can import ovid", "", "load.py"},
           [](CLI::App&, PythonOptions&) {}, as_typed<PythonOptions>),
       command(
@@ -215,7 +226,7 @@ std::vector<Command> lab_commands(const Surroundings& surroundings) {
       node_command(surroundings),
       chat_command(surroundings),
       command("paxos-config",
-              {"F CLIENTS manual|script", "generate a configuration for the Paxos lab", "",
+              {"F CLIENTS manual|script", "generate a JSON configuration for the Paxos lab", "",
                "1 2 manual"},
               declare_paxos_config, paxos_config_of),
       command("paxos-compare", {"FILE...", "check that replica logs agree", "", "1.log 2.log"},
@@ -224,7 +235,8 @@ std::vector<Command> lab_commands(const Surroundings& surroundings) {
 }
 
 std::vector<CommandGroup> command_groups(const Surroundings& surroundings) {
-  return {{"Service commands", service_commands(surroundings)},
+  return {{"Basic commands", basic_commands(surroundings)},
+          {"Service commands", service_commands(surroundings)},
           {"Testing commands", testing_commands(surroundings)},
           {"Operator commands", operator_commands(surroundings)},
           {"Monitoring commands", monitoring_commands(surroundings)},
@@ -232,9 +244,31 @@ std::vector<CommandGroup> command_groups(const Surroundings& surroundings) {
           {"Chat and lab commands", lab_commands(surroundings)}};
 }
 
+std::vector<CommandHint> command_hints(const std::string& program) {
+  const auto line = [&](const char* arguments) { return "`" + program + " " + arguments + "`"; };
+  return {
+      {{"init", "create", "generate", "scaffold", "setup"},
+       line("new NAME") + " creates a project"},
+      {{"dev", "develop", "reload", "restart"},
+       line("grid FILE --watch") + " runs a service file, and restarts it after each edit"},
+      {{"start", "up", "serve", "server", "launch"},
+       line("grid FILE") + " runs all local boxes of a service file, and " + line("run FILE BOX") +
+           " runs one"},
+      {{"stop", "down", "kill", "shutdown", "quit"},
+       "press Ctrl-C where " + line("grid") + " or " + line("run") +
+           " runs, which keeps the data; on a deployed host, run `systemctl stop ovid.target`"},
+      {{"ps", "ls", "list", "info", "health"}, line("status FILE") + " shows a running service"},
+      {{"log", "logs"},
+       line("grid") + " and " + line("run") +
+           " log to standard error; on a deployed host, use `journalctl`"},
+      {{"clean", "reset"}, line("grid FILE --fresh") + " deletes the data, and starts empty"},
+      {{"validate", "lint"}, line("check FILE") + " validates a service file"},
+  };
+}
+
 constexpr Help kProgramHelp{"COMMAND [options]",
                             "Ovid: build, simulate and run distributed services on ZeroMQ",
-                            "--help --version", "grid examples/store.toml"};
+                            "--help --version", "new shop"};
 
 /// Every command answers these options, even one that passes all others on.
 bool is_question(std::string_view option) {
@@ -250,7 +284,8 @@ Parsed as_parsed(std::any& options) {
 }
 
 Parsed parse_words(const std::vector<std::string>& words, const Surroundings& surroundings) {
-  std::any options = read_command(words, kProgramHelp, command_groups(surroundings), surroundings);
+  std::any options = read_command(words, kProgramHelp, command_groups(surroundings), surroundings,
+                                  command_hints(surroundings.invocation));
   return as_parsed(options);
 }
 

@@ -50,7 +50,8 @@ class PythonHandover final : public KindLoader {
     if (access(python_.c_str(), X_OK) != 0)
       throw base::CannotStart(fmt::format("Python agents need {}, which is missing", python_));
     if (is_stream_)
-      throw base::CannotStart("a configuration with Python agents must be a regular file");
+      throw base::CannotStart(
+          "a service file or JSON configuration with Python agents must be a regular file");
     is_needed_ = true;
     throw base::CannotStart(
         "this process was started without Python agents; restart it with the file that has them");

@@ -23,6 +23,13 @@ std::string option_suggestion(const CLI::App& command) {
   return {};
 }
 
+std::string command_suggestion(const std::string& word, const std::vector<std::string>& names,
+                               const std::vector<CommandHint>& hints) {
+  for (const CommandHint& hint : hints)
+    if (std::ranges::count(hint.words, word) > 0) return " (" + hint.advice + ")";
+  return suggestion_for(word, names);
+}
+
 Answer with_dash_notes(Answer answer, const std::vector<std::string>& words) {
   if (answer.exit_code == 0) return answer;
   for (const std::string& word : words)
@@ -41,7 +48,8 @@ std::vector<std::string> command_words(int argc, const char* const* argv) {
 }
 
 std::any read_command(const std::vector<std::string>& words, const Help& program,
-                      const std::vector<CommandGroup>& groups, const Surroundings& surroundings) {
+                      const std::vector<CommandGroup>& groups, const Surroundings& surroundings,
+                      const std::vector<CommandHint>& hints) {
   const std::string version = std::string("ovid ") + ovid_version();
   const std::string word = words.empty() ? "" : words[0];
   CLI::App app("", surroundings.program);
@@ -65,7 +73,8 @@ std::any read_command(const std::vector<std::string>& words, const Help& program
                                         surroundings.invocation, is_known ? " " + word : "",
                                         (is_known ? commands.at(word)->help : program).arguments);
   if (!is_known && !words.empty() && !word.starts_with('-'))
-    return usage_error("ovid", "unknown command: " + word + suggestion_for(word, names), usage);
+    return usage_error("ovid", "unknown command: " + word + command_suggestion(word, names, hints),
+                       usage);
   try {
     // The parser takes the last word first.
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));

@@ -31,6 +31,12 @@ struct CommandGroup {
   std::vector<Command> commands;
 };
 
+/// Advice for words that are commands of other tools, but not of this program.
+struct CommandHint {
+  std::vector<std::string> words;
+  std::string advice;
+};
+
 /// `options_of` converts what was typed to a variant of options and errors. It may take the parser
 /// as its first parameter.
 template <typename Raw, typename OptionsOf>
@@ -61,6 +67,7 @@ std::vector<std::string> command_words(int argc, const char* const* argv);
 /// The result holds the options of the named command, or an Answer. A usage error is one line that
 /// names the wrong value.
 std::any read_command(const std::vector<std::string>& words, const Help& program,
-                      const std::vector<CommandGroup>& groups, const Surroundings& surroundings);
+                      const std::vector<CommandGroup>& groups, const Surroundings& surroundings,
+                      const std::vector<CommandHint>& hints = {});
 
 }  // namespace ovid::app

@@ -74,9 +74,21 @@ class Help(Sandbox):
                               for each in ("--seeds 5..7", "--seed 5 --walks 3"))
         self.assertEqual((by_range["walks"], by_range["steps"]), (3, by_count["steps"]))
 
-    def test_testing_and_services_come_first(self):
+    def test_commands_of_other_tools_get_a_hint(self):
+        for word, hint in {"dev": "grid FILE --watch`", "start": "grid FILE`", "up": "grid FILE`",
+                           "init": "new NAME`", "stop": "Ctrl-C", "down": "Ctrl-C"}.items():
+            for words in [word], [word, "shop.toml"], ["help", word]:
+                self.assertIn(hint, self.ovid(*words, status=2))
+
+    def test_help_calls_only_a_json_file_a_configuration(self):
+        for words in [], *([each] for each in self.commands()):
+            text = " ".join(self.ovid(*words, "--help-all").split())
+            self.assertNotRegex(text, "(?i)(?<!JSON )configuration")
+
+    def test_the_basics_come_first_and_testing_precedes_operating(self):
         commands = self.commands()
-        self.assertLess(max(map(commands.index, ("sim", "explore"))), commands.index("status"))
+        self.assertEqual(commands[:5], ["new", "test", "grid", "call", "status"])
+        self.assertLess(max(map(commands.index, ("sim", "explore"))), commands.index("apply"))
         self.assertIn("Options:\n  --network ", self.ovid("sim", "--help"))
 
     def complete(self, *words):

@@ -104,7 +104,8 @@ void check_sight(const Examination& all, int id, const std::vector<int>& sound,
       "rejected.",
       id, fmt::join(peers, ", "));
   finding.to_do = fmt::format(
-      "check the log of node {}, that both use the same configuration and version, and any relay "
+      "check the log of node {}, that both use the same service file or options and the same "
+      "version, and any relay "
       "or firewall between them",
       id);
   findings.push_back(std::move(finding));

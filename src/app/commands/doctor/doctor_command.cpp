@@ -216,7 +216,8 @@ void declare_doctor(CLI::App& doctor, RawDoctor& raw) {
   declare_grid(doctor, raw.node);
   for (const char* name : {"--nodes", "--base-port", "--host", "--grid"})
     option_of(doctor, name).shown_default("detected");
-  add_text(doctor, "--config", "FILE", raw.file, "check the boxes of this configuration");
+  add_text(doctor, "--config", "FILE", raw.file,
+           "check the boxes of this service file or JSON configuration");
   add_text(doctor, "file", "FILE", raw.file, "same as --config");
   add_text(doctor, "--key", "PATH", raw.node.key, kKeyOptionHelp);
   add_flag(doctor, "--json", raw.json, "print one JSON object");
@@ -226,7 +227,7 @@ std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw)
   if (!raw.file.empty()) {
     const auto file = read_addresses(raw.file, raw.kinds);
     const auto* grid = std::get_if<config::Configuration>(&file);
-    if (grid == nullptr) return "invalid configuration " + raw.file;
+    if (grid == nullptr) return "cannot use " + raw.file;
     if (grid->is_service())
       return DoctorOptions{
           {}, raw.json, raw.node.key, {{*grid, grid->name, raw.file, file_fingerprint(*grid)}}};

@@ -85,7 +85,7 @@ std::optional<Finding> diagnose_remote(const RemoteGrid& plan, const RemoteBox& 
     return finding(
         "other_file",
         fmt::format("it runs another file, as box {} of the grid \"{}\"", found.name, found.grid),
-        "correct the address, or restart that process with this configuration");
+        "correct the address, or restart that process with this file");
   if (found.fingerprint != plan.fingerprint)
     return finding(
         "other_file", "it runs another file, with different boxes, agents, gateways or keys",

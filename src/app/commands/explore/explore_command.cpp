@@ -452,7 +452,8 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .excludes("--seed")
       .excludes("--walks")
       .excludes("--exhaustive");
-  add_integer(explore, "--jobs", options.jobs, 1, 256, "number of parallel walks");
+  add_integer(explore, "--jobs", options.jobs, 1, 256, "number of parallel walks")
+      .shown_default("one for each core");
   add_text(explore, "--replay", "FILE", options.replay,
            "run a schedule that --save wrote, and print its trace; a recording (*.ovr) is "
            "for ovid draw");

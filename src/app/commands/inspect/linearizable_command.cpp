@@ -128,7 +128,7 @@ history::History recorded(const LinearizableOptions& options) {
   if (options.configuration.empty()) return compat::history_of(*run, beginning_of(*run), nullptr);
   const auto grid = read_configuration(options.configuration, options.kinds);
   if (std::holds_alternative<Unusable>(grid))
-    throw base::CannotStart("invalid configuration " + options.configuration);
+    throw base::CannotStart("cannot use " + options.configuration);
   return compat::history_of(*run, beginning_of(*run), &std::get<config::Configuration>(grid));
 }
 
@@ -199,7 +199,7 @@ void declare_linearizable(CLI::App& linearizable, LinearizableOptions& options) 
               "time limit for the search");
   add_integer(linearizable, "--mib", options.mib, 1, kMibMax, "memory limit for the search");
   add_text(linearizable, "--config", "FILE", options.configuration,
-           "configuration of the recorded run; required if it has several stores");
+           "JSON configuration of the recorded run; required if it has several stores");
   add_text(linearizable, "--agents", "LIST", options.agents,
            "agents of a recorded service that form one store; required if several were called");
   add_text(linearizable, "--history", "FILE", options.history,

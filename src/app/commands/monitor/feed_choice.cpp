@@ -43,7 +43,8 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
     choice.arguments = texts;
   };
   add(command, "id", "FILE|BOX|ID", take,
-      "a configuration file, then the boxes or node ids to subscribe to (default: all)")
+      "a service file or JSON configuration, then the boxes or node ids to subscribe to (default: "
+      "all)")
       .takes(0, base::kNodesMax);
   add_integer(command, "--nodes", choice.nodes, 1, base::kNodesMax,
               "number of nodes, or an upper bound");
@@ -51,7 +52,7 @@ void declare_feeds(CLI::App& command, FeedChoice& choice) {
               "base port of the grid (or OVID_BASE_PORT)");
   add(command, "--feed", "tcp|ipc", take_choice(choice.in_files, kFeeds),
       "feed transport of the nodes")
-      .shown_default("tcp");
+      .shown_default("tcp; ipc with FILE");
   add_text(command, "--grid", "NAME", choice.grid.name,
            "grid name (or OVID_GRID); used only with --feed ipc");
   add_text(command, "--config", "FILE", choice.file,

@@ -309,7 +309,7 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
       "duplicate corrupt forge delay poor power_cut disk_slow disk_full disk_error disk_damage "
       "disk_wipe disk_cut disk_copy shutdown, "
       "separated by commas; disk: power_cut to disk_damage; all: crash to forge and, with a "
-      "configuration, disk and wipes of redundant disks; with a service file, all but poor");
+      "JSON configuration, disk and wipes of redundant disks; with a service file, all but poor");
   add_integer(sim, "--fault-count", raw.fault_count, 0, kFaultsMax,
               "faults per run; 0: random, 1 to 12");
   add_text(sim, "--only-faults", "LIST", raw.only_faults,
@@ -336,13 +336,14 @@ void declare_sim(CLI::App& sim, RawSim& raw) {
               "no adaptation");
   add_real(sim, "--broadcasts-per-s", raw.broadcasts_per_s, 0, 1e6,
            "chatroom broadcasts per second, over all nodes")
-      .shown_default("20; 0 with a configuration");
+      .shown_default("20; 0 with FILE");
   add_integer(sim, "--unacked-kib-max", raw.unacked_kib_max, 0, 1 << 20,
               "KiB of unacknowledged records per peer before backpressure applies to clients; 0: "
               "random, or 64 with --draw none");
   add_integer(sim, "--long-text-bytes", raw.long_text_bytes, 1, kLongTextBytesMax,
               "size of large broadcasts (1% of all)");
-  add_integer(sim, "--jobs", raw.jobs, 1, 256, "number of parallel runs");
+  add_integer(sim, "--jobs", raw.jobs, 1, 256, "number of parallel runs")
+      .shown_default("one for each core");
   add_text(sim, "--script", "FILE", raw.script,
            "run the scenario in this file and print its trace");
   add_text(sim, "--record", "FILE", raw.record,

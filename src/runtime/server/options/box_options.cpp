@@ -259,8 +259,10 @@ void declare_run(CLI::App& run, RawBox& raw) {
               "TCP port for a lab master; 0: none");
   add_text(run, "--data", "DIR", raw.data, "data directory, created on demand")
       .shown_default(raw.data);
-  add_real(run, "--loss", raw.loss, 0, 1, "fraction of messages between agents to drop");
-  add_text(run, "--delay-ms", "A..B", raw.delay_ms, "delay of messages between agents, in ms");
+  add_real(run, "--loss", raw.loss, 0, 1,
+           "with a JSON configuration: fraction of messages between agents to drop");
+  add_text(run, "--delay-ms", "A..B", raw.delay_ms,
+           "with a JSON configuration: delay of messages between agents, in ms");
   add_integer(run, "--seed", raw.seed, -1, 2'000'000'000,
               "seed for --loss and --delay-ms; -1: random");
   add_flag(run, "--no-input", raw.input_for_none, "do not read standard input");
