@@ -1,4 +1,4 @@
-"""Runs the files and commands of docs/operating/growing.md."""
+"""Runs the files and commands of the example in docs/operating/changes.md."""
 import re
 import shlex
 import shutil
@@ -41,12 +41,13 @@ class Guide(unittest.TestCase):
         return len(boxes), [len(group["replicas"]) for group in groups_of(service)]
 
     def test_a_client_counts_through_every_change(self):
-        guide = (ROOT / "docs/operating/growing.md").read_text(encoding="utf-8")
+        page = (ROOT / "docs/operating/changes.md").read_text(encoding="utf-8")
+        guide = re.search(r"\n## Example: (.*?)\n## ", page, re.S)[1]
         shapes = []
         with Service() as service:
             service.file = "store.toml"
             text = first = re.search(r"```toml\n(.*?)```", guide, re.S)[1]
-            for section in guide.split("\n## ")[1:]:
+            for section in guide.split("\n### ")[1:]:
                 diff = re.search(r"```diff\n(.*?)```", section, re.S)
                 text = self.edited(text, diff[1]) if diff else first
                 service.configure(text, service.file)
