@@ -8,7 +8,7 @@
 namespace ovid::store {
 
 /// One line for people, with file and offset where there is one. The folder is for the driver to
-/// add. docs/operating/durability.md explains each of these lines.
+/// add. docs/operating/restore.md explains each of these lines.
 struct Refusal {
   std::string why;
   bool is_damage = true;  ///< false if the store is intact, but not for this node or program

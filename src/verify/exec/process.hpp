@@ -1,7 +1,7 @@
 #pragma once
 
 // Runs a program that reads and writes lines, in virtual or in real time. See
-// docs/reference/programs.md.
+// docs/reference/maelstrom.md.
 
 #include <cstdint>
 #include <memory>

@@ -3,7 +3,7 @@
 // Checks "P leads to Q" on the states that a search has visited so far, and verifies a
 // counterexample. One exists if a fair behaviour can stay for ever among the states that follow P
 // without Q. More states cannot refute it, because a move that leaves the visited states still
-// counts as enabled. See docs/testing/leads-to.md.
+// counts as enabled. See docs/testing/invariants.md.
 
 #include <cstddef>
 #include <cstdint>

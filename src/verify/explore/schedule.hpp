@@ -1,6 +1,6 @@
 #pragma once
 
-// A sequence of steps, and its form as a file (docs/reference/explore.md). A step names its message
+// A sequence of steps, and its form as a file (docs/testing/explore.md). A step names its message
 // or timer by contents, so it still means something after other steps or the agents have changed.
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 #pragma once
 
 // Finishes the pending work of an application, and decides whether that ends. The search, the walks
-// and the simulator all use this rule (docs/reference/explore.md#settling).
+// and the simulator all use this rule (docs/applications/testing.md#settling).
 //
 // Messages and tasks go oldest first. When none is left, timers fire by their deadlines. The steps
 // form *laps*: a lap ends after a fixed amount of fuel, or when a state repeats. A loop may be

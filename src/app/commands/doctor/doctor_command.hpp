@@ -33,7 +33,7 @@ std::variant<DoctorOptions, std::string> doctor_options_of(const RawDoctor& raw)
 
 /// For people: a line a node, then the findings.
 std::string report(const Examination& examination, const std::vector<Finding>& findings);
-/// For programs: one JSON object on one line, see docs/operating/doctor.md.
+/// For programs: one JSON object on one line, see docs/operating/troubleshooting.md.
 std::string json_report(const Examination& examination, const std::vector<Finding>& findings);
 
 /// Exit status: 0 nothing is wrong, 1 something is.
