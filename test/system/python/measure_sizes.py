@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Measures the memory and the disk that three boxes need for each stored byte, and the stored
-bytes of a finished workflow. These are the figures of docs/operating/sizing.md."""
+bytes of a finished workflow. These are the figures of docs/operating/checklist.md."""
 import argparse
 import os
 import sys
