@@ -1,4 +1,4 @@
-"""The example of docs/operating/deployment.md, and what `prepare` has downloaded."""
+"""The example of docs/operating/systemd.md, and what `prepare` has downloaded."""
 import os
 import pathlib
 import re
@@ -6,7 +6,7 @@ import zipfile
 
 from support import OVID, ROOT, skip
 
-COMMANDS = re.search(r"(?s)```sh\n(.*?)```", (ROOT / "docs/operating/deployment.md").read_text())[1]
+COMMANDS = re.search(r"(?s)```sh\n(.*?)```", (ROOT / "docs/operating/systemd.md").read_text())[1]
 STORE = re.search(r"(?s)<<'END'\n(.*)END\n", COMMANDS)[1]
 BOXES = ["alpha", "beta", "gamma"]
 BUILD = pathlib.Path(OVID).parent

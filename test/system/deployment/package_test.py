@@ -1,4 +1,4 @@
-"""The ten commands of docs/operating/deployment.md, on three fresh Debian systems in namespaces."""
+"""The ten commands of docs/operating/systemd.md, on three fresh Debian systems in namespaces."""
 import contextlib
 import os
 import shlex
