@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 
+from support import ROOT
 from support.cluster import Lines
 
 # zsh is interactive, because only then does it expand `!` and pass comments on as arguments.
@@ -18,6 +19,14 @@ STARTS = {"bash": ["bash"], "zsh": ["zsh", "--no-rcs", "--interactive", "--no-zl
 SHELLS = [name for name in STARTS if name == "bash" or shutil.which(name)]
 SLOW = re.compile(r"^(meson|ninja) | (test|sim|explore|draw|maelstrom) ")
 PATIENCE = 600  # seconds, for a command on a busy machine
+
+
+def application_topics() -> dict[str, str]:
+    """The topic pages of applications by name. A page's snippets build on those of earlier ones."""
+    names = ("entities", "tasks", "workflows", "tables", "values", "changing-code", "testing",
+             "http", "clients", "packages")
+    return {name: (ROOT / f"docs/applications/{name}.md").read_text(encoding="utf-8")
+            for name in names}
 
 
 def commands(session):

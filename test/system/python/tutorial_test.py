@@ -1,9 +1,10 @@
-"""Follows each Python tutorial as its reader does.
+"""Follows each tutorial, and the first program of each language, as its reader does.
 
 The paragraph before a block says what to do with it. That paragraph ends with the name of a file to
 create, replace, append to, change or compare. For a console block, it may name the second or the
 third terminal, where programs keep running. "Ctrl-C in the second terminal" stops one.
 """
+import ast
 import contextlib
 import os
 import re
@@ -15,10 +16,10 @@ import subprocess
 import pytest
 from support import ROOT, TIMEOUT, eventually, has_feature
 from support.cluster import Lines
-from support.manual import SHELLS, Shell, commands, matches
+from support.manual import SHELLS, Shell, application_topics, commands, matches
 
 BLOCK = re.compile(r"(.*?)(?:```(\w*)\n(.*?)```|\Z)", re.DOTALL)
-FILE = re.compile(r"(?:(Create|Replace|Append to|Change) )?`([\w.]+)`:\Z")
+FILE = re.compile(r"(?:(Create|Replace|Append to|Change) )?`([\w./]+)`:\Z")
 POLL = re.compile(r"curl \S+/result")  # a query that does not wait
 
 
@@ -153,7 +154,8 @@ def follow(tutorial, directory, project, shell_name="bash"):
         for block in BLOCK.findall(tutorial):
             reader.read(*block)
         assert not reader.terminals and not reader.unsaved
-    assert not reader.shell.runs_slow_commands or "<html" in (project / "bug.html").read_text()
+    if reader.shell.runs_slow_commands and "ovid draw" in tutorial:
+        assert "<html" in (project / "bug.html").read_text()
     return reader.output
 
 
@@ -170,7 +172,23 @@ def test_the_shop_tutorial_is_true_and_builds_the_example(tmp_path, shell):
 @pytest.mark.usefixtures("http")
 @pytest.mark.parametrize("shell", SHELLS)
 def test_the_workflow_tutorial_is_true(tmp_path, shell):
-    follow(page("workflow-tutorial.md"), tmp_path, tmp_path / "shop", shell)
+    follow(page("workflow-tutorial.md"), tmp_path, tmp_path / "orders", shell)
+
+
+@pytest.mark.usefixtures("http")
+@pytest.mark.parametrize("language, name, tools", [
+    ("Python", "python.md", []), ("Go", "go.md", ["go"]), ("JavaScript", "javascript.md", ["node"]),
+    ("TypeScript", "javascript.md", ["npm", "tsc"])])
+def test_the_first_program_of_a_language_is_searched_and_runs(tmp_path, language, name, tools):
+    """The linters' compiler and types stand in for `npm install`."""
+    types = ROOT / "build-tools/npm/node_modules/@types"
+    if not all(map(shutil.which, tools)) or ("tsc" in tools and not types.is_dir()):
+        pytest.skip(f"needs the tools for {language}")
+    text = re.sub(rf"(?s)<summary>(?!{language}<).*?</details>", "",
+                  (ROOT / "docs/applications" / name).read_text())
+    text = text.replace("$ npm install", f"$ ln -s {shlex.quote(str(types))} node_modules")
+    output = follow(text, tmp_path, tmp_path / "bank")
+    assert "all invariants held" in output and "never ran" not in output and '"paid"' in output
 
 
 @pytest.mark.parametrize("installation", ["build", "wheel"], indirect=True)
@@ -223,3 +241,28 @@ def test_a_wrong_quotation_fails(tmp_path, quoted):
 def test_a_command_that_only_bash_understands_fails(tmp_path, command):
     with Shell("zsh", tmp_path) as shell, pytest.raises(AssertionError):
         shell.follow(f"$ {command}\n")
+
+
+@pytest.mark.usefixtures("http")
+def test_the_python_of_the_topic_pages_is_searched_and_called(tmp_path):
+    blocks = {name: re.findall(r"(?ms)^```python\n(.*?)^```", text)
+              for name, text in application_topics().items()}
+    backend, unit_tests = blocks.pop("clients"), blocks["testing"].pop()
+    del blocks["tables"]  # tables_test.py runs those.
+    code = [block for each in blocks.values() for block in each]
+    for block in code:
+        ast.parse(block)
+    declarations = [block for block in code if not re.search(r"(?m)^\S.*\bself\b", block)]
+    with Reader("bash", tmp_path, tmp_path / "bank") as reader:
+        reader.shell.run("ovid new bank && cd bank")
+        reader.edit("Create", "provider.py", "def charge(cents, idempotency_key): return 'receipt'")
+        reader.edit("Replace", "bank.py", "from typing import Any, Iterator\n"
+                    "import ovid, provider\n" + "".join(declarations))
+        reader.edit("Create", "backend.py", "import asyncio, json\nfrom bank import *\n" +
+                    unit_tests + "".join(backend) +
+                    "asyncio.run(deposit())\nprint(next(events('carol')).strip())")
+        reader.save()
+        reader.shell.run("ovid explore bank.toml --exhaustive --calls 2")
+        reader.use_terminal("second", "$ ovid grid bank.toml --watch\novid: ready\n")
+        reader.shell.run("ovid python backend.py", "500\nreceipt\n2200\ndata: 2200\n")
+        reader.terminals.pop("second").interrupt()
