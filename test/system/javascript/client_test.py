@@ -1,4 +1,4 @@
-"""JavaScript's client against a real box, and the programs of docs/reference/javascript.md."""
+"""JavaScript's client against a real box, and the programs of docs/applications."""
 import re
 import shutil
 import subprocess
@@ -9,12 +9,13 @@ import pytest
 import support
 from javascript_test import run
 from support import ROOT, TIMEOUT, wait_until
+from support.manual import application_topics
 from support.service import Service
 
 pytestmark = pytest.mark.skipif(not shutil.which("node") or not support.has_feature("http"),
                                 reason="needs node and the HTTP gateway")
 PACKAGES = ROOT / "build-tools/npm/node_modules"
-PAGE = (ROOT / "docs/reference/javascript.md").read_text()
+MANUAL = "".join(application_topics().values())
 
 
 def one_box(program):
@@ -43,7 +44,9 @@ def project_of_the_page(directory, language):
     project, files = directory / "bank", {}
     for package in "@types", "zod":
         (project / "node_modules" / package).symlink_to(PACKAGES / package)
-    for block in re.findall(rf"(?ms)^```{language}\n(.*?)^```$", PAGE):
+    for block in re.findall(rf"(?ms)^```{language}\n(.*?)^```$", MANUAL):
+        if '"openapi-fetch"' in block:  # This block needs generated types.
+            continue
         if first := re.match(r"// (\S+\.(?:mjs|ts))\n", block):
             name = first[1]
         files[name] = files.get(name, "") + block

@@ -1,4 +1,4 @@
-"""The HTTP clients of Python, Go and JavaScript follow the rules of docs/reference/clients.md.
+"""The HTTP clients of Python, Go and JavaScript follow the rules of docs/internals/clients.md.
 
 Each language has a driver: python/client.py, go/client/main.go and js/client.mjs. A driver declares
 the entity of python/counter.py. It reads one JSON object from each line of its standard input, and

@@ -11,7 +11,7 @@ from support import ROOT
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="go is not installed")
 
 LIBRARY = ROOT / "src/sdk/go/ovid"
-PAGE = (ROOT / "docs/reference/go.md").read_text()
+PAGE = (ROOT / "docs/applications/packages.md").read_text()
 
 # The library must tell this source from its own, wherever each of them is.
 PLACES = """package entities

@@ -1,17 +1,18 @@
-"""The code of docs/reference/go.md compiles and runs, and Go's client calls real boxes exactly."""
+"""The Go code of docs/applications compiles and runs, and Go's client calls real boxes exactly."""
 import re
 import shutil
 import subprocess
 
 import pytest
 import support
-from support import ROOT
+from support.manual import application_topics
 from support.service import Service
 
 pytestmark = pytest.mark.skipif(not shutil.which("go") or not support.has_feature("http"),
                                 reason="go is not installed, or this build has no HTTP gateway")
 
-PAGE = (ROOT / "docs/reference/go.md").read_text()
+TOPICS = application_topics()
+MANUAL = "".join(TOPICS.values())
 PACKAGES = ("context", "errors", "fmt", "log", "net/http", "os", "testing", "time",
             "example.com/bank/entities", "ovid")
 
@@ -117,8 +118,8 @@ def declarations_in(code):
 def project(tmp_path_factory):
     parent = tmp_path_factory.mktemp("page")
     check(parent, support.OVID, "new", "bank", "--go")
-    backend, *calls = of_client = blocks_of(re.search(r"\n## Client\n.*?\n## ", PAGE, re.S)[0])
-    first, *others = (each for each in blocks_of(PAGE) if each not in of_client)
+    backend, *calls = of_client = blocks_of(TOPICS["clients"])
+    first, *others = (each for each in blocks_of(MANUAL) if each not in of_client)
     assert first == (parent / "bank/entities/account.go").read_text()
     tests = [each for each in others if each.startswith("func Test")]
     code = [each for each in others if each not in tests]
@@ -134,7 +135,7 @@ def project(tmp_path_factory):
 
 def test_the_unit_tests_of_the_page_pass(project):
     output = check(project, "go", "test", "-trimpath", "-vet=off", "-v", "./entities")
-    assert output.count("--- PASS") == PAGE.count("\nfunc Test")
+    assert output.count("--- PASS") == MANUAL.count("\nfunc Test")
 
 
 def test_the_back_end_calls_a_box_and_each_argument_arrives_exactly(project):
@@ -146,8 +147,8 @@ def test_the_back_end_calls_a_box_and_each_argument_arrives_exactly(project):
         service.start_all()
         check(project, "go", "test", "-trimpath", "-vet=off", "./backend")
         output = check(project, "go", "run", "-trimpath", "./backend")
-        assert f"$ go run ./backend\n{output}```" in PAGE
+        assert f"$ go run ./backend\n{output}```" in MANUAL
         separate = (project / "backend").rename(project.parent / "backend")
         (separate / "go.mod").write_text("module example.com/backend\ngo 1.19\n" +
-                                         re.search(r"^require \([^`]*", PAGE, re.M)[0])
+                                         re.search(r"^require \([^`]*", MANUAL, re.M)[0])
         check(separate, "go", "run", "-trimpath", ".")

@@ -100,7 +100,7 @@ def test_a_new_project_passes_its_tests(project):
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
 def test_the_printed_build_is_static_and_depends_on_neither_the_commit_nor_the_directory(tmp_path):
     [build] = re.findall("--build '(.*)'", check(tmp_path, support.OVID, "new", "log", "--go"))
-    for file in tmp_path / "log/log.toml", ROOT / "docs/reference/go.md":
+    for file in tmp_path / "log/log.toml", ROOT / "docs/applications/go.md":
         assert build in file.read_text().replace("bank", "log")
     check(tmp_path / "log", "sh", "-c", build)
     check(tmp_path / "log", "sh", "-ec", "git init; git add -A; git -c user.name=a "

@@ -119,7 +119,7 @@ def output_of(*command, **options):
 
 
 def test_each_outcome_has_the_status_and_the_problem_type_of_the_manual(grid):
-    manual = (ROOT / "docs/reference/http.md").read_text()
+    manual = (ROOT / "docs/applications/http.md").read_text()
     assert call("/Tally/u/add", {"count": 2}, "k") == (200, 2)
     assert call("/Tally/u/add", {"count": 2}, "k", PORTS["c"]) == (200, 2)
     for expected, *request in [
@@ -433,7 +433,8 @@ def test_waiting_queries_cost_no_thread_and_survive_a_failover_and_a_resharding(
 @contextlib.contextmanager
 def running_nginx(tmp_path, ports, omitted=()):
     """Runs the configuration of the manual, for gateways at these ports."""
-    [block] = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/reference/http.md").read_text(), re.S)
+    manual = (ROOT / "docs/applications/http.md").read_text()
+    [block] = re.findall(r"```nginx\n(.*?)```", manual, re.S)
     for own, port in zip(PORTS.values(), ports):
         block = re.sub(rf":{own}\b", f":{port}", block)
     for directive in omitted:

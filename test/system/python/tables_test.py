@@ -15,7 +15,7 @@ import pytest
 from ovid._applications.application import Application
 from ovid._native import End, Question, Tables
 
-MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/tables.md"
+MANUAL = pathlib.Path(__file__).parents[3] / "docs/applications/tables.md"
 Name = NewType("Name", str)
 actions: list[Any] = []
 
@@ -381,7 +381,7 @@ def test_text_that_looks_like_a_marker_stays_text(later):
 def test_the_examples_of_the_manual_work():
     scope = {"ovid": ovid, "dataclasses": dataclasses, "Any": Any, "__name__": __name__}
     for code in re.findall(r"```python\n(.*?)```", MANUAL.read_text(), re.DOTALL):
-        exec(code.removeprefix("@ovid.invariant"), scope)
+        exec(code.replace("@ovid.invariant", ""), scope)
     board, index = (ovid.Sandbox(scope[name], "k") for name in ("Board", "Index"))
     for player, score in ("ann", 5), ("bob", 7), ("cy", 7), ("ann", 9), ("di", 1):
         board.call(scope["Board"].record, player, score)
