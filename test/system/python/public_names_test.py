@@ -1,4 +1,4 @@
-"""The public names keep the `__module__` that pickles and tracebacks of earlier releases have."""
+"""The public names have docstrings, and keep the `__module__` that earlier pickles have."""
 import inspect
 import os
 import pickle
@@ -63,3 +63,17 @@ def test_a_pickle_loads_before_any_import_of_the_package(tmp_path, has_old_file)
     assert subprocess.check_output([sys.executable, "-c", code], text=True,
                                    env={**os.environ, "PYTHONPATH": str(tmp_path)}
                                    ) == "ovid._task no\n"
+
+
+def test_each_public_class_function_and_member_has_a_docstring():
+    public = {name: getattr(ovid, name) for name in ovid.__all__ if name != "Durable"}
+    for cls in filter(inspect.isclass, list(public.values())):
+        for base in cls.__mro__:
+            if base.__module__.partition(".")[0] == "ovid":
+                public |= {f"{base.__name__}.{name}": member for name, member in vars(base).items()
+                           if not name.startswith("_")
+                           and (inspect.isroutine(member) or isinstance(member, property))}
+    assert {"connect", "Workflow.sleep", "Addressed.key"} <= public.keys()
+    # A dataclass or a named tuple without a docstring gets its signature as one.
+    assert [name for name, each in public.items()
+            if not each.__doc__ or each.__doc__.startswith(f"{name}(")] == []

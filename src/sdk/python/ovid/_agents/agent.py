@@ -103,6 +103,22 @@ class Agent:
 
     A class attribute ``code_version``, an int from 1 (the default), numbers the code. Raise it when
     the behavior or the saved state changes; `on_start` must accept what earlier versions saved.
+
+    An attribute of the service file is a str, int, float or bool, or a list of str, int or float.
+    The class attribute `routes` names the numbers of routes, each of which the file must connect.
+    Set ``durable = False`` in a class that never saves anything.
+
+    ``term: ovid.Durable[int] = 0`` declares a field that is saved before the messages of a step
+    leave, and recovered before `on_start`. Such fields may have 64 MiB together.
+
+    `broadcast` sends to all instances of a set, `instances` lists them, and `choose` picks an
+    option, of which a search tries each.
+
+    Attributes:
+        now: The seconds since an arbitrary origin. It is constant during a step.
+        unix_time: The seconds since 1970, which are equal on all replicas.
+        id, peers, majority: In a set of instances, this instance's `Peer`, the other instances, and
+            the smallest number that is more than half of the set.
     """
 
     routes: ClassVar[Mapping[str, int]] = {}
@@ -161,7 +177,11 @@ class Agent:
 
     @staticmethod
     def is_read_only(request: Payload) -> bool:
-        """Whether handling this request does nothing but reply, and so needs no disk write."""
+        """Whether handling this request does nothing but reply, and so needs no disk write.
+
+        The handler of such a request must not change ``self``. Saving, timers and `random` raise
+        `StepError` there.
+        """
         return False
 
     @staticmethod
@@ -177,6 +197,9 @@ class Agent:
 
         `route` is a `Peer`, the id of an instance of the same set, the name of a connected agent
         or set, the name or number of a route, or a collection of these.
+
+        The encoded value may have 1 MiB. Raises TypeError if a field of a dataclass or a named
+        tuple would not decode to an equal value.
         """
         context = self._ovid
         effects = context.current(False)
@@ -234,7 +257,10 @@ class Agent:
         broadcast, instances, choose = map(_ObjectMethod, (broadcast, instances, choose))
 
     def set_timer(self, name: Hashable, seconds: float, seconds_max: float | None = None) -> None:
-        """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random."""
+        """Sets or replaces a one-shot timer. With `seconds_max`, the delay is random.
+
+        Raises ValueError unless 0 <= `seconds` <= `seconds_max` <= one year.
+        """
         context = self._ovid
         effects = context.current()
         try:
@@ -256,11 +282,17 @@ class Agent:
             effects.append((CANCEL_TIMER, number))
 
     def append(self, value: object) -> None:
-        """Adds a value to the saved state. Later messages leave only when it is durable."""
+        """Adds a value to the saved state. Later messages leave only when it is durable.
+
+        The value may have 64 MiB. A class with `Durable` fields cannot call this method.
+        """
         self.__save(APPEND, value)
 
     def checkpoint(self, value: object) -> None:
-        """Replaces all saved state. Later messages leave only when it is durable."""
+        """Replaces all saved state. Later messages leave only when it is durable.
+
+        The limits of `append` apply.
+        """
         self.__save(CHECKPOINT, value)
 
     def log(self, text: object,

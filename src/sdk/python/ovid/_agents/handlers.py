@@ -23,6 +23,9 @@ def on(method: Method) -> Method:
 
     The type is a dataclass or a union of them. A handler of `str` or `bytes` gets all other
     messages. `sender` may be left out.
+
+    A subclass inherits the handlers, and may replace them. A caller can send any type, so check
+    ``sender.is_call`` where callers are not trusted.
     """
     if not callable(method) or not hasattr(method, "__code__"):
         raise TypeError("write @ovid.on without arguments, and annotate the method's first "

@@ -29,7 +29,12 @@ _decoded: dict[tuple[object, ItemKind, _Item], Any] = {}
 
 @dataclasses.dataclass(frozen=True)
 class Invocation:
-    """A call, a message, a timer or a task, as a check sees it."""
+    """A call, a message, a timer or a task, as a check sees it.
+
+    `type` and `key` identify the entity, and `name` the method or task. `arguments` has the
+    arguments by name. A call also has its `result` or the reason of its refusal, and a message has
+    its `sender`, such as "Order/17".
+    """
 
     __module__ = "ovid"
     type: type

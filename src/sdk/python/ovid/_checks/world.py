@@ -32,7 +32,14 @@ class Call:
 
 
 class World:
-    """The state of one run. Invariants must change nothing but `memory`."""
+    """The state of one run. Invariants must change nothing but `memory`.
+
+    `memory` is a dict that lasts for the run. `calls` has each committed `Call` of an agent, and
+    `replies` the text of the replies, both in order. For an application, use `calls_to` instead.
+
+    `messages`, `timers` and `tasks` fail the check if arguments that earlier code has stored no
+    longer fit their annotations.
+    """
 
     def __init__(self, running: Callable[[], dict[str, Any]],
                  entities: EntityView | None = None) -> None:
@@ -48,7 +55,11 @@ class World:
 
     @property
     def agents(self) -> dict[str, Any]:
-        """The running Python agents by name. A replicated one is its leader's object."""
+        """The running Python agents by name. A replicated one is its leader's object.
+
+        An agent that is down is missing, and further shards have names such as "kv/shard2". A crash
+        may still undo an agent's latest steps.
+        """
         return self._running()
 
     def all(self, cls: type[T]) -> list[T]:
@@ -78,11 +89,17 @@ class World:
         return self._entities.calls(method, refused)
 
     def messages(self, method: Callable[..., object] | None = None) -> list[Invocation]:
-        """Returns the messages between entities that are in flight, or only those for a method."""
+        """Returns the messages between entities that are in flight, or only those for a method.
+
+        They include the calls of workflows, but not the replies or the cancellations of children.
+        """
         return self._entities.messages(method)
 
     def timers(self, method: Callable[..., object] | None = None) -> list[Invocation]:
-        """Returns the pending timers of all entities, or only those for a method."""
+        """Returns the pending timers of all entities, or only those for a method.
+
+        The sleeps and timeouts of workflows are not among them.
+        """
         return self._entities.timers(method)
 
     def tasks(self, task: Callable[..., object] | None = None) -> list[Invocation]:
@@ -138,6 +155,8 @@ def invariant(check: Check) -> Invariant:
     It fails by raising, or by returning a false value other than None.
     The simulator uses all such functions in the modules of the agents' classes and base classes,
     and in those of an application and its entities.
+
+    A result that is never false, such as a generator or ``ok, "why"``, is an error.
     """
     if not isinstance(check, Invariant):
         return declare(Invariant(check, at_end=False))

@@ -43,6 +43,8 @@ class Client:
         """Executes a request at most once, and waits up to `timeout` seconds for the reply.
 
         Raises `NotExecuted` or `OutcomeUnknown`.
+
+        Ctrl-C takes effect only when the call returns.
         """
         if self._call is None or self._process != os.getpid():
             raise ValueError("the client is closed, or belongs to the parent process")
@@ -58,6 +60,10 @@ class Client:
         """Returns an object that calls the entities of the application with this agent name.
 
         Raises ValueError if the service file has no such agent.
+
+        Unlike a client from `connect`, it makes no idempotency keys, so it retries after an unknown
+        outcome only if you have given a key. Its queries can raise `OutcomeUnknown` too. A query
+        that waits polls, up to 0.2 s apart, and `stream` raises `InvalidCall`.
         """
         if (names := _agents_in(self._file)) and name not in names:
             raise ValueError(f"{self._file} has no agent {name!r}; expected {' or '.join(names)}")

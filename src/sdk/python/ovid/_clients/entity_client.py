@@ -53,9 +53,11 @@ class _Options:
                 by default within an hour, repeats its result or refusal without running it again.
                 So the client retries by itself if the outcome is unknown, until the timeout.
                 Without this option, a client from `connect` makes a new key for each call.
+                A key has no control characters. Reusing it at that entity with another method or
+                other arguments raises `InvalidCall`, so use the copy for one call only.
             wait: The seconds for which a query that raises `NotYet` is repeated, and for which
-                `start_and_wait` waits; at first 0.
-            timeout: The seconds for all attempts of a call together, up to 3600; at first 10.
+                `start_and_wait` waits; 0 by default. They add to the timeout.
+            timeout: The seconds for all attempts of a call together, up to 3600; 10 by default.
         """
         check_idempotency_key(idempotency_key)
         wait = self._wait if wait is None else seconds_of("wait", wait)
@@ -133,6 +135,13 @@ class ApplicationClient(_Options):
         changed nothing. After `OutcomeUnknown`, it may have taken effect, or may still do so.
 
         It also starts, signals and cancels a `Workflow`. A start returns None at once.
+
+        A plain ValueError is raised if the client is closed, or if the call was executed but its
+        result does not fit the annotation.
+
+        A method's arguments may have 1 MiB of JSON. A query's arguments travel in its URL, which
+        may have 16 KiB together with the headers. A URL cannot express None for an optional string
+        or time, so None raises `InvalidCall` there unless it is the parameter's default.
         """
         text = run(self._answer(self._request(method, key, args, kwargs)))
         return handler_of(method).signature.decode_result(text)
@@ -141,6 +150,9 @@ class ApplicationClient(_Options):
         """Returns the result of a workflow: ``shop.with_options(wait=30).result(Trip.book, "17")``.
 
         It calls the query `Workflow.result`, and has the type of the function that it names.
+
+        If the workflow has ended with `TimedOut` or `Cancelled`, the client raises a plain
+        `Refused`. After a cancellation, its reason is "cancelled".
         """
         result: R = self.call(started_by(start).result, key)
         return result
@@ -152,6 +164,9 @@ class ApplicationClient(_Options):
         For example: ``shop.with_options(wait=30).start_and_wait(Trip.book, "17").result()``.
         It raises only the errors of the start, as `call` does. If it returns, the workflow has
         started.
+
+        The option `wait` must be above 0. If the returned status is still open, go on waiting with
+        the client's `result`.
         """
         return run(self._typed_status(start, key, args, kwargs))
 
@@ -165,6 +180,14 @@ class ApplicationClient(_Options):
 
         For example: ``shop.call_by_name("Stock", "tea", "add", count=5)``. A `Decimal` is sent as
         a number with its digits, and a number of the result that a float would round is one too.
+
+        The client does not know the parameters' types. For a query, it leaves out each None, so
+        that the default applies. It sends a query's strings without quotes, so a parameter that
+        also takes numbers gets "1" as a number.
+
+        The first call of a query tries POST, and uses GET after the status 405. If no box replies
+        to that POST, the call ends after its `timeout` even if it has a `wait`, and may raise
+        `OutcomeUnknown`.
         """
         request = request_by_name(entity_type, key, method, arguments, self._idempotency_key)
         return parse_exactly(run(self._answer(request)))
@@ -184,7 +207,13 @@ class ApplicationClient(_Options):
         return Stream(self._source(request_by_name(entity_type, key, query, arguments)))
 
     def close(self) -> None:
-        """Closes the connections and streams of a client from `connect`, and of all its copies."""
+        """Closes the connections and streams of a client from `connect`, and of all its copies.
+
+        The end of a ``with`` block does the same. Streams end at once, and a new call raises
+        ValueError. A running call goes on until it has its result or error. A wait finishes its
+        current request, which normally takes up to 10 s, and raises ValueError if that brings no
+        result.
+        """
         self._transport.close()
 
     def __enter__(self) -> Self:
@@ -210,7 +239,11 @@ class AsyncApplicationClient(_Options):
                    **kwargs: P.kwargs) -> R: ...
 
     async def call(self, method: object, key: str, /, *args: Any, **kwargs: Any) -> Any:
-        """See `ApplicationClient.call`. The outcome of a call that is cancelled is unknown."""
+        """See `ApplicationClient.call`. The outcome of a call that is cancelled is unknown.
+
+        Cancelling closes the call's connection. Give the call your own idempotency key if you may
+        have to repeat it.
+        """
         text = await run_async(self._answer(self._request(method, key, args, kwargs)))
         return handler_of(method).signature.decode_result(text)
 
@@ -246,7 +279,10 @@ class AsyncApplicationClient(_Options):
         return AsyncStream(self._source(request_by_name(entity_type, key, query, arguments)))
 
     async def close(self) -> None:
-        """Closes the connections and streams of the client, and of all its copies."""
+        """Closes the connections and streams of the client, and of all its copies.
+
+        The end of an ``async with`` block does the same. See `ApplicationClient.close`.
+        """
         self._transport.close()
 
     async def __aenter__(self) -> Self:
@@ -261,13 +297,15 @@ def connect(addresses: str | Iterable[str], *, token: str | None = None,
     """Returns a client of the application behind these HTTP gateways.
 
     The client connects at its first call. Threads and forked processes may share it. Raises
-    ValueError if an address or the token is malformed.
+    ValueError if an address or the token is malformed, and TypeError for an argument of the wrong
+    type. The client follows no redirect, and ignores variables such as ``HTTP_PROXY``.
 
     Args:
         addresses: One or several, each ``host:port``, ``http://host:port`` or
             ``https://host:port``. The path of a proxy may follow.
-        token: The content of the gateway's ``password_file``.
-        ssl: The settings for ``https``; by default `ssl.create_default_context`.
+        token: The content of the gateway's ``password_file``. A final line break is removed.
+        ssl: The settings for ``https``; by default `ssl.create_default_context`. If it is given,
+            all addresses must be ``https``.
     """
     from .gateways import Gateways  # Few programs need TLS, and all would pay for importing it.
     return ApplicationClient(Gateways(addresses, token, ssl))

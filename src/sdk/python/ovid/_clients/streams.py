@@ -136,6 +136,10 @@ class Stream(Generic[R]):
 
     It connects at the first read. It closes its connection when it is closed, when it raises an
     error of the call, and when nothing refers to it any more.
+
+    A slow reader gets only the latest result, and nothing is yielded while the query raises
+    `NotYet`. A read raises `NotExecuted` once no box has served the stream for the client's
+    `timeout`; the time between reads does not count. The end of a ``with`` block closes the stream.
     """
 
     def __init__(self, source: StreamSource) -> None:
@@ -170,7 +174,12 @@ class Stream(Generic[R]):
 
 
 class AsyncStream(Generic[R]):
-    """A `Stream` for asyncio. Cancelling a read closes the connection until the next read."""
+    """A `Stream` for asyncio. Cancelling a read closes the connection until the next read.
+
+    Prefer ``next(timeout=...)``, which keeps the connection, to `asyncio.wait_for`, which cancels
+    the read. If the reader is cancelled between two reads, the connection stays open until the
+    stream is closed or garbage-collected. An ``async with`` block closes the stream in both cases.
+    """
 
     def __init__(self, source: StreamSource) -> None:
         self._source = source

@@ -16,7 +16,10 @@ _HELD_SECONDS_MAX = 1.0  # of the start itself, because a held request hides a f
 
 
 class WorkflowStatus(Generic[R]):
-    """Describes a workflow that `ApplicationClient.start_and_wait` has started."""
+    """Describes a workflow that `ApplicationClient.start_and_wait` has started.
+
+    The status never changes. To go on waiting, use `ApplicationClient.result`.
+    """
 
     def __init__(self, outcome: str | Exception, decode: Callable[[str], Any]) -> None:
         self._outcome, self._decode = outcome, decode

@@ -206,6 +206,14 @@ class Addressed:
         step on such a state, until a step stores it again. The module's variable ``code_version``
         (default 1) is the current version. So to remove a field, raise ``code_version``, and write
         ``state.pop("field", None)`` here; a stored field that the class lacks is an error.
+
+        Keep the hook in later versions, because an idle entity keeps its old state. The hook does
+        not convert the arguments of pending work. It sees a time with a zone as a string such as
+        "2031-03-29T09:00:00+01:00[Europe/Berlin]", followed by "[_fold=1]" if ``fold`` is set.
+
+        A `Table` appears as an opaque marker, which must stay under its name. Popping the marker
+        drops the entries. To fill a table, assign a dict, or a list of pairs if its keys are not
+        strings.
         """
 
 
@@ -256,6 +264,9 @@ class Entity(Addressed):
         Arguments are compared as JSON, without those at the end that equal their defaults. So
         later code finds a timer again after adding a parameter, but not after adding a field to a
         dataclass among the arguments. A time among them keeps only its offset, as it does in `run`.
+
+        The arguments may have 64 KiB. A date is converted to a delay at once, so setting the clocks
+        afterwards does not move the timer.
         """
         delay = delay_ns(self._ovid, seconds, "after")
         if self._ovid.deletes:
@@ -276,6 +287,10 @@ class Entity(Addressed):
 
         A cancelled task calls neither `then` nor `otherwise`, and gets no further attempt. One that
         is running can see `Task.cancelled`, but may still take effect.
+
+        A parked call of `then` is discarded too, and a later `run` in the same step starts a new
+        task. Arguments are compared as JSON, so a dict whose keys are not strings needs the same
+        order as in `run`. Cancelling takes time in proportion to the entity's open tasks.
         """
         if isinstance(method, TaskFunction):
             return self._ovid.cancel_task(method, args, kwargs)
@@ -296,6 +311,9 @@ class Entity(Addressed):
 
         Sends and tasks still take effect, also those of this step. A later event finds the
         defaults, as for a new key.
+
+        Tables are dropped too, even entries that the handler writes afterwards. Setting a timer
+        after `delete` fails the step. Idempotency keys are still remembered.
         """
         self._ovid.check("delete")
         self._ovid.deletes = True

@@ -19,6 +19,11 @@ class Fake(Layout):
     It has fields like those of an `Entity`, and those methods of the real object that the tasks
     call. A method is ``async`` if the real one is. It may raise, and its writes stay even then. A
     failed assertion fails the test. An application has one instance of each fake.
+
+    Arguments and results may have any type. A task cannot read the fake's fields, so give the fake
+    a property for that. Define the classes and constants that tasks use, as in
+    ``except bank.CardError``, within the fake's class. Two fakes of an application cannot have the
+    same class name.
     """
 
     _ovid: Step
@@ -104,6 +109,9 @@ def outside(real: object, /, *, fake: type[Fake]) -> object:
     A task that names the result in ``@ovid.task(uses=[bank])`` calls it as it would call `real`. On
     a box, those calls reach `real`. In `ovid explore`, `ovid sim` and `Sandbox.attempt`, they reach
     the fake, and `real` is never touched. Any other use, such as in a handler, raises `StepError`.
+
+    Type checkers give the result the type of the real object. If that is a module, mypy does not
+    check its members.
 
     Args:
         real: A module or an object; or a function or a class that creates the object without

@@ -19,7 +19,7 @@ class InvalidCall(CallError, ValueError):
     """A call has had no effect, and repeating it would not help.
 
     Its type or method is unknown, its key or arguments do not fit, or its idempotency key was used
-    for another call.
+    for another call. A wrong token raises it too.
     """
 
 

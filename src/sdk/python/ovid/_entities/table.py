@@ -192,6 +192,17 @@ class Table(MutableMapping[K, V]):
 
         @staticmethod
         def upgrade_entry(table: str, key: Any, value: Any, version: int) -> Any: ...
+
+    `table` is the stored name, and `version` is the ``code_version`` that wrote the entry. The hook
+    runs at each read until a step changes the entry.
+
+    A key may have 1,024 bytes, where an integer counts as 8 and must fit 64 bits with its sign. A
+    key of another type, such as a bool, raises TypeError. One that is too large or has a lone
+    surrogate raises ValueError. That also holds for lookups and bounds. A value may have 1 MiB of
+    JSON.
+
+    The field cannot be assigned; use `clear`. A handler's table raises `StepError` in another
+    thread or after the handler has ended. ``dict(table)`` makes an ordinary copy.
     """
 
     __module__ = "ovid"
@@ -336,7 +347,10 @@ class Table(MutableMapping[K, V]):
         self._write(exact, None)
 
     def clear(self) -> None:
-        """Removes all entries, without reading them."""
+        """Removes all entries, without reading them.
+
+        It counts as one change, however large the table is. A step may call it 256 times.
+        """
         self._check(changes=True)
         self._open(self._owner, self._field)
         self._is_cleared = self._is_clear_unsent = True
@@ -349,7 +363,10 @@ class Table(MutableMapping[K, V]):
 
     def count(self, *, start: K | _Parts | None = None, before: K | _Parts | None = None,
               prefix: str | _Parts | None = None) -> int:
-        """Returns the number of keys in a range, without reading their entries."""
+        """Returns the number of keys in a range, without reading their entries.
+
+        Like ``len``, it takes logarithmic time.
+        """
         self._check()
         found: int = self._ask(self._field.selection(start, before, prefix) | {"count": True})
         return found

@@ -37,6 +37,9 @@ class Refused(Exception):
     task, it ends the task, and the method of `otherwise` gets the reason. A send, timer or result
     has no caller, so there it counts as a failure, like any other exception. A `Workflow` gets the
     refusal of a task or a call from its await, and ends with one that it does not catch.
+
+    A subclass keeps its class on the way to a workflow, but no constructor runs, and only the
+    reason survives. Rename such a class with `stored_as`.
     """
 
     @property
@@ -165,6 +168,7 @@ class TaskFunction(Generic[P, R]):
 
     @property
     def stored_name(self) -> str:
+        """The name under which the task is stored; see `stored_as`."""
         return str(vars(self).get("_ovid_stored_name", self.name))
 
     @functools.cached_property
@@ -244,12 +248,13 @@ def task(*_: NoReturn, timeout: float | timedelta,
             possible results, which may include ``ovid.Refused("reason")`` and a `RetryAfter`; or a
             function with the task's parameters, which returns one such result or yields several.
             That function may be ``async``. A task that is annotated ``-> None`` needs no fake.
-        concurrency: The most attempts that one shard runs at a time, apart from late ones.
+        concurrency: The most attempts that one shard runs at a time, apart from late ones. Free
+            slots are assigned round-robin to the entities with queued tasks.
         attempts: The task gives up once this many attempts have raised, timed out or crashed, and
             `otherwise` gets the last error. The work may have happened nevertheless. An attempt
             that a failover or a restart cuts off does not count, so 1 does not mean at most once.
         give_up_after: The task gives up this many seconds after the step that has started it, even
-            if it is running or has never run.
+            if it is running or has never run. Without this and `attempts`, it never gives up.
         uses: The results of `outside` that the function calls. Tests then run the function itself,
             against the fakes of those services, so it must be deterministic, and must not open a
             socket or start a process. ``uses=[]`` suits a pure computation. It excludes `fake`.

@@ -10,7 +10,14 @@ from .simulate import listed, run_test
 
 @dataclasses.dataclass(frozen=True)
 class Exploration:
-    """What an exploration has covered. ``str()`` gives the summary."""
+    """What an exploration has covered. ``str()`` gives the summary.
+
+    `states`, `depth` and `calls` say how far the breadth-first search has come, and `complete`
+    whether it has visited every state within its bounds. `walks` counts the random walks.
+    `examples` has a schedule for each `sometimes` check, and `not_covered` names the code that
+    never ran or never succeeded. After a replay, `skipped` and `substituted` count the steps that
+    differed from the schedule.
+    """
 
     __module__ = "ovid"
     summary: str

@@ -169,6 +169,8 @@ class Sandbox(Generic[E]):
         """Ends an open call or child of a workflow with a result or ``ovid.Refused("reason")``.
 
         `index` selects among the open calls of this method and key; 0 is the oldest.
+
+        A child may also end with `TimedOut` or `Cancelled`.
         """
         handler = handler_of(method)
         calls = [each for each in self._calls if each[:2] == (handler, key)]
@@ -182,7 +184,11 @@ class Sandbox(Generic[E]):
         self._continue(REPLY, to_json(outcome), calls[index][3])
 
     def advance(self, seconds: float) -> None:
-        """Lets time pass. Each timer fires when it is due, and tasks give up at their deadlines."""
+        """Lets time pass. Each timer fires when it is due, and tasks give up at their deadlines.
+
+        It also ends a workflow's sleeps and timeouts, and forgets a finished workflow after its
+        retention.
+        """
         if not seconds >= 0:
             raise ValueError(f"cannot advance by {seconds!r} seconds")
         end = self._now_ns + round(seconds * 10**9)

@@ -26,7 +26,12 @@ _PROGRESS_PREFIX = "\x1e"
 
 
 class SimulationFailure(AssertionError):
-    """A seed has failed. The message has its reduced faults and the traceback."""
+    """A seed has failed. The message has its reduced faults and the traceback.
+
+    `seed` is that seed, or 0 if there is none. `replay` is a shell command that repeats the run,
+    and `diagram` is the path of its HTML page; either may be None. The files stay in the temporary
+    directory.
+    """
 
     __module__ = "ovid"
     seed: int
@@ -60,6 +65,8 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         strict: Fail if a handler or task of an application never ran, or was always refused.
 
     Invariants and workloads run in other processes, on copies of the variables that they use.
+    Classes must therefore be at the top level of a module, and a script that defines them must call
+    `simulate` under ``if __name__ == "__main__":``.
 
     Raises:
         SimulationFailure: An invariant failed, or an agent raised or is not deterministic;

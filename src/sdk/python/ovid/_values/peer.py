@@ -11,6 +11,8 @@ class Peer(int):
     As a number, an instance is its id, and anything else is its port. Instances of different sets
     are never equal. A Peer is sent and saved as that number, except in the field of a dataclass
     that is annotated with `Peer`.
+
+    `group` is the name of its set or of a single agent, and is otherwise empty.
     """
 
     group: str

@@ -42,6 +42,8 @@ class GaveUp(Exception):
 
     A task that an operator has dropped raises it too, and so does a child that one has terminated.
     So do a cancelled task, and any result that does not fit into the workflow's state.
+
+    If the function does not catch it, the step fails.
     """
 
     @property

@@ -84,6 +84,8 @@ class Handle(Generic[R]):
     ``await handle`` gives its result, or raises its `Refused` or `GaveUp`, as often as it is asked.
     The workflow must read each handle before it ends or restarts: with ``await``, `succeeded`,
     `within`, `cancel` or `Workflow.gather`.
+
+    mypy reports a dropped handle with ``--enable-error-code unused-awaitable``.
     """
 
     __slots__ = ("_replay", "_position", "_name", "_form")
@@ -109,7 +111,10 @@ class Handle(Generic[R]):
         return self._replay.awaitable("succeeded", Replay.succeeded, self)
 
     def within(self, seconds: Time) -> Coroutine[Any, Any, R]:
-        """Like ``await``, but raises `TimedOut` after that time. The work then goes on."""
+        """Like ``await``, but raises `TimedOut` after that time. The work then goes on.
+
+        The time is seconds, a timedelta or a date. After a timeout, the handle is still unread.
+        """
         return self._replay.awaitable("within", Replay.within, self, seconds)
 
     def cancel(self) -> None:
@@ -117,6 +122,8 @@ class Handle(Generic[R]):
 
         Unless the outcome has arrived, a child is cancelled, and a task gets no further attempt.
         A running attempt may still succeed, so awaiting that task raises `GaveUp`. A call goes on.
+
+        Awaiting a cancelled child or call gives its real outcome.
         """
         self._replay.cancel(self)
 

@@ -41,6 +41,10 @@ def signal(method: Callable[Concatenate[W, P], R], /) -> Signal[W, P, R]:
     The method checks its arguments, and returns the value that `Workflow.receive` gets, or raises
     `Refused`. Like a `query`, it only reads the fields, as of the latest await. Its caller gets
     True, or False if the workflow has finished. A signal that comes early is queued.
+
+    True does not mean that the function will receive the signal. Even a key that was never started
+    queues it, unless the method refuses. The queue holds 1,000 signals and 256 KiB of JSON. Beyond
+    that, a call is refused and a send waits, unless the function is waiting for that signal.
     """
     if not inspect.isfunction(cast(object, method)) or hasattr(method, "_ovid_access"):
         raise TypeError("@ovid.signal expects a plain method, without @ovid.public or @ovid.query; "
@@ -133,6 +137,15 @@ class Workflow(Addressed):
 
     A finished workflow is forgotten after 24 hours, unless its class says otherwise:
     ``class Trip(ovid.Workflow, retention=timedelta(days=7))``.
+
+    `retention` also takes seconds. Until it has passed, a second start of the key is refused.
+
+    **The query** `result` raises `NotYet` until the end. **After** `cancel`, each `sleep` and
+    `receive` raises `Cancelled`, also in the children that were open at the first `cancel`. Before
+    the start, `cancel` discards the queued signals, and returns False.
+
+    mypy knows the type of each await, reports a forgotten ``await``, and checks the arguments of
+    `run`, `call` and `send`.
     """
 
     __slots__ = ()
@@ -193,6 +206,10 @@ class Workflow(Addressed):
 
         It calls any method or query of an entity, and a refusal discards that entity's step. If the
         method starts a workflow, that is a child, and the handle gets its result when it has ended.
+
+        A child is refused if its key has been started before. A query's `NotYet` counts as a
+        refusal. A signal gives False if its workflow has finished, and otherwise True. If the
+        method raises anything but `Refused`, the call is parked, and the workflow keeps waiting.
         """
         return self._ovid.replay("call").call(method, key, args, kwargs)
 
@@ -218,6 +235,8 @@ class Workflow(Addressed):
         """Waits for all handles, and gives a tuple of their results.
 
         If any has none, it raises `GaveUp`, or else the first `Refused` by position.
+
+        It reads all handles, even when it raises. mypy knows the result types of up to five.
         """
         return self._ovid.replay("gather").awaitable("gather", Replay.gather, handles)
 
@@ -241,6 +260,9 @@ class Workflow(Addressed):
 
         A handle is ready when it has ended, a signal such as ``self.paid`` while one is queued, and
         ``self.cancel`` after a cancellation. Without a handle, the timeout is required.
+
+        The timeout is seconds, a timedelta or a date. All handles stay unread, even the winner.
+        mypy knows the types of up to three handles; with a signal, the result is an ``object``.
         """
         return self._ovid.replay("first").awaitable("first", Replay.first, handles, timeout)
 
@@ -253,6 +275,8 @@ class Workflow(Addressed):
 
         It raises `TimedOut` if none comes in time, and `Cancelled` even if one is queued, unless
         this signal has won the previous await, which was a `first`.
+
+        The timeout is seconds, a timedelta or a date.
         """
         return self._ovid.replay("receive").awaitable("receive", Replay.receive, self, signal,
                                                       timeout)
@@ -261,6 +285,10 @@ class Workflow(Addressed):
         """Runs the function again with an empty journal: ``return self.restart(count + 1)``.
 
         The fields, the queued signals and a cancellation stay. The ``return`` is required.
+
+        A journal holds 1,000 entries, and a long one slows each replay, so restart about every 100.
+        More than 100 restarts without a wait or a received signal between them fail the step. mypy
+        does not check the arguments.
         """
         # mypy infers a union of variables from the caller's result type, even if that is None.
         return cast(_A, self._ovid.replay("restart").restart(args, kwargs))
