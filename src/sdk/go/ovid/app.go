@@ -34,7 +34,7 @@ type Entity struct {
 
 	// Public and Queries list the handlers that clients may call, such as (*Order).Place. Each
 	// takes a struct, whose fields are the named arguments; pointers and those with omitempty are
-	// optional. A query may only read.
+	// optional. A query may only read. No argument may be named wait.
 	Public, Queries []any
 
 	// Description is the type's text in the OpenAPI document. Descriptions has those of methods,
@@ -44,12 +44,15 @@ type Entity struct {
 	Descriptions map[string]string
 
 	// StoredName keeps the name of a renamed type. StoredMethods does so for methods, as in
-	// {"Submit": "place"}.
+	// {"Submit": "place"}. That maps the new Go name to the old name as clients write it.
 	StoredName    string
 	StoredMethods map[string]string
 
 	// Upgrade edits a state that an earlier Version has written, before it is decoded. Its
-	// numbers are of type json.Number.
+	// numbers are of type json.Number. Keep it in later versions, because an idle entity keeps its
+	// old state. A [Table] appears as an opaque marker: deleting that drops the entries, and
+	// assigning a map fills the table. In such a map, a struct key is a JSON array, such as
+	// [-70,"ann"].
 	Upgrade func(state map[string]any, version int) error
 
 	// UpgradeEntry converts the value of an entry that an earlier Version has written, each time

@@ -23,7 +23,8 @@ func AtEnd(name string, f func(*World) error) Check { return assertion(name, "at
 // Eventually returns a check that must pass at some time after the faults have healed.
 func Eventually(name string, f func(*World) error) Check { return assertion(name, "eventually", f) }
 
-// Sometimes returns the check that a search reaches a state in which p is true.
+// Sometimes returns the check that a search reaches a state in which p is true. Only ovid explore
+// verifies it.
 func Sometimes(name string, p func(*World) bool) Check { return predicate(name, "sometimes", p, nil) }
 
 // Constraint bounds an exhaustive search, which stops where p is false.
@@ -32,6 +33,7 @@ func Constraint(name string, p func(*World) bool) Check {
 }
 
 // LeadsTo returns the check that whenever p is true, q is true then or later, in every fair run.
+// Only ovid explore verifies it.
 func LeadsTo(name string, p, q func(*World) bool) Check { return predicate(name, "leads_to", p, q) }
 
 // FurtherCalls says whether a search may make more calls for AtEnd or Eventually to pass.
@@ -116,12 +118,14 @@ func FakeState[F any](w *World) F {
 // An Invocation is a call, a message, a timer or a task.
 type Invocation[A, R any] struct {
 	Key    string // the key of the entity that gets or has it
-	Args   A
+	Args   A      // the argument of the method or the task
 	Result R      // what a call has returned, or its refusal
 	Sender string // the sender of a message, such as "Order/17"
 }
 
-// Calls returns the successful calls of a public method.
+// Calls returns the successful calls of a public method. In a test of an upgrade, they include the
+// calls that the previous code has answered. An argument or a result that is missing or no longer
+// fits has its zero value, also in [Results] and [Refusals].
 func Calls[E, A any](w *World, method func(*E, *Context, A) error) []Invocation[A, None] {
 	return invocations[A, None](w, "calls", method, false)
 }
@@ -160,7 +164,7 @@ func Timers[E, A any](w *World, method func(*E, *Context, A) error) []Invocation
 	return invocations[A, None](w, "timers", method, false)
 }
 
-// Tasks returns the open runs of a task.
+// Tasks returns the open runs of a task. In a [Sandbox], the oldest comes first.
 func Tasks[A, R any](w *World, task *Task[A, R]) (found []Invocation[A, None]) {
 	t := w.program.taskOf(task)
 	for _, each := range w.list("tasks") {
@@ -229,8 +233,8 @@ func (h *handler) recordedArguments(text string) reflect.Value {
 // A Caller is a simulated client, in one round of App.Workload. It makes its calls with [Call],
 // [Ask] and [Signal].
 type Caller struct {
-	ID, Round int // Both count from 1.
-	Rand      *Rand
+	ID, Round int   // Both count from 1.
+	Rand      *Rand // draws the choices of this caller
 
 	idempotencyKey string
 	round          *round

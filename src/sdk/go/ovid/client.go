@@ -16,7 +16,8 @@ type ClientOptions struct {
 	// Token is the content of the gateway's password_file. White space around it is ignored.
 	Token string
 
-	// TLS configures the connections to https addresses. If it is nil, the system's roots apply.
+	// TLS configures the connections to https addresses. If it is nil, the system's roots apply. If
+	// it is set, all addresses must be https.
 	TLS *tls.Config
 }
 
@@ -26,6 +27,10 @@ type ClientOptions struct {
 // connections.
 //
 // The error of a call is a [Refused], [ErrNotYet] or a *[CallError].
+//
+// A client reads at most 16 MiB of a reply or of one result in a stream, and treats a larger reply
+// as a lost one. It ignores the fields of a result that your struct lacks. Never use a client in a
+// handler, which must not block.
 type Client struct {
 	gateways       *gateways // shared with the clients that the With methods return
 	idempotencyKey *string
@@ -44,7 +49,9 @@ func Connect(addresses []string, options *ClientOptions) (*Client, error) {
 }
 
 // WithIdempotencyKey returns a client whose calls of methods have this key, instead of a random
-// one. The key has 1 to 255 bytes.
+// one. The key has 1 to 255 bytes. It must have no control characters. Use the returned client for
+// one call and its repetitions: the same key with another method or other arguments at that entity
+// gives [ErrInvalidCall].
 func (c *Client) WithIdempotencyKey(key string) *Client {
 	changed := *c
 	changed.idempotencyKey = &key
@@ -52,7 +59,8 @@ func (c *Client) WithIdempotencyKey(key string) *Client {
 }
 
 // WithTimeout returns a client that gives each call so much time, for all attempts together. The
-// default is 10 s. The maximum is an hour, for which idempotency keys are kept.
+// default is 10 s. The maximum is an hour, for which idempotency keys are kept. A context with a
+// later deadline does not extend the timeout.
 func (c *Client) WithTimeout(timeout time.Duration) *Client {
 	changed := *c
 	changed.timeout = timeout
@@ -80,7 +88,8 @@ var (
 	// ErrHandlerFailed means that the handler has returned an error other than a [Refused], or has
 	// panicked or hung. The call has changed nothing.
 	ErrHandlerFailed = newError("ErrHandlerFailed", "the handler failed")
-	// ErrNotExecuted means that no attempt can have been executed.
+	// ErrNotExecuted means that no attempt can have been executed. If the call has repeated an
+	// earlier one, that one may still have been executed.
 	ErrNotExecuted = newError("ErrNotExecuted", "not executed")
 	// ErrOutcomeUnknown means that the call may have been executed, or may still be. Repeat it with
 	// the error's IdempotencyKey to find out. A query never has this error.
@@ -90,7 +99,8 @@ var (
 )
 
 // A CallError says why a [Client] has neither a result nor a refusal. If the call's context has
-// ended, [errors.Is] also finds the context's error.
+// ended, [errors.Is] also finds the context's error. The Kind is then [ErrNotExecuted] or
+// [ErrOutcomeUnknown], because a cancellation does not take back a request that was sent.
 type CallError struct {
 	Call           string // such as "Account/alice/deposit"
 	Kind           error  // [ErrInvalidCall], or another error of its group; test it with [errors.Is]
@@ -128,6 +138,9 @@ func Request[E, A, R any](ctx context.Context, c *Client, method func(*E, *Conte
 }
 
 // Query reads a query, such as [Workflow.Result]. With [Client.WithWait], it waits for a result.
+//
+// The arguments travel in the URL, which may have 16 KiB together with the headers. The compiler
+// also accepts a handler that is not a query; that call returns [ErrInvalidCall].
 func Query[E, A, R any](ctx context.Context, c *Client, query func(*E, *Context, A) (R, error),
 	key string, args A) (R, error) {
 	return resultOf[R](ctx, c, typedCall(query, key, args).asQuery())
@@ -153,12 +166,16 @@ func StartWorkflow[E, A, R any](ctx context.Context, c *Client,
 // has started:
 //
 //	trip, err := ovid.StartAndWait(ctx, bank.WithWait(time.Minute), (*Trip).Book, "17", route)
+//
+// The client needs a wait above 0. If the context ends after the start has been confirmed, the
+// status is open.
 func StartAndWait[E, A, R any](ctx context.Context, c *Client,
 	function func(*E, *WorkflowContext, A) (R, error), key string, args A) (WorkflowStatus[R], error) {
 	return statusOf[R](ctx, c, typedCall(function, key, args))
 }
 
-// A WorkflowStatus describes a workflow that [StartAndWait] has started.
+// A WorkflowStatus describes a workflow that [StartAndWait] has started. It never changes; to go on
+// waiting, pass the workflow's Result to [Query].
 type WorkflowStatus[R any] struct {
 	result R
 	err    error
@@ -174,7 +191,8 @@ func (s WorkflowStatus[R]) IsOpen() bool { return s.isOpen }
 func (s WorkflowStatus[R]) Result() (R, error) { return s.result, s.err }
 
 // SignalWorkflow sends a signal to the workflow with this key. It returns false if the workflow
-// has finished.
+// has finished. The signal must be listed in Public. True does not mean that the function will
+// receive it.
 func SignalWorkflow[E, A, V any](ctx context.Context, c *Client,
 	signal func(*E, *SignalContext, A) (V, error), key string, args A) (bool, error) {
 	return resultOf[bool](ctx, c, typedCall(signal, key, args))
@@ -189,14 +207,16 @@ type Args map[string]any
 //	_, err := ovid.RequestByName[any](ctx, bank, "Account", "alice", "deposit", args)
 //
 // If R is or contains an interface, the result is decoded by encoding/json, with a json.Number for
-// each number.
+// each number. A method without a result returns null, which fits any, [None], a pointer, a slice
+// or a map. With a type such as int, the error is [ErrBadResult].
 func RequestByName[R any](ctx context.Context, c *Client, entityType, key, method string,
 	args Args) (R, error) {
 	return resultOf[R](ctx, c, namedCall(entityType, key, method, args))
 }
 
 // QueryByName is like [Query], with the arguments and the result of [RequestByName]. A nil argument
-// is left out, so its parameter has its default.
+// is left out, so its parameter has its default. A string is sent without quotes, so a parameter
+// that also takes numbers gets "12" as a number.
 func QueryByName[R any](ctx context.Context, c *Client, entityType, key, query string,
 	args Args) (R, error) {
 	return resultOf[R](ctx, c, namedCall(entityType, key, query, args).asQuery())

@@ -54,7 +54,8 @@ func openStream[R any](ctx context.Context, c *Client, call remoteCall) *ResultS
 //
 // An error ends the stream, and Next then keeps returning it. After the end of the stream's context
 // that is the context's error, and after Close it is context.Canceled. Any other is a [Refused] or
-// a *[CallError]. Only one goroutine at a time may call Next.
+// a *[CallError]. Only one goroutine at a time may call Next. The error is [ErrNotExecuted] if no
+// box serves the stream within the client's timeout.
 func (s *ResultStream[R]) Next() (result R, _ error) {
 	for s.err == nil {
 		text, isOpen := <-s.latest

@@ -18,7 +18,8 @@ import (
 //	Name(ctx context.Context, args A) error
 type Outside[S any] struct {
 	// Real creates the client, when a task on a box first needs it. A process keeps the first one
-	// that comes without an error, and its attempts share it. Tests never call Real.
+	// that comes without an error, and its attempts share it. Tests never call Real. After an
+	// error, the next call tries again.
 	Real func() (S, error)
 
 	// Fake stands in for the client in tests. It points to a struct that embeds [Fake], and whose
@@ -72,6 +73,9 @@ type anyFake interface{ bind(*Context) }
 // where an attempt may be cut off after each such call. The context must derive from the attempt's.
 //
 //	receipt, err := ovid.Use(ctx, bank, Bank.Charge, payment)
+//
+// The method must be a method expression, and the service must be in the task's Uses. In a test, an
+// attempt may make 1,000 calls, one after another.
 func Use[S, A, R any](ctx context.Context, service *Outside[S],
 	method func(S, context.Context, A) (R, error), args A) (R, error) {
 	return use(ctx, service, method, method, args)

@@ -182,7 +182,8 @@ func (s *Sandbox[E]) setTimer(timer item) {
 }
 
 // Advance lets time pass. In the order of their times, it fires the timers that become due, and
-// makes the tasks give up whose GiveUpAfter has passed. It stops at the first error.
+// makes the tasks give up whose GiveUpAfter has passed. It stops at the first error. It also ends a
+// workflow's sleeps and timeouts, and forgets a finished workflow after its Retention.
 func (s *Sandbox[E]) Advance(d time.Duration) (err error) {
 	end, lists := s.now+d, s.World.lists
 	if end < s.now {

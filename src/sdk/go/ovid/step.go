@@ -84,6 +84,9 @@ func (c *Context) Delete() {
 // sends to it:
 //
 //	ovid.Send(ctx, (*Stock).Reserve, "tea", ctx.Key())
+//
+// There is no reply. If the method returns an error, even a [Refused], the send is parked until the
+// code changes or an operator acts.
 func Send[E, A any](ctx AnyContext, method func(*E, *Context, A) error, key string, args A) {
 	ctx.send(method, key, args)
 }
@@ -94,7 +97,9 @@ func (c *Context) send(method any, key string, args any) {
 }
 
 // After sets a timer that calls a method of this entity. It replaces the timer with the same
-// method and arguments. With a negative delay, it is due at once.
+// method and arguments. With a negative delay, it is due at once. The delay may be 100 years, and
+// the arguments may have 64 KiB. A time with a location among them fails the step, so pass its
+// UTC().
 func After[E, A any](ctx *Context, d time.Duration, method func(*E, *Context, A) error, args A) {
 	defer ctx.enter("ovid.After").Unlock()
 	seconds := math.Max(0, d.Seconds())

@@ -18,6 +18,10 @@ import (
 //
 // The zero value is an empty table. Outside of an entity's step it is only in memory, which is how
 // a test gives entries to [NewSandbox].
+//
+// A key may have 1,024 bytes, and a value 1 MiB of JSON. An integer in a key must fit an int64, and
+// the fields of a struct key must be exported. A step reads at most 50,000 entries. Assigning to
+// the table's field or to the whole entity fails the step; call Clear instead.
 type Table[K comparable, V any] struct {
 	state *table
 }
@@ -66,7 +70,7 @@ func (t *Table[K, V]) Put(key K, value V) {
 // Delete removes a key, if the table has it. It reads nothing.
 func (t *Table[K, V]) Delete(key K) { t.kept().set(reflect.ValueOf(key), reflect.Value{}) }
 
-// Clear removes all entries. It reads nothing.
+// Clear removes all entries. It reads nothing. A step may call it 256 times.
 func (t *Table[K, V]) Clear() { t.kept().clear() }
 
 // Len returns the number of entries.

@@ -31,12 +31,14 @@ type Task[A, R any] struct {
 	// Attempts limits how many attempts may fail, time out or crash. GiveUpAfter limits the time
 	// since the step that started the task. 0 means no limit. At either limit the task gives up,
 	// and [Otherwise] gets the last error. The work may still have happened, and even with
-	// Attempts: 1 it may happen twice.
+	// Attempts: 1 it may happen twice. GiveUpAfter ranges from 1 ms to 100 years, and also ends a
+	// task that is running or queued.
 	Attempts    int
 	GiveUpAfter time.Duration
 
 	// Uses lists the outside services that Func calls. Unless it is nil, tests run Func itself
 	// against their fakes, where it must be deterministic. An empty list suits a pure computation.
+	// A task cannot have both Uses and Fake. In a test, the context of Func has no deadline.
 	Uses []AnyOutside
 }
 
@@ -44,7 +46,7 @@ type Task[A, R any] struct {
 type Attempt struct {
 	TaskID string // equal in all attempts; work that is repeated after a restore gets a new one
 	Key    string // the key of the entity that has started the task
-	Number int    // counts from 1
+	Number int    // counts from 1; after the crash of a box, a number can occur twice
 }
 
 // delayMax is the limit of 100 years that Ovid has for all delays.
@@ -52,7 +54,8 @@ const delayMax = 100 * 365 * 24 * time.Hour
 
 // RetryAfter returns the error with which a task fails an attempt, and asks for this delay in
 // place of the back-off. It wraps err, which may be nil. A delay below 0 or over 100 years counts
-// as that limit.
+// as that limit. The attempt counts towards the task's Attempts. If an error wraps both this and a
+// [Refused], the task is retried.
 func RetryAfter(delay time.Duration, err error) error {
 	if delay < 0 {
 		delay = 0
@@ -174,6 +177,8 @@ type started struct {
 //
 //	ovid.Then(ovid.Run(ctx, charge, payment), (*Order).Charged) // in an entity
 //	receipt, err := ovid.Run(ctx, charge, payment).Await(ctx)   // in a workflow
+//
+// In an entity, a time with a location among the arguments fails the step, so pass its UTC().
 func Run[A, R any](ctx AnyContext, task *Task[A, R], args A) Started[R] {
 	return Started[R]{ctx.run(task, args)}
 }
@@ -190,7 +195,9 @@ func (c *Context) run(declared AnyTask, args any) started {
 
 // CancelTask removes this entity's open runs of the task whose arguments have the same JSON, if
 // there are any. Neither [Then] nor [Otherwise] runs for them, and the context of a running attempt
-// ends. Their work may still happen. A later [Run] in the same step starts the task anew.
+// ends. Their work may still happen. A later [Run] in the same step starts the task anew. If you
+// add a field to the arguments, tag it omitempty, so that its zero value matches the tasks of
+// earlier code.
 func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 	defer ctx.enter("ovid.CancelTask").Unlock()
 	t, done := ctx.program.taskOf(task), &ctx.effects
@@ -202,7 +209,8 @@ func CancelTask[A, R any](ctx *Context, task *Task[A, R], args A) {
 }
 
 // Then passes the task's result to a method of this entity, which runs as a step of its own. Call it
-// in the step in which [Run] has returned the handle.
+// in the step in which [Run] has returned the handle. If the task can refuse or give up, call
+// [Otherwise] too. Without it, a box only logs that outcome, and a test fails.
 func Then[E, R any](s Started[R], method func(*E, *Context, R) error) {
 	s.continueWith(true, method)
 }

@@ -22,6 +22,9 @@ import (
 // The function awaits tasks, calls, signals and time. Each step replays it from the top against a
 // journal, so it must be deterministic. Only the function writes the fields. A [Refused] that it
 // returns ends the workflow, and any other error or a panic fails the step.
+//
+// Clients can call the function or a signal only if it is listed in Public. Helpers must be
+// unexported, and no field or method may be named Result or Cancel.
 type Workflow[R any] struct {
 	record *record `json:"-"`
 }
@@ -64,14 +67,18 @@ type anyWorkflow interface {
 // These errors wrap a [Refused], so a function that returns one ends its workflow.
 var (
 	// ErrTimedOut means that the timeout of an await has passed, or that a child has ended for that
-	// reason. Any work goes on.
+	// reason. Any work goes on. It is one value for all timeouts, so if the function returns it,
+	// the workflow's reason names the latest wait that has timed out.
 	ErrTimedOut = newRefusal("ErrTimedOut", "timed out")
 	// ErrCancelled means that the workflow was cancelled, or that a child has ended for that reason.
 	ErrCancelled = newRefusal("ErrCancelled", "cancelled")
 )
 
 // GaveUp is the error of an awaited task that has reached its Attempts or its GiveUpAfter. It is no
-// [Refused], because the work may have happened. A function that returns it fails the step.
+// [Refused], because the work may have happened. A function that returns it fails the step. An
+// await also returns it for a cancelled task, for work that an operator has dropped, and for a
+// result that does not fit into the workflow's state. Test for it with errors.As(err,
+// new(ovid.GaveUp)).
 type GaveUp string
 
 // Error returns the reason, which has the name and the last error of the task.
@@ -233,7 +240,8 @@ func Call[E, A any](from AnyCaller, method func(*E, *Context, A) error, key stri
 }
 
 // Ask is like [Call], for a query or a method with a result. If the method is the function of a
-// workflow, Ask starts that as a child, and the handle gets its result when it ends.
+// workflow, Ask starts that as a child, and the handle gets its result when it ends. A child is
+// refused if its key has been started before. A query's [ErrNotYet] counts as a refusal.
 func Ask[E, A, R any, C *Context | *WorkflowContext](from AnyCaller,
 	method func(*E, C, A) (R, error), key string, args A) Started[R] {
 	return Started[R]{started{handle: from.call(method, key, args)}}
@@ -329,7 +337,8 @@ func (c *WorkflowContext) requireLevel(use string) {
 }
 
 // Gather waits for all handles, and returns their results in order. If any has given up, the error
-// is the first such [GaveUp], and otherwise the first [Refused].
+// is the first such [GaveUp], and otherwise the first [Refused]. Gather reads all handles, even if
+// it returns an error.
 func Gather[R any](ctx *WorkflowContext, handles ...Started[R]) ([]R, error) {
 	results := make([]R, len(handles))
 	if err := ctx.gather(erasedHandles(handles), func(i int) any { return &results[i] }); err != nil {
@@ -362,7 +371,7 @@ func (c *WorkflowContext) gather(handles []AnyStarted, target func(index int) an
 
 // First returns the index of the handle that has ended first, in whatever way, or [ErrTimedOut].
 // Among those that have ended already, it takes the first argument. It reads none of them. The
-// timeout may be [NoTimeout].
+// timeout may be [NoTimeout]. With an error, the index is -1.
 func First[R any](ctx *WorkflowContext, timeout time.Duration, handles ...Started[R]) (int, error) {
 	return ctx.First(timeout, erasedHandles(handles)...)
 }
@@ -472,6 +481,7 @@ func (c *WorkflowContext) race(timeout time.Duration, handles []*handle) (int, e
 }
 
 // Sleep waits without a goroutine. Its error is [ErrCancelled]. A negative duration is due at once.
+// After a cancellation each Sleep returns at once, so a loop must return that error.
 func (c *WorkflowContext) Sleep(d time.Duration) error {
 	return c.sleep(func() time.Duration { return d })
 }
@@ -496,7 +506,8 @@ func (c *WorkflowContext) cancellation() *outcome {
 }
 
 // Receive returns the value of the oldest queued signal of this method, or waits for one. Its error
-// is [ErrTimedOut] or [ErrCancelled]. The timeout cannot be [NoTimeout].
+// is [ErrTimedOut] or [ErrCancelled]. The timeout cannot be [NoTimeout]. A timeout of 0 or less is
+// due at once. For a date, pass date.Sub(ctx.Now()).
 func Receive[E, A, V any](ctx *WorkflowContext, signal func(*E, *SignalContext, A) (V, error),
 	timeout time.Duration) (value V, err error) {
 	err = ctx.await("ovid.Receive", func() error {
@@ -538,6 +549,10 @@ func IsRestart(err error) bool {
 // signals and a cancellation stay. The function must return what Restart returns:
 //
 //	return ovid.Restart(ctx, (*Plan).Bill, args)
+//
+// The error is not nil, so a deferred compensation must ask [IsRestart]. An await after Restart
+// fails the step. A journal holds 1,000 entries, and a long one slows each replay, so restart about
+// every 100.
 func Restart[E, A, R any](ctx *WorkflowContext, function func(*E, *WorkflowContext, A) (R, error),
 	args A) (none R, _ error) {
 	made := new(restart)
