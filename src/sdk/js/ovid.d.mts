@@ -17,6 +17,7 @@ declare global {
   }
 }
 
+/** A value that JSON can express. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
 /** A JSON Schema for the values of type `T`. Callers pass `Input`, which a transform changes. */
@@ -25,7 +26,12 @@ export interface Schema<T = unknown, Input = T> {
   readonly [inputType]: Input;
 }
 
-/** A schema of zod or of another library. It must also implement Standard JSON Schema. */
+/**
+ * A schema of zod or of another library. It must also implement Standard JSON Schema. Refinements,
+ * defaults and transforms apply, and must be deterministic and synchronous. Callers pass the value
+ * as it is before any transform. A schema without a JSON Schema, such as `z.date()`, is an error at
+ * the start.
+ */
 export interface StandardSchema<T = unknown, Input = T> {
   readonly "~standard": {
     readonly types?: { readonly input: Input; readonly output: T } | undefined;
@@ -33,6 +39,7 @@ export interface StandardSchema<T = unknown, Input = T> {
   };
 }
 
+/** One of Ovid's schemas, or one of another library. */
 export type AnySchema = Schema | StandardSchema;
 
 /** The type of a schema's values: `Infer<typeof address>`. */
@@ -46,15 +53,24 @@ type OptionalKeys<T> = { [K in keyof T]: undefined extends T[K] ? K : never }[ke
 type Flat<T> = { [K in keyof T]: T[K] };
 type WithOptional<T> = Flat<Omit<T, OptionalKeys<T>> & Partial<Pick<T, OptionalKeys<T>>>>;
 
+/** Any string. */
 export const string: Schema<string>;
 /** An integer of at most 53 bits, which JavaScript represents exactly. */
 export const integer: Schema<number>;
+/** A finite number. A client's number is rejected if JavaScript would change its digits. */
 export const number: Schema<number>;
+/** True or false. */
 export const boolean: Schema<boolean>;
+/** Any JSON value. */
 export const json: Schema<Json>;
-/** Clients send and get a string of RFC 3339. */
+/**
+ * Clients send and get a string of RFC 3339. It needs an offset, and digits beyond milliseconds are
+ * dropped.
+ */
 export const date: Schema<Date>;
+/** One of these values: `ovid.oneOf("S", "L")`. */
 export function oneOf<T extends string | number>(...values: T[]): Schema<T>;
+/** An array whose items all fit one schema. */
 export function array<S extends AnySchema>(items: S): Schema<Infer<S>[], Input<S>[]>;
 /** Clients send and get an array. */
 export function set<S extends AnySchema>(items: S): Schema<Set<Infer<S>>, Set<Input<S>>>;
@@ -62,7 +78,10 @@ export function set<S extends AnySchema>(items: S): Schema<Set<Infer<S>>, Set<In
 export function record<S extends AnySchema>(
   values: S,
 ): Schema<Record<string, Infer<S>>, Record<string, Input<S>>>;
-/** Clients send and get an object. The keys are `string`, `integer` or `oneOf`. */
+/**
+ * Clients send and get an object. The keys are `string`, `integer` or `oneOf`. A Map from a client
+ * arrives with its keys sorted.
+ */
 export function map<K extends string | number, S extends AnySchema>(
   keys: Schema<K>,
   values: S,
@@ -74,12 +93,19 @@ export function object<P extends Record<string, AnySchema>>(
   WithOptional<{ [K in keyof P]: Infer<P[K]> }>,
   WithOptional<{ [K in keyof P]: Input<P[K]> }>
 >;
+/**
+ * Also allows null. A query's URL cannot express null for a string or a date, so use `optional`
+ * there.
+ */
 export function nullable<S extends AnySchema>(schema: S): Schema<Infer<S> | null, Input<S> | null>;
-/** Lets a caller omit a parameter or a property, which is then undefined. */
+/**
+ * Lets a caller omit a parameter or a property, which is then undefined. An undefined result
+ * arrives as null.
+ */
 export function optional<S extends AnySchema>(
   schema: S,
 ): Schema<Infer<S> | undefined, Input<S> | undefined>;
-/** Lets a client omit a parameter or a property. */
+/** Lets a client omit a parameter or a property. It then has `value`. */
 export function withDefault<S extends AnySchema>(schema: S, value: Input<S>): Adapted<S>;
 /** Describes a parameter or a property in the OpenAPI document. */
 export function withDescription<S extends AnySchema>(schema: S, text: string): Adapted<S>;
@@ -96,6 +122,7 @@ type Inputs<P extends Parameter[]> = { [I in keyof P]: Input<P[I][1]> };
 
 /** How clients call a method. The method gets `Args`, and its callers pass `Given`. */
 export interface Signature<Access, Args extends unknown[], Result, Given = Args> {
+  /** The kind of method: "public", "query" or "signal". */
   readonly access: Access;
   readonly [signatureType]: (...args: Args) => Result;
   readonly [inputsType]: Given;
@@ -107,14 +134,18 @@ export interface Signature<Access, Args extends unknown[], Result, Given = Args>
 
 /**
  * Lets clients call a method: `static api = { add: ovid.public(["count", ovid.integer]) }`.
- * The parameters must be in the method's order.
+ * The parameters must be in the method's order. A method that returns a value needs
+ * `.returns(schema)`.
  */
 declare function publicMethod<P extends Parameter[]>(
   ...parameters: P
 ): Signature<"public", Values<P>, void | undefined, Inputs<P>>;
 export { publicMethod as public };
 
-/** Like `public`, for a method that only reads, and may throw `NotYet`. */
+/**
+ * Like `public`, for a method that only reads, and may throw `NotYet`. Without `.returns`, a client
+ * gets plain JSON, in which dates are strings.
+ */
 export function query<P extends Parameter[]>(
   ...parameters: P
 ): Signature<"query", Values<P>, unknown, Inputs<P>>;
@@ -122,12 +153,14 @@ export function query<P extends Parameter[]>(
 /** How a signal is declared. It has no `returns`, because its caller gets true or false. */
 export interface SignalSignature<Args extends unknown[], Given = Args>
   extends Omit<Signature<"signal", Args, unknown, Given>, "returns" | "describe"> {
+  /** Describes the signal in the OpenAPI document. */
   describe(text: string): this;
 }
 
 /**
  * Declares a signal of a workflow, for clients and entities. Its method may read the fields and
- * throw `Refused`. It returns the value that `receive` gets.
+ * throw `Refused`. It returns the value that `receive` gets. Its caller gets false if the workflow
+ * has finished. Otherwise it gets true, even if the workflow never receives the signal.
  */
 export function signal<P extends Parameter[]>(
   ...parameters: P
@@ -158,6 +191,7 @@ type Stored<T> = unknown extends T
 /** No value fits this type unless `T` can be stored. */
 type IfStored<T, Problem> = [T] extends [Stored<T>] ? unknown : Problem;
 
+/** A key has at most 1,024 bytes, where a number counts as 8 and must be a safe integer. */
 export type TableKey = string | number | readonly (string | number)[];
 
 /** The first items of a tuple. */
@@ -180,6 +214,7 @@ export interface Bounds<K> {
     | undefined;
 }
 
+/** Selects entries of a table, and their order. */
 export interface Range<K> extends Bounds<K> {
   /** Begins with the last key. */
   readonly reverse?: boolean | undefined;
@@ -192,23 +227,39 @@ export interface Range<K> extends Bounds<K> {
  * entity's field: `messages = new ovid.Table<number, Message>()`.
  *
  * A key is a string, a safe integer, or an array of those, which is compared by its items.
- * A value that is changed in place is stored.
+ * A value that is changed in place is stored. A value may have 1 MiB of JSON, and its type is not
+ * checked at run time. A step reads at most 50,000 entries. `new Map(table)` makes an ordinary
+ * copy.
  */
 export class Table<K extends TableKey = any, V = any> {
-  /** With `ovid.integer` or `ovid.string`, the table checks the type of its keys at run time. */
+  /**
+   * With `ovid.integer` or `ovid.string`, the table checks the type of its keys at run time. A
+   * table that replaces an object needs this if all its keys look like integers.
+   */
   constructor(keys?: Schema<K>);
+  /** The number of entries. */
   get size(): number;
+  /** Returns the key's value, or undefined if the table lacks the key. */
   get(key: K): V | undefined;
+  /** Returns whether the table has the key. */
   has(key: K): boolean;
+  /** Stores a value, which does not count as a read. */
   set(key: K, value: V): this;
+  /** Removes an entry. It reads the entry, to return whether it existed. */
   delete(key: K): boolean;
+  /** Removes all entries without reading them. A step may call it 256 times. */
   clear(): void;
   /** Counts keys in logarithmic time, and reads no entries. */
   count(bounds?: Bounds<K>): number;
+  /** Returns the keys of a range, in order. A loop over the array may change the table. */
   keys(range?: Range<K>): K[];
+  /** Like `keys`, for the values. */
   values(range?: Range<K>): V[];
+  /** Like `keys`, for pairs of a key and its value. */
   entries(range?: Range<K>): [K, V][];
+  /** Reads the whole table, and calls `action` for each entry, with `self` as its `this`. */
   forEach(action: (value: V, key: K, table: this) => void, self?: unknown): void;
+  /** Reads the whole table, in the order of its keys. */
   [Symbol.iterator](): IterableIterator<[K, V]>;
 }
 
@@ -227,7 +278,11 @@ export class TimedOut extends Refused {}
 /** The `sleep` and `receive` of a cancelled workflow throw this, and so does a cancelled child. */
 export class Cancelled extends Refused {}
 
-/** A workflow's task has given up. This is no `Refused`, because the work may have happened. */
+/**
+ * A workflow's task has given up. This is no `Refused`, because the work may have happened. An
+ * await also throws it for a cancelled task, for work that an operator has dropped, and for a
+ * result that does not fit into the workflow's state. If it is not caught, the step fails.
+ */
 export class GaveUp extends Error {}
 
 /** A query has no answer yet. A caller that waits asks again. */
@@ -239,7 +294,10 @@ export class NotYet extends Error {}
  */
 export class CallError extends Error {}
 
-/** The type, the method, an argument or the token is wrong. The call has changed nothing. */
+/**
+ * The type, the method, an argument or the token is wrong. The call has changed nothing. A query
+ * also throws it if none of the addresses is an Ovid gateway.
+ */
 export class InvalidCall extends CallError {}
 
 /** The handler has thrown, hung or crashed. The call has changed nothing. */
@@ -251,13 +309,18 @@ export class NotExecuted extends CallError {}
 /** The call may have been executed. To find out, repeat it with the same idempotency key. */
 export class OutcomeUnknown extends CallError {
   constructor(message: string, idempotencyKey: string, options?: { cause?: unknown });
+  /** The key of the call, which Ovid remembers for an hour by default. */
   readonly idempotencyKey: string;
 }
 
-/** Fails an attempt of a task, and replaces the back-off before the next one. */
+/**
+ * Fails an attempt of a task, and replaces the back-off before the next one. The attempt counts
+ * towards the task's `attempts`.
+ */
 export class RetryAfter extends Error {
   /** It throws a `RangeError` unless the delay is from 0 seconds to 100 years. */
   constructor(seconds: number, reason?: string, options?: { cause?: unknown });
+  /** The delay before the next attempt. */
   readonly seconds: number;
 }
 
@@ -265,6 +328,7 @@ export class RetryAfter extends Error {
 export interface Random {
   /** Returns an integer from 0 to `count - 1`. */
   int(count: number): number;
+  /** Returns one of the items. */
   choice<T>(items: readonly T[]): T;
   /** Like `Math.random`. */
   float(): number;
@@ -274,15 +338,17 @@ export interface Random {
 export interface Attempt {
   /** It is equal in all attempts, but changes if work is repeated after a restore. */
   readonly id: string;
-  /** It counts from 1. */
+  /** It counts from 1. After the crash of a box, a number can occur twice. */
   readonly attempt: number;
   /** The key of the entity that has started the task. */
   readonly key: string;
+  /** The task's timeout, in seconds. */
   readonly timeout: number;
   /**
    * It aborts when nobody waits for this attempt any more. The name of its `reason` is then
    * "TimeoutError" after `timeout`, and otherwise "AbortError": the task was cancelled, has given
    * up, or has ended in another way. The property is not enumerable, so `{ ...attempt }` lacks it.
+   * The signal never aborts in a test.
    */
   readonly signal: AbortSignal;
   /** Waits, and gives true, or false as soon as `signal` aborts. In a test it takes no time. */
@@ -292,12 +358,15 @@ export interface Attempt {
 /**
  * Stands in for an outside service in tests. Its fields are stored values, like an entity's.
  * Its methods may be async, and may throw. What they write stays, even if they or the task throw.
+ * Its calls run one at a time, and a failed assertion of `node:assert` fails the test. An
+ * application has one instance of each fake, which is known by the name of its class.
  */
 export abstract class Fake {
   /** Elapsed seconds on the clock of the test. */
   get now(): number;
   /** Seconds since 1970. */
   get unixTime(): number;
+  /** The random numbers whose alternatives `explore` tries. */
   get random(): Random;
 }
 
@@ -326,10 +395,19 @@ type FakeOf<Real, Sync> = string extends keyof Real
  *
  * On a box, the result stands for `real`. If that is a function, it creates the object, once for
  * each process, and may be async. Tests call the fake, and never touch `real`.
+ *
+ * The function runs before the first attempt that uses the service. If it throws, that attempt
+ * fails, and the next one calls it again. For a client that is itself a function, pass
+ * `() => client`.
+ *
+ * A task can call only the direct methods of a fake, so wrap nested members in an object:
+ * `{ charge: (order) => client.charges.create(order) }`. Using the service in a handler, or while a
+ * module loads, is an error.
  */
 export function outside<Real extends object, Sync extends boolean = false>(
   real: Real,
   options: {
+    /** The subclass of `Fake` that tests call. */
     readonly fake: new () => FakeOf<Created<Real>, NoInference<Sync>>;
     /** With it, a call in a test returns what the fake returns. Without it, that is a promise. */
     readonly sync?: Sync;
@@ -341,6 +419,7 @@ type FakeResults<Args extends unknown[], Result> =
   | readonly (Result | Refused)[]
   | ((attempt: Attempt, ...args: Args) => Result | Refused | Generator<Result | Refused>);
 
+/** A function with side effects, and the limits of its attempts. By default it never gives up. */
 export interface Task<Args extends unknown[] = any, Result = unknown> {
   /**
    * Runs until it returns, throws `Refused`, gives up or is cancelled. Other errors are retried.
@@ -359,7 +438,10 @@ export interface Task<Args extends unknown[] = any, Result = unknown> {
   readonly storedAs?: string;
 }
 
-/** Declares a task, which runs in a separate process and may use the network. */
+/**
+ * Declares a task, which runs in a separate process and may use the network. All tasks of a process
+ * share one event loop. A task cannot have both `fake` and `uses`.
+ */
 export function task<Args extends unknown[], Result>(
   definition: Task<Args, Result> &
     IfStored<NoInference<Args>, "the arguments of this task cannot be stored"> &
@@ -383,7 +465,10 @@ type Context<H> = H extends (first: any, ...context: infer C) => unknown ? C : n
 
 /** A started task. Its end calls a handler of the same entity, with `context` after the value. */
 export interface Started<Result> {
-  /** The handler gets null if the task has returned undefined. */
+  /**
+   * The handler gets null if the task has returned undefined. If the task can refuse or give up,
+   * add `onRefusal` too.
+   */
   onResult<
     H extends (result: Result extends undefined ? null : Result, ...context: any[]) => unknown,
   >(
@@ -397,6 +482,7 @@ export interface Started<Result> {
   ): this;
 }
 
+/** A subclass of `Entity` or `Workflow`, with the static members that it may declare. */
 export interface EntityClass {
   // tsc cannot compare the generic methods of two copies of the library.
   new (): Omit<Entity, "send" | "run"> | { [workflowType]: true };
@@ -415,9 +501,16 @@ export interface EntityClass {
   readonly storedAs?: string;
   /** The earlier names of renamed fields and methods: `{ total: "cents" }`. */
   readonly storedNames?: Record<string, string>;
-  /** Converts a state that an earlier `codeVersion` has stored. Fields have their stored names. */
+  /**
+   * Converts a state that an earlier `codeVersion` has stored. Fields have their stored names. It
+   * returns the new state. Keep it in later versions, because an idle entity keeps its old state.
+   * To fill a table, put a Map, an object or an array of pairs under its name.
+   */
   upgradeState?(state: Record<string, any>, version: number): object;
-  /** Converts an entry that an earlier `codeVersion` has stored. `table` is the stored name. */
+  /**
+   * Converts an entry that an earlier `codeVersion` has stored. `table` is the stored name. It
+   * returns the new value, and runs at each read until a step changes the entry.
+   */
   upgradeEntry?(table: string, key: any, value: any, version: number): unknown;
 }
 
@@ -480,25 +573,45 @@ type AnswerOf<C extends EntityClass, K> = IfWorkflow<
  * Methods are handlers, unless their names begin with "#" or "_". Each event runs one of them as a
  * step, whose fields, sends, timers and tasks commit together unless it throws. To serve a handler
  * under a name that this class uses, append an underscore, as in `cancel_`.
+ *
+ * A handler must be deterministic and synchronous: it fails if it creates a promise or a Node.js
+ * timer, or starts asynchronous I/O. Any use of `this` throws once the handler has ended.
+ * `EntityClass` describes the static members, such as `api`.
  */
 export abstract class Entity {
+  /** The entity's key: 1 to 1,024 bytes of UTF-8, without control characters. */
   get key(): string;
-  /** Elapsed seconds on the clock of this entity's timers. */
+  /**
+   * Elapsed seconds on the clock of this entity's timers. Compare its values only within one
+   * entity.
+   */
   get now(): number;
-  /** Seconds since 1970. */
+  /** Seconds since 1970. The current date is `new Date(this.unixTime * 1000)`. */
   get unixTime(): number;
+  /** Use this in place of `Math.random`, so that tests can repeat a run. */
   get random(): Random;
+  /** Writes a line to the box's log. The level is "info" by default. */
   log(text: unknown, level?: "debug" | "info" | "warning" | "error"): void;
-  /** Calls another entity later, once and without a reply: `this.send(Stock, "tea").add(1)`. */
+  /**
+   * Calls another entity later, once and without a reply: `this.send(Stock, "tea").add(1)`. Sends
+   * to one entity arrive in order. If the handler throws, even `Refused`, the send is parked.
+   */
   send<C extends EntityClass>(type: C, key: string): Stub<C, Receivers<C>>;
   /**
    * Sets a timer, replacing one with equal arguments: `this.after(900, this.expire)`.
-   * `when` is seconds or a date. A negative delay, or a date that has passed, is due at once.
+   * `when` is seconds or a date. A negative delay, or a date that has passed, is due at once. The
+   * delay may be 100 years, and the arguments may have 64 KiB.
    */
   after<H extends Handler>(when: number | Date, handler: H, ...args: Parameters<H>): void;
-  /** Removes the timer with this handler and equal arguments, if there is one. */
+  /**
+   * Removes the timer with this handler and equal arguments, if there is one. Arguments are
+   * compared by their stored text, so the order of a Map or a Set counts.
+   */
   cancel<H extends Handler>(handler: H, ...args: Parameters<H>): void;
-  /** Removes the entity's runs of a task with equal arguments. None of their handlers runs. */
+  /**
+   * Removes the entity's runs of a task with equal arguments. None of their handlers runs. A
+   * running attempt sees its `signal` abort, but may still take effect.
+   */
   cancel<Args extends unknown[]>(task: Task<Args>, ...args: NoInference<Args>): void;
   /** Starts a task when the step has committed: `this.run(charge, 450).onResult(this.charged)`. */
   run<Args extends unknown[], Result>(
@@ -528,12 +641,17 @@ export interface Awaitable<T> extends PromiseLike<T> {}
 
 /**
  * A task, a call or a child that a workflow has started. Each await gives its result, or throws its
- * `Refused` or `GaveUp`. A workflow must read the outcome before it ends or restarts.
+ * `Refused` or `GaveUp`. A workflow must read the outcome before it ends or restarts. `await`,
+ * `succeeded`, `within`, `cancel` and `gather` read it. An async helper cannot return a handle,
+ * because that would await it; a plain helper can.
  */
 export interface Handle<T = unknown> extends Awaitable<T> {
   /** Gives false in place of throwing `Refused`. It still throws `GaveUp`. */
   succeeded(): Awaitable<boolean>;
-  /** Throws `TimedOut` after these seconds or at this date. The work then goes on. */
+  /**
+   * Throws `TimedOut` after these seconds or at this date. The work then goes on. After a timeout,
+   * the handle is still unread.
+   */
   within(timeout: number | Date): Awaitable<T>;
   /**
    * Says that the outcome is no longer needed. Unless it has arrived, a child is cancelled, and a
@@ -544,7 +662,9 @@ export interface Handle<T = unknown> extends Awaitable<T> {
 
 /** The argument that was ready first, and its index. An await would unwrap a bare handle. */
 export interface First<H> {
+  /** The winning argument. Compare it, as in `handle === this.approve`. */
   readonly handle: H;
+  /** Its position among the arguments, from 0. */
   readonly index: number;
 }
 
@@ -552,25 +672,40 @@ export interface First<H> {
  * An object for each key that runs one async method, which survives crashes because each step
  * replays it from a journal. Its other methods are signals, queries, and helpers whose names begin
  * with "#" or "_". Only the async method and its helpers may change the fields.
+ *
+ * Clients can start the workflow if `api` declares the async method. A second start of a key is
+ * refused until the class's `retention` has passed after the end. Begin each `catch` by rethrowing
+ * what you do not expect, because it also gets `GaveUp` and bugs.
  */
 export abstract class Workflow {
   readonly [workflowType]: true;
+  /** The workflow's key. */
   get key(): string;
-  /** Each reading is an entry of the journal, and so is each of `unixTime` and of `random`. */
+  /** Elapsed seconds, as for an entity. Each reading takes an entry of the journal. */
   get now(): number;
+  /** Seconds since 1970. Each reading takes an entry of the journal. */
   get unixTime(): number;
+  /** Random numbers that a replay repeats. Each takes an entry of the journal. */
   get random(): Random;
-  /** The `codeVersion` at the start or at the latest restart. */
+  /**
+   * The `codeVersion` at the start or at the latest restart. Test it to keep the old path for
+   * workflows that earlier code has started.
+   */
   get version(): number;
   /** For checks and queries: whether the workflow has started, and has not ended. */
   get isOpen(): boolean;
   /** For checks and queries: it throws `NotYet` until the end, and repeats a refusal. */
   result(): ResultOf<this>;
-  /** A replay does not repeat the line. */
+  /** Writes a line to the box's log. Unlike `console.log`, it is not repeated in a replay. */
   log(text: unknown, level?: "debug" | "info" | "warning" | "error"): void;
   /** Calls an entity or a workflow later, once and without a reply. */
   send<C extends EntityClass>(type: C, key: string): Stub<C, Receivers<C>>;
-  /** Calls any method of an entity, or starts a child: `await this.call(Seats, key).reserve()`. */
+  /**
+   * Calls any method of an entity, or starts a child: `await this.call(Seats, key).reserve()`. A
+   * child is refused if its key has been started before, and a query's `NotYet` counts as a
+   * refusal. A workflow that calls its own class needs a declared result type, such as
+   * `Promise<number>`.
+   */
   call<C extends EntityClass>(
     type: C,
     key: string,
@@ -580,13 +715,17 @@ export abstract class Workflow {
     task: Task<Args, Result>,
     ...args: NoInference<Args>
   ): Handle<Delivered<Result>>;
-  /** Waits for all handles. Then it throws the first `GaveUp`, or else the first `Refused`. */
+  /**
+   * Waits for all handles, and gives an array of their results. If any has no result, it throws the
+   * first `GaveUp`, or else the first `Refused`.
+   */
   gather<H extends Handle[]>(
     ...handles: H
   ): Awaitable<{ [I in keyof H]: H[I] extends Handle<infer T> ? T : never }>;
   /**
    * Waits until a handle has ended, a signal such as `this.paid` is queued, or, for `this.cancel`,
-   * the workflow is cancelled. It takes nothing. Without a handle, it needs a timeout.
+   * the workflow is cancelled. It takes nothing. Without a handle, it needs a timeout. The leftmost
+   * argument that is ready wins, and all handles stay unread.
    */
   first<H extends (Handle | Handler)[]>(...handles: H): Awaitable<First<H[number]>>;
   /** With a timeout in seconds or as a date, it may throw `TimedOut`. */
@@ -605,15 +744,23 @@ export abstract class Workflow {
     signal: H,
     options: { readonly timeout: number | Date },
   ): Awaitable<Delivered<ReturnType<H>>>;
-  /** `return this.restart(...args)` runs the async method anew, with an empty journal. */
+  /**
+   * `return this.restart(...args)` runs the async method anew, with an empty journal. The fields,
+   * the queued signals and a cancellation stay. A journal holds 1,000 entries, and a long one slows
+   * each replay, so restart about every 100. tsc does not check the arguments.
+   */
   restart(...args: unknown[]): never;
 }
 
 /** A call, a message or a timer, as a check sees it. */
 export interface Invocation<Args = unknown[]> {
+  /** The class of the entity that gets the call or the message, or that has the timer. */
   readonly type: EntityClass;
+  /** The key of that entity. */
   readonly key: string;
+  /** The name of the handler. */
   readonly method: string;
+  /** The arguments, by position. */
   readonly args: Args;
 }
 
@@ -632,23 +779,29 @@ export interface World {
     type: C,
     method: K,
   ): (InvocationOf<C, K> & { readonly result: AnswerOf<C, K> })[];
+  /** Like `callsTo`, for the refused calls, each with its `reason`. */
   refusalsOf<C extends EntityClass, K extends Declared<C, "public">>(
     type: C,
     method: K,
   ): (InvocationOf<C, K> & { readonly reason: string })[];
   /** The undelivered sends and calls. A `sender` is such as "Order/17". */
   messages(type?: EntityClass): (Invocation & { readonly sender: string })[];
+  /** The undelivered sends and calls to one method. */
   messages<C extends EntityClass, K extends Handlers<C>>(
     type: C,
     method: K,
   ): (InvocationOf<C, K> & { readonly sender: string })[];
+  /** The pending timers, without the sleeps and timeouts of workflows. */
   timers(type?: EntityClass): Invocation[];
+  /** The pending timers of one method. */
   timers<C extends EntityClass, K extends Receivers<C>>(type: C, method: K): InvocationOf<C, K>[];
   /** The open tasks, each with the key of its entity. */
   tasks<Args extends unknown[]>(task?: Task<Args>): Pick<Invocation<Args>, "key" | "args">[];
 }
 
+/** A property that tests verify, once it is in the `checks` of `serve`. */
 export interface Check {
+  /** Says when tests run the check. */
   readonly kind: string;
 }
 
@@ -661,11 +814,11 @@ interface EndOptions {
   furtherCalls?: boolean;
 }
 
-/** Must hold after every step. */
+/** Must hold after every step. It fails by throwing or by returning false. */
 export function invariant(check: Assertion): Check;
-/** Must hold at the end of each run. */
+/** Must hold at the end of each run. It fails as an `invariant` does. */
 export function atEnd(check: Assertion, options?: EndOptions): Check;
-/** Must hold at some time after the faults have healed. */
+/** Must hold at some time after the faults have healed. It fails as an `invariant` does. */
 export function eventually(check: Assertion, options?: EndOptions): Check;
 /** Must be true in some state that `explore` reaches. */
 export function sometimes(condition: Condition): Check;
@@ -676,9 +829,11 @@ export function leadsTo(condition: Condition, goal: Condition): Check;
 
 /** A simulated client. */
 export interface Caller {
-  /** Callers and their rounds count from 1. */
+  /** The number of this caller, from 1. */
   readonly number: number;
+  /** The number of this caller's round, from 1. */
   readonly round: number;
+  /** Random numbers for choosing calls and arguments. */
   readonly random: Random;
   /** Returns a word that occurs only once in the run. */
   unique(): string;
@@ -731,20 +886,30 @@ type Storable<C> = C extends EntityClass
     }
   : unknown;
 
+/** What a program passes to `serve`. */
 export interface Application<Entities> {
   /** The classes, by the names under which they are served: `{ Stock, Order }`. */
   entities: Entities & { [K in keyof Entities]: Consistent<Entities[K]> & Storable<Entities[K]> };
+  /** All tasks that handlers and workflows start, by name: `{ charge }`. */
   tasks?: Record<string, Task>;
+  /** The checks of `explore` and `sim`, by the names that their reports use. */
   checks?: Record<string, Check>;
-  /** Runs once for each round of each caller, until a round has no calls. */
+  /**
+   * Runs once for each round of each caller, until a round has no calls. Without a workload, Ovid
+   * invents calls from the schemas.
+   */
   workload?: (caller: Caller) => void;
-  /** Raise it with each release; 1 by default. */
+  /**
+   * Raise it if earlier code cannot read what this code stores, or to guard a change to a workflow.
+   * It is 1 by default.
+   */
   codeVersion?: number;
 }
 
 /**
  * Serves the application to Ovid if `main` is the running program, and otherwise does nothing.
- * Pass `import.meta.url`, or `__filename` in CommonJS.
+ * Pass `import.meta.url`, or `__filename` in CommonJS. If you bundle a back end, keep the classes
+ * in a module that does not call `serve`.
  */
 export function serve<Entities extends Record<string, EntityClass>>(
   main: string,
@@ -773,19 +938,28 @@ type Stepped<C extends EntityClass, T = void> = IfWorkflow<C, Promise<T>, T>;
 
 /**
  * One entity or workflow without a service, for unit tests. It records sends and calls, and runs
- * tasks on request.
+ * tasks on request. For a workflow, the methods that run a step return promises; await each before
+ * the next. The workflow's `version` comes from the program's `serve`, and is otherwise 1.
  */
 export class Sandbox<C extends EntityClass> {
-  /** The first entries of a table are a Map, an array of pairs, or an object. */
+  /**
+   * `fields` replace an entity's defaults. The initial entries of a table are a Map, an array of
+   * pairs, or an object.
+   */
   constructor(type: C, key: string, fields?: IfWorkflow<C, never, Initial<Fields<C>>>);
   /** Runs any handler as one step: `order.call.place("tea", 450)`. */
   readonly call: { [K in Handlers<C>]: (...args: ArgumentsOf<C, K>) => Stepped<C, AnswerOf<C, K>> };
   /** A copy of the fields, with a Map for each table. */
   get state(): Shown<Fields<C>>;
+  /** Whether a step has stored the entity, and none has deleted it since. */
   get exists(): boolean;
+  /** The lines that the handlers have logged. */
   readonly log: string[];
+  /** The sends so far, which the sandbox does not deliver. */
   readonly sends: [type: EntityClass, key: string, method: string, ...args: unknown[]][];
+  /** The pending timers. */
   get timers(): [method: string, secondsLeft: number, ...args: unknown[]][];
+  /** The open tasks, oldest first. */
   get tasks(): [task: Task, ...args: unknown[]][];
   /** The open calls and children of a workflow. */
   get calls(): [type: EntityClass, key: string, method: string, ...args: unknown[]][];
@@ -863,6 +1037,7 @@ type ClientResult<C extends EntityClass, K> =
         ? boolean
         : DeclaredResult<C, K, ReturnType<MethodOf<C, K>>>;
 
+/** The options of a stream or a call. A bad option is a `TypeError` or a `RangeError`. */
 export interface StreamOptions {
   /**
    * The seconds for all attempts of a call together, or for which a stream may lack a box. The
@@ -871,25 +1046,40 @@ export interface StreamOptions {
   readonly timeout?: number | undefined;
   /**
    * Its abort closes the connection. The call or the stream then throws the signal's `reason`, or
-   * `OutcomeUnknown` if the call may have been executed.
+   * `OutcomeUnknown` if the call may have been executed. That error's `cause` is the reason.
    */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of one call. */
 export interface CallOptions extends StreamOptions {
-  /** Calls of one entity with this key execute once. By default each call gets a random key. */
+  /**
+   * Calls of one entity with this key execute once. By default each call gets a random key. A key
+   * has 1 to 255 bytes, and no control characters. Queries ignore it.
+   */
   readonly idempotencyKey?: string | undefined;
-  /** A query that throws `NotYet` waits these seconds for a result. They add to the timeout. */
+  /**
+   * A query that throws `NotYet` waits these seconds for a result. They add to the timeout.
+   * `startAndWait` waits as long, and other methods ignore it.
+   */
   readonly wait?: number | undefined;
 }
 
-/** The latest results of a query, for one `for await` loop. It connects when the loop begins. */
+/**
+ * The latest results of a query, for one `for await` loop. It connects when the loop begins. A slow
+ * loop skips to the latest result, and leaving the loop closes the connection. The loop waits
+ * through `NotYet`, and throws the other errors of a call. It throws `NotExecuted` if no box serves
+ * the stream within the `timeout`.
+ */
 export interface Stream<T> extends AsyncIterableIterator<T> {
   /** Closes the connection, and ends the loop even while that waits for a result. */
   return(): Promise<IteratorResult<T>>;
 }
 
-/** Describes a workflow that `startAndWait` has started. */
+/**
+ * Describes a workflow that `startAndWait` has started. It never changes; to go on waiting, call
+ * the workflow's `result`.
+ */
 export interface WorkflowStatus<T> {
   /** Whether the wait has ended before the client got the workflow's result or refusal. */
   readonly isOpen: boolean;
@@ -919,13 +1109,25 @@ export type Streams<C extends EntityClass> = {
   [K in Declared<C, "query">]: (...args: ArgumentsOf<C, K>) => Stream<ClientResult<C, K>>;
 };
 
-/** Calls one application through its HTTP gateways. Any number of calls may run at once. */
+/**
+ * Calls one application through its HTTP gateways. Any number of calls may run at once. Share one
+ * client: it reuses its connections, and idle ones do not keep the process alive.
+ */
 export interface Client {
-  /** Calls a public method, a signal or a query: `await shop.call(Stock, "tea").add(1)`. */
+  /**
+   * Calls a public method, a signal or a query: `await shop.call(Stock, "tea").add(1)`. The call
+   * rejects with `Refused`, `NotYet` or a `CallError`. The start of a workflow gives null at once.
+   *
+   * A method's arguments may have 1 MiB of JSON. A query's arguments travel in its URL, which may
+   * have 16 KiB together with the headers. There, null for a string or a date is an `InvalidCall`,
+   * unless it is the parameter's default.
+   */
   call<C extends EntityClass>(type: C, key: string, options?: CallOptions): Calls<C>;
   /**
    * Starts a workflow, and waits for its end: `shop.startAndWait(Trip, "17", { wait: 30 }).book()`.
-   * It throws only the errors of the start, as `call` does. Otherwise the workflow has started.
+   * It throws only the errors of the start, as `call` does. Otherwise the workflow has started. If
+   * the `signal` aborts after the start has been confirmed, the status is open, and its `result`
+   * throws.
    */
   startAndWait<C extends EntityClass>(
     type: C,
@@ -936,7 +1138,8 @@ export interface Client {
   stream<C extends EntityClass>(type: C, key: string, options?: StreamOptions): Streams<C>;
   /**
    * Calls a public method or a signal without its class. `args` has the arguments by name.
-   * The result is plain JSON, with a bigint for an integer that is not a safe one.
+   * The result is plain JSON, with a bigint for an integer that is not a safe one. An argument may
+   * be a bigint too.
    */
   callByName(
     type: string,
@@ -945,7 +1148,11 @@ export interface Client {
     args?: object,
     options?: CallOptions,
   ): Promise<unknown>;
-  /** Like `callByName`, for a query. */
+  /**
+   * Like `callByName`, for a query. Strings are sent without quotes, so a parameter that also takes
+   * numbers gets "1" as a number. An argument that is null is rejected: omit it, or pass "null" if
+   * the parameter takes no strings.
+   */
   queryByName(
     type: string,
     key: string,
@@ -973,6 +1180,7 @@ export interface Client {
   close(): void;
 }
 
+/** The options of `connect`. */
 export interface ConnectOptions {
   /** The text of the gateway's `password_file`. */
   readonly token?: string | undefined;
