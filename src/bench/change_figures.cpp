@@ -19,7 +19,7 @@ namespace {
 constexpr int kChangeClients = 50;
 constexpr std::chrono::minutes kApplyTimeout{10};
 
-/// One step of docs/operating/growing.md.
+/// One step of docs/operating/changes.md.
 class MeasuredChange {
  public:
   MeasuredChange(const std::string& figure, StoreShape target)

@@ -1,4 +1,4 @@
-# Suite system: the two compatibility promises of docs/reference/compatibility.md.
+# Suite system: the two compatibility promises of docs/operating/upgrading.md.
 compat_suites = regular_system + 'compat'
 # The slow tests have a priority, because they would otherwise start last, and run alone at the end.
 foreach name, programs : {

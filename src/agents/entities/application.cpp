@@ -305,7 +305,7 @@ Outcome full_queue_outcome(const Event& signal, const Schema& schema) {
 std::string large_state_warning(std::size_t bytes) {
   return fmt::format(
       "has a state of {} KiB, all of which each step decodes and writes; keep large collections in "
-      "a table (docs/reference/tables.md)",
+      "a table (docs/applications/tables.md)",
       bytes >> 10);
 }
 

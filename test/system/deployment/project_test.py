@@ -189,7 +189,10 @@ class Project(unittest.TestCase):
             "../hook/sitecustomize.py": "import site, os\nif 'EDITABLE' in os.environ:\n"
                                         f"    site.addsitedir('{root}/site-packages')"})
         self.service.environment.update(PYTHONPATH=str(root / "hook"), EDITABLE="1")
-        self.assertNotIn("left out", self.deploy("python:app"))
+        self.link({"../src/prices/.#net.py": "an editor's lock"})
+        said = self.deploy("python:app")
+        self.assertNotIn("left out", said)
+        self.assertIn("are copied with it: prices/rates.csv;", said)
         self.assert_copied(["app.py", "prices/__init__.py", "prices/net.py", "prices/rates.csv",
                             "tax.py"])
         del self.service.environment["EDITABLE"]
@@ -197,6 +200,21 @@ class Project(unittest.TestCase):
         self.service.environment["EDITABLE"] = "1"
         self.assert_replies(450)
         self.assert_is_code("../src/tax.py")
+
+    @needs_python
+    def test_a_shadowed_module_of_an_editable_installation_is_neither_deployed_nor_run(self):
+        root = self.home.parent
+        self.write({
+            "app.py": "import ovid, tax\nfrom fees import flat\nclass A(ovid.Entity):\n"
+                      "    @ovid.query\n    def get(self) -> int: return tax.RATE + flat\n",
+            "../src/tax.py": "RATE = 0", "../src/fees/__init__.py": "", "../src/fees/flat.py": "",
+            "../site-packages/tax.py": "RATE = 50", "../site-packages/fees/__init__.py": "flat = 1",
+            "../site-packages/own.pth": f"{root}/src\n",
+            "../hook/sitecustomize.py": f"import site; site.addsitedir('{root}/site-packages')"})
+        self.service.environment.update(PYTHONPATH=str(root / "hook"))
+        self.deploy("python:app")
+        self.assert_copied(["app.py"])
+        self.assert_serves(self.on_host(), 51)
 
     @needs_node
     def test_a_script_lists_its_modules_and_packages(self):

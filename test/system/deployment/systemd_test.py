@@ -186,7 +186,7 @@ class Workstation(Operator, unittest.TestCase):
 
 
 class Store(Workstation):
-    """Each test begins after the ten commands of deployment.md, with the exporter on alpha."""
+    """Each test begins after the ten commands of systemd.md, with the exporter on alpha."""
 
     service = "store"
     UNITS = "$unit ovid-store-metrics"

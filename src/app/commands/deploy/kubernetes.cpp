@@ -228,7 +228,7 @@ std::string yaml_block(const std::string& text) {
   return block;
 }
 
-/// This follows the table in docs/operating/sizing.md.
+/// This follows the table in docs/operating/checklist.md.
 std::uint64_t memory_mib_for(std::uint64_t stored_bytes) {
   constexpr std::uint64_t kEmptyBoxMib = 256;
   return kEmptyBoxMib + 2 * (stored_bytes >> 20);

@@ -1,6 +1,6 @@
 #pragma once
 
-// Scenarios for the rules of docs/concepts/replication.md.
+// Scenarios for the rules of docs/operating/guarantees.md.
 
 #include "box_files.hpp"
 #include "probe.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
 // Runs a TaskWorker in virtual time, between a model of the relay and simulated processes. It
-// checks the promises of "Task workers" in docs/operating/applications.md as it goes.
+// checks the promises of docs/operating/workers.md as it goes.
 
 #include <algorithm>
 #include <chrono>

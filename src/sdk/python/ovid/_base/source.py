@@ -2,6 +2,7 @@
 import ast
 import contextlib
 import functools
+import importlib.machinery
 import importlib.util
 import pathlib
 import sys
@@ -66,6 +67,26 @@ def editable_paths(name: str) -> Iterator[pathlib.Path]:
                 yield path.joinpath(*name.removeprefix(package).split("."))
 
 
+def _is_shadowed(name: str, file: pathlib.Path) -> bool:
+    """Returns whether sys.path leads an import of this module away from the file."""
+    directories, origin = sys.path, None
+    for part in name.split("."):
+        spec = importlib.machinery.PathFinder.find_spec(part, directories)
+        if not spec:  # An import hook may provide it, unless its parent lies elsewhere.
+            return origin is not None
+        directories, origin = list(spec.submodule_search_locations or ()), spec.origin
+    return origin is None or pathlib.Path(origin).resolve() != file.resolve()
+
+
+def _candidates(name: str, root: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Yields the files that may have this module. A worker will import the first that exists."""
+    own = root.joinpath(*name.split("."))
+    for base in own, *editable_paths(name):
+        for file in base / "__init__.py", base.with_suffix(".py"):
+            if base == own or pinned or not _is_shadowed(name, file):
+                yield file
+
+
 def _read(name: str, path: pathlib.Path) -> bytes:
     if not pinned:
         return path.read_bytes()
@@ -88,9 +109,7 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> 
                 is_shared and top != name.partition(".")[0]):
             continue
         wanted.append(parent)
-        bases = root.joinpath(*each.split(".")), *editable_paths(each)
-        for path in (one for base in bases
-                     for one in (base / "__init__.py", base.with_suffix(".py"))):
+        for path in _candidates(each, root):
             package = each if path.stem == "__init__" else parent
             try:
                 sources[each] = Source(path, _read(each, path))

@@ -1,4 +1,4 @@
-"""Makes a client's attempts at the HTTP gateways of an application; see docs/reference/http.md."""
+"""Makes a client's attempts at an application's HTTP gateways; see docs/applications/http.md."""
 import contextlib
 import functools
 import json

@@ -124,10 +124,10 @@ class Runtime:
     def needs(self, raw_type: bytes) -> Needs:
         return self._needs[raw_type.decode(errors="replace")]()
 
-    def _log_once(self, text: str) -> None:
+    def _log_once(self, text: str, severity: str = "error") -> None:
         if text not in self._logged:
             self._logged.add(text)
-            write(2, text)
+            write(2, text, severity)
 
     def _warn(self, kind: str, text: str) -> None:
         if self.note_warning:
@@ -135,7 +135,7 @@ class Runtime:
         elif self.run:
             self.run.warnings.add((kind, text))
         elif not self.simulating:
-            self._log_once(f"ovid: warning: {text}\n")
+            self._log_once(f"ovid: warning: {text}\n", "warning")
 
     def _declared_late(self, label: str) -> None:
         if self.simulating:
