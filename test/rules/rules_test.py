@@ -342,6 +342,16 @@ class LinksTest(RuleTest):
         self.assertEqual(self.found_with(links.check, {"docs/guide.md": "[a](README.md)"}),
                          ["docs/guide.md:1"])
 
+    def test_a_heading_must_exist_also_if_a_message_names_it(self) -> None:
+        self.write("docs/guide.md", "# The `ovid run` command\n```sh\n# Comment\n```\n")
+        for name, form in ("README.md", "[a](docs/{})"), ("src/a.cpp", 'fail("see docs/{}");'):
+            for target, is_dead in (("guide.md#comment", True), ("gone.md", True),
+                                    ("guide.md#the-ovid-run-command", False)):
+                self.assertEqual(self.found_with(links.check, {name: form.format(target)}),
+                                 [f"{name}:1"] * is_dead)
+        self.assertEqual(self.found_with(links.check, {"README.md": "# A\n[a](#a)\n[b](#b)"}),
+                         ["README.md:3"])
+
     def test_a_link_to_a_line_must_name_what_is_there(self) -> None:
         self.write("src/a.cpp", "void A::sender() {}\nvoid A::send() {}\nauto f = &A::send;\n")
         for name, line, actual in (("A::send", 2, None), ("A::send", 1, "#L2, #L3"),
