@@ -308,7 +308,8 @@ void TcpGateway::decrypt(Connection& connection, std::string_view bytes) {
   }
   if (!plaintext.empty()) connection.session->receive(plaintext);
   if (tls.has_ended) connection.session->receive({});
-  if (!tls.error.empty()) warn_("closed a TLS connection: " + tls.error);
+  if (!tls.error.empty())
+    warn_("closed a TLS connection: " + tls.error + "; check the TLS settings of that client");
 }
 
 std::size_t TcpGateway::write(Connection& connection, std::string_view bytes) {
@@ -417,7 +418,9 @@ void TcpGateway::evict_largest() {
   largest.closing = !largest.session->shed_request();
   count_buffers(largest);
   activate(largest);
-  warn_("client buffers exceed 256 MiB; disconnecting the clients that hold the most");
+  warn_(
+      "client buffers exceed 256 MiB; disconnecting the clients that hold the most; look for "
+      "clients that send large requests or do not read their replies");
 }
 
 }  // namespace ovid::gateways

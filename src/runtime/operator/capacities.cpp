@@ -173,8 +173,9 @@ std::vector<std::string> exceeded_capacities(const GridHealth& health,
     for (const auto& [name, limit] : limits_of(spec))
       if (const std::uint64_t bytes = largest[agent][name]; bytes > limit)
         warnings.push_back(
-            fmt::format("a shard of {} will hold about {}, over its {} of {}, and will {}", agent,
-                        format_size(bytes), name, format_size(limit),
+            fmt::format("a shard of {} will hold about {}, over its {} of {}, and will {}; raise "
+                        "that attribute, or use more shards",
+                        agent, format_size(bytes), name, format_size(limit),
                         effect_of(name, spec.logging == cluster::Logging::Keyed)));
   return warnings;
 }

@@ -153,8 +153,10 @@ std::string stop_objection(const Survey& survey, const std::string& box) {
         missing.push_back(survey.layout.box_name(other));
     const std::size_t majority = voters.size() / 2 + 1;
     if (voters.size() - missing.size() == majority)
-      return fmt::format("stopping box {} would cost {} its majority, because it lacks {}", box,
-                         survey.layout.group_name(group), fmt::join(missing, ", "));
+      return fmt::format(
+          "stopping box {} would cost {} its majority, because it lacks {}; repair that first, or "
+          "pass --allow-outage to rollout.sh",
+          box, survey.layout.group_name(group), fmt::join(missing, ", "));
   }
   return {};
 }
@@ -557,7 +559,9 @@ void RolloutWatch::review_restarted(const Survey& survey, const Problems& proble
     const std::uint64_t mark = marks_.try_emplace(group, latest->applied).first->second;
     if (!survey.health().votes(group, number) || replica->code.is_due ||
         replica->applied < std::min(mark, latest->applied))
-      object(fmt::format("{} on {}: it has not caught up", name, box), box);
+      object(fmt::format("{} on {}: it has not caught up; raise ROLLOUT_WAIT to give it more time",
+                         name, box),
+             box);
   }
 }
 

@@ -101,7 +101,8 @@ std::vector<std::string> worker_command_for(const std::string& name,
     return {path};
   }
   const std::string node = app::program_in_path("node");
-  if (node.empty()) refuse("needs Node.js, but there is no `node` in PATH");
+  if (node.empty())
+    refuse("needs Node.js, but there is no `node` in PATH; install it on this host");
   return {std::filesystem::absolute(node), path};
 }
 

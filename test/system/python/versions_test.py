@@ -94,7 +94,8 @@ def test_shards_switch_with_a_majority_unless_the_new_version_cannot_start(servi
     assert service.status()["warnings"] == [
         "box c: the files of it differ from the running code (counter.py); restart the box to run "
         "them",
-        "it: box c has version 1, but version 2 runs; it votes, but cannot lead"]
+        "it: box c has version 1, but version 2 runs; it votes, but cannot lead "
+        "until you install the newer version on it"]
     service.kill("a")
     assert count(service) == ["count 4 v2"] * 2
     status = restart(service, "c")

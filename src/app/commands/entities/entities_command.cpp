@@ -244,13 +244,14 @@ class EntitiesCommand {
     if (error->rejection == entities::Status::Invalid && request.action >= Visit::Action::Refuse)
       throw base::CannotStart(
           request.subject == Visit::Subject::Tasks
-              ? "refusing a task needs Ovid 0.6.0 on the box that leads its shard"
-              : "the work is incomplete, because it needs Ovid 0.7.0 on all boxes");
+              ? "refusing a task needs Ovid 0.6.0 on the box that leads its shard; upgrade that box"
+              : "the work is incomplete, because it needs Ovid 0.7.0 on all boxes; finish the "
+                "upgrade");
     if (error->rejection) throw base::CannotStart(error->text);
     throw base::CannotStart((request.action == Visit::Action::List
                                  ? "the list is incomplete: "
                                  : "the work may be incomplete: ") +
-                            error->text);
+                            error->text + "; run the command again once `ovid status` is healthy");
   }
 
   Visit request_for(Visit::Subject subject, Visit::Action action = Visit::Action::List) const {
@@ -513,7 +514,9 @@ class EntitiesCommand {
       require_confirmation(fmt::format("Refuse {}?", parked_work(0, tasks.size())));
     for (const Item& task : tasks) discard(request_for(task, Visit::Action::Refuse));
     if (printer_.count() > 0)
-      print_error("warning: the work of a refused task may have happened, or may still happen\n");
+      print_error(
+          "warning: the work of a refused task may have happened, or may still happen; check the "
+          "outside service\n");
     return end_discarding();
   }
 
@@ -559,7 +562,9 @@ class EntitiesCommand {
     // Timers go first, because one that fires meanwhile may send.
     if (timers) discard(request_for(Visit::Subject::Timers, Visit::Action::Drop));
     if (sends && discard(request_for(Visit::Subject::Messages, Visit::Action::Drop)) > 0)
-      print_error("warning: a send that had arrived, or was in flight, may still take effect\n");
+      print_error(
+          "warning: a send that had arrived, or was in flight, may still take effect; check its "
+          "receiver\n");
     pause_.reset();
     if (sends && filter_.sequence == 0 && kept_ == 0)
       if (const std::size_t left = count_of(Visit::Subject::Messages); left > 0)

@@ -91,7 +91,9 @@ void terminate_one(const OperatorOptions& options, entities::Visit open,
   }
   if (ended.empty() || !ended[0].workflow) throw base::CannotStart(no_open_workflow(options));
   print_journal(options, ended[0], "terminated " + subject + "\n");
-  print_error("warning: nothing was undone, and its open tasks, calls and children go on\n");
+  print_error(
+      "warning: nothing was undone, and its open tasks, calls and children go on; undo its steps "
+      "by hand\n");
   if (ended[0].unix_time == base::Duration()) warn_of_taken_key(options);
 }
 
@@ -120,7 +122,7 @@ int terminate_type(const OperatorOptions& options, const entities::Visit& open,
   printer.end();
   print_error(
       "warning: nothing was undone, and their open tasks, calls and children of other types go "
-      "on\n");
+      "on; undo their steps by hand\n");
   if (left == 0) return 0;
   print_error(
       fmt::format("ovid: {} of {} started meanwhile; stop what starts them, and terminate again\n",

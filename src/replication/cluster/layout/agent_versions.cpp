@@ -111,12 +111,15 @@ std::set<std::string> version_warnings(const Layout& layout, const Reports& repo
             plan.agent, box, code.version, running));
       if (code.version < running)
         warnings.insert(
-            fmt::format("{}: box {} has version {}, but version {} runs; it votes, but cannot lead",
+            fmt::format("{}: box {} has version {}, but version {} runs; it votes, but cannot lead "
+                        "until you install the newer version on it",
                         plan.agent, box, code.version, running));
       const auto& [other, hash] = first.try_emplace(code.version, box, code.hash).first->second;
       if (hash != code.hash)
-        warnings.insert(fmt::format("{}: boxes {} and {} run different code as version {}",
-                                    plan.agent, other, box, code.version));
+        warnings.insert(
+            fmt::format("{}: boxes {} and {} run different code as version {}; install the same "
+                        "code on all boxes",
+                        plan.agent, other, box, code.version));
     }
   }
   return warnings;

@@ -125,7 +125,8 @@ TEST_F(Rollout, ABoxThatIsDownGoesFirstAndNoOtherMayStopMeanwhile) {
   watch({}, "a");
   EXPECT_EQ(outcome(), Verdict::Failed);
   EXPECT_EQ(watching->objections(),
-            rpc::Errors{"stopping box a would cost shop its majority, because it lacks c"});
+            rpc::Errors{"stopping box a would cost shop its majority, because it lacks c; repair "
+                        "that first, or pass --allow-outage to rollout.sh"});
   start("c", kNew);
   watch({"c"}, "a");
   EXPECT_EQ(outcome(), Verdict::Passed);

@@ -180,7 +180,8 @@ operator status "$file" --rollout plan >"$work/plan"
 sed -n 's/^say //p' "$work/plan"
 [ -n "$yes" ] || confirm
 : >"$work/problems"
-[ -z "$secrets" ] || has_secrets || stop "a box would not start, because a secret is missing"
+[ -z "$secrets" ] || has_secrets || stop "a box would not start, because a secret is missing" \
+  "add each secret to the file that is named above, and run this script again"
 
 # A second run must not mistake the problems that the first one has caused for old ones.
 if [ -z "$accept_problems" ] && grep -qsx "$release" "$unfinished"; then
