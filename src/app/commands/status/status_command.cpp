@@ -70,9 +70,18 @@ StatusTable application_table(const StatusJson& groups) {
   return rows;
 }
 
-void print_status(const StatusJson& status, const OperatorOptions& options) {
+void print_status(const StatusJson& status, const Remedies& remedies,
+                  const OperatorOptions& options) {
   const auto advise = [&](const std::string& line) {
     print_result(with_complete_commands(line, options));
+  };
+  const auto print_findings = [&](const char* prefix, const StatusJson& texts) {
+    for (const StatusJson& text : texts) {
+      advise(fmt::format("{}{}\n", prefix, status_cell(text)));
+      // Only problems are indented, so that scripts can tell them from the other lines.
+      if (const auto remedy = remedies.find(text.get<std::string>()); remedy != remedies.end())
+        advise(fmt::format("hint: {}\n", base::printable_lines(remedy->second)));
+    }
   };
   const bool founded = status["founded"];
   print_result(
@@ -81,10 +90,8 @@ void print_status(const StatusJson& status, const OperatorOptions& options) {
                   founded ? fmt::format(", revision {}, level {}", status_cell(status["revision"]),
                                         status_cell(status["level"]))
                           : ""));
-  for (const StatusJson& problem : status["problems"])
-    advise(fmt::format("  {}\n", status_cell(problem)));
-  for (const StatusJson& warning : status["warnings"])
-    advise(fmt::format("warning: {}\n", status_cell(warning)));
+  print_findings("  ", status["problems"]);
+  print_findings("warning: ", status["warnings"]);
   for (const StatusJson& problem : status.value("new_problems", StatusJson::array()))
     advise(fmt::format("new since the baseline: {}\n", status_cell(problem)));
   if (!status["change"].is_null())
@@ -129,11 +136,13 @@ int run_status(const OperatorOptions& options) {
   std::optional<RolloutWatch> watch;
   if (!options.baseline.empty()) watch.emplace(watch_goal(grid, options));
   StatusJson status;
+  Remedies remedies;
   auto verdict = RolloutWatch::Verdict::Pending;
   for (;; std::this_thread::sleep_for(kGridPollInterval)) {
     const Survey survey = grid.survey(kStatusTimeout);
     StatusReport report = status_report(grid, survey, options);
     status = std::move(report.json);
+    remedies = std::move(report.remedies);
     if (watch) verdict = watch->review(survey, report.problems, net::now());
     if (watch ? verdict != RolloutWatch::Verdict::Pending
               : status["problems"].empty() || net::now() >= deadline)
@@ -143,7 +152,7 @@ int run_status(const OperatorOptions& options) {
   if (options.json)
     print_result(status.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
   else
-    print_status(status, options);
+    print_status(status, remedies, options);
   return status[watch ? "new_problems" : "problems"].empty() ? 0 : 1;
 }
 

@@ -30,18 +30,20 @@ namespace {
 constexpr const char* kKeyRemedy = "Pass the key of an operator or an observer with `--key`.";
 constexpr const char* kFailingCodeRemedy =
     "Find the error in the leader's log, and roll out corrected code.";
+constexpr const char* kWorkerRemedy =
+    "If it lasts, read what the worker has printed to the box's log. The box keeps retrying.";
 
 struct StatusProblems {
   std::string file;  // the service file
   std::string service;
   Problems all{};
-  Remedies remedies{};  // of disks, which may cause a problem or a warning
+  Remedies remedies{};  // of findings that need not be in `all`
 
   void add(ProblemId id, const std::string& text, const std::string& remedy = "") {
     all.push_back({std::move(id), text, remedy});
   }
-  void warn(ProblemId id, const std::string& text) {
-    all.push_back({std::move(id), text, {}, true});
+  void warn(ProblemId id, const std::string& text, const std::string& remedy) {
+    all.push_back({std::move(id), text, remedy, true});
   }
 };
 
@@ -78,12 +80,13 @@ void add_own_problems(const std::string& box, const rpc::Status::Reply& reply,
     problems.add(worker == reply.workers.end()
                      ? ProblemId{ProblemKind::Box, box}
                      : ProblemId{ProblemKind::Worker, box, {}, worker->second},
-                 fmt::format("box {}: {}", box, problem));
+                 fmt::format("box {}: {}", box, problem),
+                 worker == reply.workers.end() ? "" : kWorkerRemedy);
   }
   for (const std::string& warning : reply.warnings)
     if (const auto worker = reply.workers.find(warning); worker != reply.workers.end())
       problems.warn({ProblemKind::Worker, box, {}, worker->second},
-                    fmt::format("box {}: {}", box, base::on_one_line(warning)));
+                    fmt::format("box {}: {}", box, base::on_one_line(warning)), kWorkerRemedy);
 }
 
 ProblemId group_problem(ProblemKind kind, const cluster::Layout& layout, cluster::GroupId group,
@@ -233,11 +236,13 @@ StatusJson group_status(const GridHealth& health, cluster::GroupId group,
           {"replicas", replicas}};
 }
 
-void add_replica_warnings(const Survey& survey, rpc::Errors& warnings) {
+void add_replica_warnings(const Survey& survey, rpc::Errors& warnings, Remedies& remedies) {
   for (const auto& [number, report] : survey.reports)
     for (const auto& [group, replica] : report.replicas)
-      if (!replica.warning.empty() && survey.layout.groups.contains(group))
+      if (!replica.warning.empty() && survey.layout.groups.contains(group)) {
         warnings.push_back(survey.layout.group_name(group) + " " + replica.warning);
+        remedies[warnings.back()] = "Make what the agent saves deterministic.";
+      }
 }
 
 /// A workflow that reads the local time replays differently after a change of leader.
@@ -270,7 +275,9 @@ StatusJson report_methods(const Survey& survey, StatusProblems& problems) {
       problems.add({ProblemKind::Method, {}, each.agent, each.method}, complaint_about(each),
                    kFailingCodeRemedy);
     else if (each.state != MethodHealth::State::Working)
-      problems.warn({ProblemKind::Method, {}, each.agent, each.method}, complaint_about(each));
+      problems.warn({ProblemKind::Method, {}, each.agent, each.method}, complaint_about(each),
+                    "The leader's log names the entities. If the code is at fault, roll out "
+                    "corrected code to all boxes.");
   return methods_status(methods);
 }
 
@@ -300,7 +307,7 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
   for (const std::string& each : cluster::time_warnings(layout, survey.reports))
     warnings.push_back(each);
-  add_replica_warnings(survey, warnings);
+  add_replica_warnings(survey, warnings, problems.remedies);
   add_time_zone_warnings(survey, warnings);
   for (const auto& [agent, spec] : layout.spec.agents)
     if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
