@@ -38,8 +38,7 @@ test('results', python, args: ['-B', files('results_test.py'), ovid],
   env: {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'},
   suite: ['sim', 'regular'], timeout: 120)
 
-# Every command in docs/labs/troubleshooting.md is run, and its output is compared with the
-# page.
+# The commands of symptoms.toml reproduce the messages of docs/labs/troubleshooting.md.
 test('page', python, args: ['-B', files('page_test.py'), ovid, '-v'], suite: ['sim', 'regular'],
   timeout: 300, priority: 1)
 

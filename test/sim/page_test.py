@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """docs/labs/troubleshooting.md: page_test.py <ovid>
 
-Every command of the page is run. All texts that its row shows in back quotes must be in its output,
-in the same order. Commands that need ports run in a network namespace of their own, where the ports
+Every command of symptoms.toml is run, and the page may quote only messages that they show.
+Commands that need ports run in a network namespace of their own, where the ports
 are free and no other program is disturbed.
 
-No row depends on a duration. Where the page sleeps before it kills a node, the test shortens the
+No row depends on a duration. Where a command sleeps before it kills a node, the test shortens the
 sleep and delays the kill until the output has the row's texts.
 
 A row that cannot run here is skipped with the reason: namespaces are not allowed, it needs root,
@@ -19,6 +19,7 @@ import shutil
 import subprocess
 import sys
 import time
+import tomllib
 import unittest
 import unittest.mock
 from typing import List, NamedTuple
@@ -39,7 +40,8 @@ WAITS = """exec {release}<&0 </dev/null
 sleep() { command sleep 0.02; }
 kill() { case $1 in -0 | -USR1 | -STOP | -CONT) ;; *) read -r -u $release ;; esac; builtin kill "$@"; }
 """
-ROWS_MIN = 30  # if there are fewer, the page was not read rightly
+ROWS_MIN = 30  # if there are fewer, the cases were not read rightly
+SYMPTOMS = tomllib.loads((REPOSITORY / "test/sim/symptoms.toml").read_text(encoding="utf-8"))
 
 
 class Row(NamedTuple):
@@ -53,14 +55,7 @@ def page() -> str:
 
 
 def rows() -> List[Row]:
-    found = []
-    for line in page().splitlines():
-        if not line.startswith("| ") or line.startswith("| condition |"):
-            continue
-        what, seen, command = (cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1])
-        found.append(Row(what, re.findall(r"`([^`]*)`", seen),
-                         command.strip("`").replace("\\|", "|")))
-    return found
+    return [Row(**case) for case in SYMPTOMS["case"]]
 
 
 def uses(row: Row, program: str) -> bool:
@@ -113,9 +108,13 @@ class PageTest(unittest.TestCase):
         output += shell.communicate(timeout=PATIENCE)[0]
         return output.decode(errors="backslashreplace")
 
+    def test_the_page_quotes_only_what_a_row_shows(self) -> None:
+        quoted = re.findall(r"(?m)^\| `(.*?)` \|", page())
+        shown = "\n".join(text for row in rows() for text in row.seen)
+        self.assertTrue(quoted)
+        self.assertEqual([text for text in quoted if text not in shown], [])
+
     def test_each_row_shows_what_it_says(self) -> None:
-        functions = re.findall(r"^\w+\(\) .*$", page(), re.MULTILINE)
-        self.assertTrue(functions)
         refusal = namespace.refusal()
         self.assertGreaterEqual(len(rows()), ROWS_MIN)
         for row in rows():
@@ -124,7 +123,7 @@ class PageTest(unittest.TestCase):
                 hindered = hindrance(row, refusal)
                 if hindered:
                     self.skipTest(f"{hindered}, for: {row.what}")
-                output = self.output(row, "\n".join([*functions, row.command]))
+                output = self.output(row, SYMPTOMS["functions"] + row.command)
                 self.assertEqual(missing(row.seen, output), "", output)
 
     def test_what_cannot_be_shown_is_named(self) -> None:
