@@ -1,5 +1,6 @@
 # Prometheus alerting rules for `ovid metrics`; see docs/operating/monitoring.md. The scrape job is
 # ovid. A large grid exports no `peer` label, so the rules must hold with and without it.
+# docs/reference/alerts.md is generated from the annotations `description` and `remedy`.
 groups:
   - name: ovid
     rules:
@@ -11,6 +12,10 @@ groups:
           summary: >-
             {{ with $labels.peer }}Node {{ . }}{{ else }}A node{{ end }} has been unreachable
             for more than 30 s
+          description: A box has been unreachable for 30 s.
+          remedy: >-
+            Start the box, or find the cause with `ovid doctor FILE`. See
+            docs/operating/troubleshooting.md#a-box-does-not-answer.
 
       # One crash ends a session at every survivor, so take the maximum over them, not the sum.
       - alert: SessionsEnd
@@ -22,6 +27,10 @@ groups:
           summary: >-
             A node lost more than 5 sessions{{ with $labels.peer }} with node {{ . }}{{ end }}
             in 10 minutes
+          description: A box has lost more than 5 sessions with a peer in 10 minutes.
+          remedy: >-
+            Look for a box that keeps restarting or lacks CPU, or raise the timeouts. See
+            docs/reference/options.md#slow-far-and-lossy-networks.
 
       - alert: NoLeader
         expr: max without (node) (ovid_has_leader) == 0
@@ -30,6 +39,10 @@ groups:
           severity: critical
         annotations:
           summary: Group {{ $labels.group }} has no leader
+          description: A group has no leader.
+          remedy: >-
+            Check that a majority of its boxes run and reach each other. See
+            docs/operating/troubleshooting.md#a-group-does-not-serve.
 
       - alert: AgentFailing
         expr: max without (node) (ovid_agent_failing) == 1
@@ -38,6 +51,11 @@ groups:
           severity: critical
         annotations:
           summary: The agent of group {{ $labels.group }} is failing; see `ovid status`
+          description: >-
+            An agent keeps failing, cannot start, is suspended, is not deterministic, or cannot move
+            slots.
+          remedy: >-
+            Read the leader's log. See docs/operating/troubleshooting.md#a-replica-has-a-problem.
 
       # The gauge may flicker while some calls succeed. Errors can quote users' data, so they are no
       # labels.
@@ -50,6 +68,10 @@ groups:
           summary: >-
             {{ $labels.method }} of {{ $labels.agent }} keeps failing; `ovid status` has its latest
             error
+          description: A method of an application keeps failing.
+          remedy: >-
+            Read its latest error in `ovid status`. See
+            docs/operating/troubleshooting.md#a-method-fails.
 
       - alert: CallsUnserved
         expr: >-
@@ -62,6 +84,10 @@ groups:
         annotations:
           summary: >-
             More than a tenth of the calls of {{ $labels.agent }} are not executed, or time out
+          description: More than a tenth of an application's calls are not executed, or time out.
+          remedy: >-
+            Look for a group without a leader, a full shard, a worker that does not start, or a
+            handler that hangs. See docs/operating/troubleshooting.md#a-call-is-not-executed.
 
       - alert: DiskSlow
         expr: max without (group) (ovid_disk_state) == 1
@@ -70,6 +96,8 @@ groups:
           severity: warning
         annotations:
           summary: Syncs on box {{ $labels.node }} take more than 0.6 s
+          description: Syncs take more than 0.6 s.
+          remedy: Check `dmesg` and the other users of the disk, or replace the box.
 
       - alert: DiskBlocked
         expr: max without (group) (ovid_disk_state) == 2
@@ -78,6 +106,8 @@ groups:
           severity: critical
         annotations:
           summary: Syncs on box {{ $labels.node }} take more than 2 s
+          description: Syncs take more than 2 s.
+          remedy: Check `dmesg` and the other users of the disk, or replace the box.
 
       - alert: TimeAhead
         expr: max without (node) (ovid_time_ahead_seconds) > 0
@@ -89,6 +119,8 @@ groups:
             The Unix time of group {{ $labels.group }} is {{ $value | humanizeDuration }} ahead of
             the wall clocks, so absolute deadlines pass early. If the clocks are right, wait that
             long, or run `ovid backup` and then `ovid restore`
+          description: A group's Unix time is ahead of the wall clocks.
+          remedy: Correct the clocks. See docs/operating/guarantees.md#after-a-wrong-date.
 
       - alert: WorkParked
         expr: max without (node) (ovid_parked_events) > 0
@@ -99,6 +131,10 @@ groups:
           summary: >-
             Group {{ $labels.group }} has parked events or tasks; see
             `ovid entities FILE AGENT parked`
+          description: An event or a task is parked.
+          remedy: >-
+            Read its error with `ovid entities FILE AGENT parked`. Then correct the code, or retry
+            or drop the work. See docs/operating/stuck-work.md.
 
       - alert: TaskOld
         expr: max without (node) (ovid_oldest_task_seconds) > 300
@@ -108,6 +144,10 @@ groups:
         annotations:
           summary: >-
             A task of group {{ $labels.group }} does not end; see `ovid entities FILE AGENT tasks`
+          description: A task has been open for 5 minutes.
+          remedy: >-
+            Find it with `ovid entities FILE AGENT tasks`. See
+            docs/operating/troubleshooting.md#a-task-does-not-end.
 
       - alert: BacklogHigh
         expr: max without (node) (ovid_backlog_bytes) > 16 * 1024 * 1024
@@ -117,6 +157,10 @@ groups:
         annotations:
           summary: >-
             Sends and tasks are piling up in group {{ $labels.group }}; see `ovid status`
+          description: A shard has over 16 MiB of undelivered sends and open tasks.
+          remedy: >-
+            Find them with `ovid entities FILE AGENT sends` or `tasks`. Repair what they wait for,
+            or drop them. See docs/operating/stuck-work.md.
 
       - alert: CapacityNearlyReached
         expr: >-
@@ -132,6 +176,8 @@ groups:
           summary: >-
             Group {{ $labels.group }} uses {{ $value | humanizePercentage }} of a capacity; see
             `ovid status`
+          description: A shard of an application or a store uses 80 % of a capacity.
+          remedy: Raise the attribute with `ovid apply`, add shards, or remove data.
 
       - alert: LimitReached
         expr: max without (node) (ovid_limits_reached) > 0
@@ -141,6 +187,10 @@ groups:
         annotations:
           summary: >-
             Group {{ $labels.group }} has reached a capacity, and refuses work; see `ovid status`
+          description: A shard of an application has reached a capacity, and refuses work.
+          remedy: >-
+            Raise the attribute with `ovid apply` at once, add shards, or remove data. See
+            docs/operating/troubleshooting.md#a-call-is-not-executed.
 
       - alert: Paused
         expr: max without (node) (ovid_is_paused) == 1
@@ -150,6 +200,10 @@ groups:
         annotations:
           summary: >-
             Group {{ $labels.group }} is paused since a restore; see `ovid status`
+          description: A restore keeps a group paused.
+          remedy: >-
+            For an application, run `ovid resume`. Otherwise `ovid status` shows what the restore
+            waits for. See docs/operating/restore.md.
 
       - alert: CertificateExpires
         expr: ovid_certificate_expiry_timestamp_seconds - time() < 21 * 86400
@@ -159,6 +213,8 @@ groups:
           summary: >-
             A TLS certificate on box {{ $labels.node }} expires within 21 days, or has expired; see
             `ovid status`
+          description: A gateway's certificate expires within 21 days, or has expired.
+          remedy: Renew it. See docs/operating/security.md#rotating-tokens-and-certificates.
 
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.
       - alert: AllNodesDown
@@ -170,6 +226,8 @@ groups:
           severity: critical
         annotations:
           summary: No node is reporting statistics
+          description: No box reports to the exporter.
+          remedy: Start the boxes. If they run, check the exporter's network and its observer key.
 
       - alert: ExporterDown
         expr: up{job="ovid"} == 0 or absent(up{job="ovid"})
@@ -178,3 +236,5 @@ groups:
           severity: critical
         annotations:
           summary: Prometheus cannot scrape `ovid metrics`
+          description: Prometheus cannot scrape `ovid metrics`, so no other alert can fire.
+          remedy: Start the exporter, and check that the scrape job is named `ovid`.
