@@ -59,8 +59,9 @@ const std::vector<Metrics::OfNode>& Metrics::of_nodes() {
        [](const NodeFigures& node) { return number(node.memory_bytes); }},
       {"ovid_dropped_messages_total", "Invalid messages that the node has dropped",
        MetricType::Counter, [](const NodeFigures& node) { return number(node.dropped); }},
-      {"ovid_unreachable_messages_total", "Messages of agents for nodes that were not up",
-       MetricType::Counter, [](const NodeFigures& node) { return number(node.unreachable); }},
+      {"ovid_unreachable_messages_total",
+       "Agent messages dropped because their destination was down", MetricType::Counter,
+       [](const NodeFigures& node) { return number(node.unreachable); }},
   };
   return kAll;
 }
@@ -79,12 +80,12 @@ const std::vector<Metrics::OfLink>& Metrics::of_links() {
   static const std::vector<OfLink> kAll{
       {"ovid_offered_messages_total", "Messages that agents have sent to the peer", kCounter, true,
        [](const Link& link) { return number(link.now.offered); }},
-      {"ovid_acknowledged_messages_total", "Of these, those that have arrived", kCounter, true,
-       [](const Link& link) { return number(link.now.acknowledged); }},
+      {"ovid_acknowledged_messages_total", "Sent messages that the peer has acknowledged", kCounter,
+       true, [](const Link& link) { return number(link.now.acknowledged); }},
       {"ovid_unknown_fate_messages_total",
-       "Of these, those that were not acknowledged when the session ended", kCounter, true,
+       "Sent messages in doubt: unacknowledged when the session ended", kCounter, true,
        [](const Link& link) { return number(link.now.fate_unknown); }},
-      {"ovid_received_messages_total", "Messages from the peer, for agents", kCounter, true,
+      {"ovid_received_messages_total", "Agent messages received from the peer", kCounter, true,
        [](const Link& link) { return number(link.now.received); }},
       {"ovid_sent_bytes_total", "Bytes of messages sent to the peer", kCounter, true,
        [](const Link& link) { return number(link.now.bytes_sent); }},
@@ -92,11 +93,11 @@ const std::vector<Metrics::OfLink>& Metrics::of_links() {
        [](const Link& link) { return number(link.now.bytes_received); }},
       {"ovid_unacknowledged_bytes", "Bytes that the peer has not acknowledged yet", kGauge, true,
        [](const Link& link) { return number(link.now.unacknowledged_bytes); }},
-      {"ovid_round_trip_seconds", "The least that was measured lately; 0: not known", kGauge, false,
+      {"ovid_round_trip_seconds", "Minimum recent round-trip time; 0 if unknown", kGauge, false,
        [](const Link& link) { return seconds(link.now.round_trip); }},
-      {"ovid_silence_limit_seconds", "If the peer is silent for so long, it is down", kGauge, false,
+      {"ovid_silence_limit_seconds", "Current failure timeout of the peer", kGauge, false,
        [](const Link& link) { return seconds(link.now.limit); }},
-      {"ovid_outage_seconds", "Time without a session with the peer; 0: there is one", kGauge,
+      {"ovid_outage_seconds", "Time without a session with the peer; 0 while there is one", kGauge,
        false, [](const Link& link) { return seconds(link.outage); }},
   };
   return kAll;
@@ -179,7 +180,8 @@ Family Metrics::ended_sessions() const {
 
 Family Metrics::detections() const {
   Family family{"ovid_detection_seconds",
-                "Time from the last message of a peer until the node knew that it was gone",
+                "Time from a peer's last message to the detection of its failure, which includes "
+                "up to one heartbeat interval before a crash",
                 MetricType::Histogram};
   for (const auto& [id, node] : nodes_)
     for (const EndCause cause : kDetecting) {
@@ -191,8 +193,9 @@ Family Metrics::detections() const {
 }
 
 Family Metrics::certificates() const {
-  Family family{"ovid_certificate_expiry_timestamp_seconds",
-                "When the first TLS certificate of the box's gateways expires"};
+  Family family{
+      "ovid_certificate_expiry_timestamp_seconds",
+      "Earliest expiry among the TLS certificates of the box's gateways; absent without TLS"};
   for (const auto& [id, node] : nodes_)
     if (node.own && node.own->certificate_expires != 0)
       put(family, {id, std::nullopt, {}, static_cast<double>(node.own->certificate_expires)});
@@ -214,8 +217,9 @@ void Metrics::add_capacities(std::vector<Family>& families) const {
                                    .group = name});
     families.push_back(std::move(family));
   };
-  add({"ovid_used_bytes", "What counts towards the shard's capacity"}, &GroupFigures::used_bytes,
-      &GroupFigures::capacity);
+  add({"ovid_used_bytes",
+       "Bytes that count towards the capacity of a shard of an application or a store"},
+      &GroupFigures::used_bytes, &GroupFigures::capacity);
   add({"ovid_parked_bytes", "Size of the parked events"}, &GroupFigures::parked_bytes,
       &GroupFigures::parked_capacity);
   add({"ovid_idempotency_bytes", "Size of the idempotency keys and their replies"},
@@ -223,12 +227,16 @@ void Metrics::add_capacities(std::vector<Family>& families) const {
   const auto add_limit = [&](std::string_view name, std::string_view help, Figure limit) {
     add({name, help}, limit, limit);
   };
-  add_limit("ovid_capacity_bytes", "The limit of ovid_used_bytes", &GroupFigures::capacity);
-  add_limit("ovid_backlog_capacity_bytes", "The limit of ovid_backlog_bytes",
+  add_limit("ovid_capacity_bytes", "Limit of ovid_used_bytes: the attribute capacity",
+            &GroupFigures::capacity);
+  add_limit("ovid_backlog_capacity_bytes",
+            "Limit of ovid_backlog_bytes: the attribute backlog_capacity",
             &GroupFigures::backlog_capacity);
-  add_limit("ovid_parked_capacity_bytes", "The limit of ovid_parked_bytes",
+  add_limit("ovid_parked_capacity_bytes",
+            "Limit of ovid_parked_bytes: the attribute parked_capacity",
             &GroupFigures::parked_capacity);
-  add_limit("ovid_idempotency_capacity_bytes", "The limit of ovid_idempotency_bytes",
+  add_limit("ovid_idempotency_capacity_bytes",
+            "Limit of ovid_idempotency_bytes: the attribute idempotency_capacity",
             &GroupFigures::idempotency_capacity);
 }
 
@@ -248,24 +256,32 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_is_leader", "1 if the replica leads its group"}, &GroupFigures::leads);
   add({"ovid_has_leader", "1 if the replica leads or is connected to a leader"},
       &GroupFigures::has_leader);
-  add({"ovid_is_voter", "1 if the replica votes"}, &GroupFigures::votes);
+  add({"ovid_is_voter", "1 if the replica votes; 0 while a new replica catches up"},
+      &GroupFigures::votes);
   add({"ovid_applied_slots", "Log slots that the replica has applied"}, &GroupFigures::applied);
-  add({"ovid_replication_lag_slots", "Log slots behind the most advanced reachable replica"},
+  add({"ovid_replication_lag_slots",
+       "Log slots behind the most advanced reachable replica, whose position is up to 200 ms old"},
       &GroupFigures::lag);
   add({"ovid_state_bytes", "Size of the agent's durable state"}, &GroupFigures::bytes);
   add({"ovid_disk_state", "The disk of the replica's box: 0 healthy, 1 slow, 2 blocked"},
       &GroupFigures::disk);
-  add({"ovid_agent_failing", "1 if the agent keeps failing, or cannot run on the replica"},
+  add({"ovid_agent_failing",
+       "1 if the agent keeps failing, cannot start, is suspended for killing its box, is not "
+       "deterministic, or cannot move slots"},
       &GroupFigures::failing);
   add({"ovid_failed_steps_total", "Steps of the agent that have failed, on the leader",
        MetricType::Counter},
       &GroupFigures::failed_steps);
-  add({"ovid_time_ahead_seconds", "How far the group's Unix time is ahead of its wall clocks"},
+  add({"ovid_time_ahead_seconds",
+       "Whole seconds by which the group's Unix time is ahead of the wall clocks of a majority of "
+       "its voters"},
       &GroupFigures::time_ahead_s);
   add({"ovid_is_paused", "1 if a restore has paused the group"}, &GroupFigures::paused);
   add({"ovid_entities", "Entities of the shard"}, &GroupFigures::entities, true);
-  add({"ovid_entity_timers", "Pending timers of those entities"}, &GroupFigures::timers, true);
-  add({"ovid_open_tasks", "Tasks without a result"}, &GroupFigures::tasks, true);
+  add({"ovid_entity_timers", "Pending timers of the shard's entities"}, &GroupFigures::timers,
+      true);
+  add({"ovid_open_tasks", "Tasks without a result, including the parked ones"},
+      &GroupFigures::tasks, true);
   add({"ovid_oldest_task_seconds", "Age of the oldest open task"}, &GroupFigures::oldest_task_s,
       true);
   add({"ovid_parked_events", "Events whose handler has failed, and parked tasks"},

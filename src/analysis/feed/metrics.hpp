@@ -1,6 +1,6 @@
 #pragma once
 // What nodes tell, as the numbers that monitoring systems collect: families of series, with names
-// and types as Prometheus expects them. docs/operating/monitoring.md has the table.
+// and types as Prometheus expects them. docs/reference/metrics.md has the table.
 
 #include <array>
 #include <cstddef>

@@ -74,16 +74,19 @@ class CallFamilies {
                                   "Calls of applications that the box has taken from clients",
                                   prometheus::MetricType::Counter,
                                   {}};
-  prometheus::MetricFamily latency_{"ovid_call_seconds",
-                                    "Time from taking a call to its outcome",
-                                    prometheus::MetricType::Histogram,
-                                    {}};
+  prometheus::MetricFamily latency_{
+      "ovid_call_seconds",
+      "Time from taking a call to its outcome, in buckets from 0.5 ms to 30 s",
+      prometheus::MetricType::Histogram,
+      {}};
   prometheus::MetricFamily failing_{"ovid_method_failing",
-                                    "1 if the handler of the method keeps failing",
+                                    "1 if the method keeps failing, judged over all boxes",
                                     prometheus::MetricType::Gauge,
                                     {}};
-  prometheus::MetricFamily replies_{
-      "ovid_http_replies_total", "Replies of an HTTP gateway", prometheus::MetricType::Counter, {}};
+  prometheus::MetricFamily replies_{"ovid_http_replies_total",
+                                    "Replies of an HTTP gateway, including those to /health",
+                                    prometheus::MetricType::Counter,
+                                    {}};
 };
 
 /// The threads of the web server take turns at surveying.
