@@ -24,7 +24,7 @@ std::string name_members(base::NodeId node, const observe::Event& event,
                          const observe::Names& names);
 
 /// Appends one object in one line, without its end:
-/// `{"node":0,"kind":"connection_lost","seq":1,...}`, as docs/operating/monitoring.md describes it.
+/// `{"node":0,"kind":"connection_lost","seq":1,...}`, as docs/reference/log.md describes it.
 void append_object(std::string& to, base::NodeId node, const observe::Stamp& stamp,
                    const observe::Event& event,
                    std::size_t text_max = std::numeric_limits<std::size_t>::max(),

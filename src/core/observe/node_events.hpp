@@ -11,7 +11,7 @@
 
 namespace ovid::observe {
 
-/// A client's line, before an agent takes it.
+/// The node read a client's request.
 struct LineRead {
   static constexpr std::string_view kName = "line_read";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -24,7 +24,7 @@ struct LineRead {
   bool operator==(const LineRead&) const = default;
 };
 
-/// An answer to a client; it leaves at the end of the turn.
+/// The node replied to a client. The reply leaves at the end of the turn.
 struct Replied {
   static constexpr std::string_view kName = "replied";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -37,7 +37,7 @@ struct Replied {
   bool operator==(const Replied&) const = default;
 };
 
-/// A note of an agent for the people who run the node.
+/// An agent logged a message, with a severity of its choice.
 struct AgentNote {
   static constexpr std::string_view kName = "agent_note";
   static constexpr base::Severity kSeverity = base::Severity::Error;
@@ -52,7 +52,7 @@ struct AgentNote {
   bool operator==(const AgentNote&) const = default;
 };
 
-/// The node ends because an agent has broken the contract, or because its store has failed.
+/// The node exits because an agent violated its contract, or the write-ahead log failed.
 struct NodeFailed {
   static constexpr std::string_view kName = "node_failed";
   static constexpr base::Severity kSeverity = base::Severity::Error;
@@ -64,7 +64,7 @@ struct NodeFailed {
   bool operator==(const NodeFailed&) const = default;
 };
 
-/// An agent ends the process of its node, which is part of what it does (agent::CrashNode).
+/// An agent requested a crash, either at once or after its messages are delivered.
 struct NodeCrashes {
   static constexpr std::string_view kName = "node_crashes";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -77,7 +77,7 @@ struct NodeCrashes {
   bool operator==(const NodeCrashes&) const = default;
 };
 
-/// The first event of a process of a node.
+/// The process chose its incarnation. This is its first event.
 struct IncarnationDrawn {
   static constexpr std::string_view kName = "incarnation_drawn";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -89,7 +89,7 @@ struct IncarnationDrawn {
   bool operator==(const IncarnationDrawn&) const = default;
 };
 
-/// The node's process, once a second while somebody asks for it.
+/// The node reports the statistics of its process once a second, while there is a subscriber.
 struct NodeFigures {
   static constexpr std::string_view kName = "figures_of_node";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -125,7 +125,7 @@ struct NodeStarted {
   bool operator==(const NodeStarted&) const = default;
 };
 
-/// About the options that the node was started with.
+/// The node warns about its options, feed, recording, keys or gateways, or waits to start.
 struct OptionRemark {
   static constexpr std::string_view kName = "option_remark";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -212,8 +212,8 @@ struct LineTooLong {
   bool operator==(const LineTooLong&) const = default;
 };
 
-/// The kernel chose an absent peer's port for this end too, so the connection led to itself; it was
-/// closed.
+/// TCP connected an ephemeral port to itself, because the kernel chose an absent peer's port for
+/// this end too. The node closed the connection.
 struct ConnectedToItself {
   static constexpr std::string_view kName = "connected_to_itself";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -227,7 +227,7 @@ struct ConnectedToItself {
   bool operator==(const ConnectedToItself&) const = default;
 };
 
-/// A connection to the mesh port did not complete its ZMTP handshake.
+/// A connection to the mesh port had no ZMTP handshake. A peer that probes the port is `closed`.
 struct HandshakeMissing {
   static constexpr std::string_view kName = "handshake_missing";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
