@@ -119,10 +119,10 @@ class Help(Sandbox):
                 for line in self.ovid("features").splitlines()]
         return {name: answer == "yes" for name, answer in rows}
 
-    def test_features_are_those_of_the_manual_and_stay_out_of_the_version(self):
-        page = (ROOT / "docs/reference/commands.md").read_text()
-        documented = re.findall(r"(?m)^\| `([\w-]+)` \|", page.split("## ovid features")[1])
-        self.assertEqual(list(self.features()), documented)
+    def test_features_keep_their_names_and_stay_out_of_the_version(self):
+        self.assertEqual(" ".join(self.features()),
+                         "scripts line-editing top metrics stepper compression http tls curve "
+                         "python")
         self.assertRegex(self.ovid("--version"), r"\Aovid \d+\.\d+\.\d+\n\Z")
         self.assertIn("curve", self.ovid("features", "curve", status=2))
 

@@ -160,7 +160,8 @@ void declare_maelstrom(CLI::App& command, RawMaelstrom& raw) {
            "run these on all cores, up to the first failure");
   add_integer(command, "--test-count", raw.test_count, 1, 1'000'000,
               "run this many consecutive seeds");
-  add_integer(command, "--jobs", options.jobs, 1, 256, "number of parallel runs");
+  add_integer(command, "--jobs", options.jobs, 1, 256, "number of parallel runs")
+      .shown_default("one for each core");
   add_flag(command, "--strict", options.test.is_strict, "fail on what Maelstrom wrongly accepts");
   add_flag(command, "--real-time", options.test.is_real_time, "run without ptrace, for debuggers");
   add_real(command, "--shrink-seconds", options.shrink_seconds, 0, 1e6,

@@ -55,14 +55,14 @@ constexpr std::array<Wait, 6> kWaits{{
     {"--hello-ms", &RawNode::hello_ms, 1, 10000, &link::Config::hello,
      "hello retransmission interval; backs off to 8 times this value"},
     {"--retry-ms-max", &RawNode::retry_ms_max, 1, 60000, &link::Config::retry_max,
-     "maximum delay between connection attempts"},
+     "maximum delay between connection attempts; a hello from the peer triggers one at once"},
     {"--mute-ms", &RawNode::mute_ms, 10, 60000, &link::Config::mute,
      "hello timeout: reconnect if a connected peer does not reply; backs off to 8 times this "
-     "value"},
+     "value, and is at least twice the time it took to connect"},
     {"--connect-ms-max", &RawNode::connect_ms_max, 10, 60000, &link::Config::connect_max,
-     "connect timeout"},
+     "connect timeout; doubles on expiry, up to 4 s"},
     {"--handshake-ms-max", &RawNode::handshake_ms_max, 10, 60000, &link::Config::handshake_max,
-     "ZMTP handshake timeout"},
+     "ZMTP handshake timeout; doubles on expiry, up to 10 s; inbound connections get at least 5 s"},
 }};
 
 /// The defaults for a grid with so many nodes on this machine.
@@ -223,7 +223,7 @@ void declare_grid(CLI::App& command, RawNode& raw) {
       command, "--peer", "ID=HOST:PORT",
       [&raw](const std::string&, const std::vector<std::string>& texts) { raw.peers = texts; },
       "address of a peer that is not at host:base-port + id, for example behind a relay; "
-      "repeatable");
+      "IPv6 in brackets; repeatable");
   add_flag(command, "--ephemeral-ok", raw.ephemeral_ok,
            "allow ports in the kernel's ephemeral range (or OVID_EPHEMERAL_OK=1)");
   add(command, "--grid", "NAME", take_grid(raw.grid),
@@ -254,7 +254,8 @@ void declare_chatroom(CLI::App& node, RawNode& raw) {
 
 void declare_running(CLI::App& node, RawNode& raw) {
   add(node, "--bind", "HOST[:PORT]", take_listen_address(raw.bind),
-      "where to listen for peers, if not at the address that they connect to");
+      "where to listen for peers, if not at the address that they connect to; 0.0.0.0 is all IPv4 "
+      "interfaces, and :: all of both families");
   add_text(node, "--key", "PATH", raw.key,
            "key directory from `ovid keys`, or this node's secret key file (or OVID_KEY)");
   add(node, "--log-level", "trace|debug|info|warning|error",
@@ -290,7 +291,8 @@ void declare_running(CLI::App& node, RawNode& raw) {
   add_integer(node, "--ping-ms", raw.ping_ms, 0, 30000,
               "heartbeat interval, at most half of silence-ms; 0: half of it");
   add_integer(node, "--unacked-mib-max", raw.unacked_mib_max, 1, 65536,
-              "stop reading client requests once a peer has this many MiB unacknowledged");
+              "stop reading client requests once a peer has this many MiB unacknowledged; at about "
+              "twice as much, its session is closed");
 }
 
 void declare_chat(CLI::App& chat, RawNode& raw) {
