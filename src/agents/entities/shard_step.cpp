@@ -466,8 +466,12 @@ std::uint64_t ShardStep::write_log(const Event& event, const Outcome& outcome) {
   std::string traceback;
   for (const LogLine& line : outcome.log)
     if (line.is_traceback) traceback += line.text + '\n';
-  const std::uint64_t count =
-      traceback.empty() ? 0 : host.tracebacks.add(traceback, access.peek_time().elapsed);
+  // The group discards a read that has asked for the time, with its lines, and repeats it as a
+  // write.
+  const bool is_discarded = access.is_read() && has_read_time_;
+  std::uint64_t count = 0;
+  if (!traceback.empty())
+    count = is_discarded ? 1 : host.tracebacks.add(traceback, access.peek_time().elapsed);
   for (const LogLine& line : outcome.log)
     if (!line.is_traceback || count == 1)
       effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +

@@ -44,6 +44,21 @@ def test_equal_tracebacks_are_logged_once_with_the_frames_of_the_application(lan
         assert log.count("is parked") == 8 and log.count("settling") == 4
 
 
+def test_a_query_that_reads_the_clock_logs_its_traceback_and_counts_once():
+    with Service({"name": "test", "boxes": {"a": "127.0.0.1:5401"},
+                  "agents": {"it": {"type": "python:timed"}}}) as service:
+        (service.directory / "timed.py").write_text(
+            "import ovid\nclass A(ovid.Entity):\n    @ovid.query\n"
+            "    def get(self) -> float: return self.now / 0\n")
+        service.spawn("a", "run", service.file, "a")
+        service.wait_healthy()
+        for _ in range(2):
+            assert "ZeroDivisionError" in service.run("call", service.file, "it", "A/1/get").stderr
+        wait_until(lambda: service.log("a").count("A/1/get failed") == 2, "both failures")
+        assert files_of_frames(service.log("a")) == ["timed.py"]
+        assert re.findall(r"same traceback, (\d+)", service.log("a")) == ["2"]
+
+
 def test_a_deep_traceback_keeps_its_innermost_frames_and_its_cause():
     def descend(depth):
         return ascend(depth) if depth else re.compile("(")
