@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <span>
 #include <system_error>
 #include <utility>
@@ -46,6 +47,7 @@ constexpr std::array kDevelopmentNames{
     ".git*",      ".*ignore",       ".idea",    ".vscode",       ".editorconfig",
     ".coverage",  ".tox",           "*.keys",   "*.orig",        "*.orig.[0-9]*",
     "*.deb",      "*.log",          "*~",       ".ovid-library", "ovid-agents*.tgz"};
+constexpr std::array kPythonCodeNames{"*.py", "*.pyi", "py.typed"};
 constexpr std::array kOvidSecretNames{"*.keys", "*.key_secret", "secrets.env"};
 constexpr std::array kLikelySecretNames{".env",   ".env.*",  "*.env",     ".envrc",
                                         ".netrc", ".npmrc",  ".pypirc",   ".ssh",
@@ -96,6 +98,7 @@ class ProjectFiles {
     std::error_code error;
     const auto status = std::filesystem::status(on_disk(path), error);
     if (real(path) == service_file_ || (!is_named && is_debris(path))) return;
+    if (package_data_ && !is_directory(status) && !is_regular_file(status)) return;
     if (error) refuse(path, error.message());
     if (is_environment(path))
       refuse(path, "a virtual environment cannot be moved; create it in `setup`");
@@ -198,7 +201,7 @@ class ProjectFiles {
     if (file.filename() == "__init__.py" && origins_.contains(file)) {
       origins_[home] = on_disk(file).parent_path();
       // The copy hides an installation on the host, so it needs the data files too.
-      if (!origins_.contains(home.parent_path() / file.filename())) include(home, false);
+      if (!origins_.contains(home.parent_path() / file.filename())) include_package(home);
     }
     std::filesystem::path modules = home.parent_path();
     if (modules.filename().native().starts_with('@')) modules = modules.parent_path();
@@ -210,6 +213,18 @@ class ProjectFiles {
     if (modules == "node_modules") npm_.copied[name] = on_disk(home);
     if (name != kJavaScriptLibrary)
       add(home / kWorkspaceMarker, on_disk(home).lexically_relative(npm_.root).string() + '\n');
+  }
+
+  /// The user has not asked for these files, so a warning names them.
+  void include_package(const std::filesystem::path& home) {
+    const std::set<std::string>& data = package_data_.emplace();
+    include(home, false);
+    if (!data.empty())
+      warnings_.insert(fmt::format(
+          "these data files of the editable package {} are copied with it: {}; move any secret out "
+          "of {}",
+          home.string(), brief_list(data), on_disk(home).string()));
+    package_data_.reset();
   }
 
   bool is_deployed_elsewhere(const std::filesystem::path& path) const {
@@ -272,6 +287,7 @@ class ProjectFiles {
           "{} looks like a secret, but is copied as code, because `[deploy] include` names it",
           path.string()));
     }
+    if (package_data_ && !has_name_among(path, kPythonCodeNames)) package_data_->insert(path);
     add(path, std::move(contents));
   }
 
@@ -320,6 +336,7 @@ class ProjectFiles {
   std::set<std::filesystem::path> secrets_;           // the real paths of the gateways' files
   std::set<std::filesystem::path> open_directories_;  // the real paths of those being included
   std::set<std::string> withheld_;
+  std::optional<std::set<std::string>> package_data_;  // This is set during include_package().
 };
 
 }  // namespace
