@@ -161,6 +161,7 @@ class Update(ProjectCase):
         self.assert_refused("package-lock.json is not valid JSON")
         self.write("package-lock.json", lock("0.1.0", "old"))
         self.write("yarn.lock", "")
+        (self.directory / "npm-shrinkwrap.json").mkdir()  # Not even root can read this.
         self.assertIn("yarn.lock is unchanged; add app/ovid-agents.tgz again", self.update())
         self.assertEqual(self.files(".")["package-lock.json"],
                          lock(version, "sha512-" + base64.b64encode(digest).decode()))

@@ -9,6 +9,7 @@
 #include "agents/entities/json_errors.hpp"
 #include "agents/entities/json_parts.hpp"
 #include "app/commands/new/embedded_files.hpp"
+#include "platform/os/files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -73,7 +74,8 @@ class LockFiles {
   /// The paths in the file are relative to `root`.
   void renew(const fs::path& root, const char* name) {
     const fs::path file = proximate(root) == "." ? name : proximate(root) / name;
-    const std::string text = contents_if_present(file).value_or("");
+    std::string text;
+    if (!read_file(file, text).empty()) return;  // The file is missing, or another user's.
     const JsonMembers lock = npm_members(file, text);
     edits_.clear();
     for (const entities::JsonPart& package : json_parts(json_member(lock, "packages"))) {
