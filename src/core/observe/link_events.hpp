@@ -63,6 +63,7 @@ struct SessionEnded {
   bool operator==(const SessionEnded&) const = default;
 };
 
+/// The node connected to the peer.
 struct ConnectionMade {
   static constexpr std::string_view kName = "connection_made";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -90,6 +91,7 @@ struct ConnectionLost {
   bool operator==(const ConnectionLost&) const = default;
 };
 
+/// A connection attempt failed because the port is closed.
 struct ConnectionRefused {
   static constexpr std::string_view kName = "connection_refused";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -132,6 +134,7 @@ constexpr std::string_view text_of(LinkPhase phase) {
   return "?";
 }
 
+/// The link to the peer changed its state.
 struct LinkState {
   static constexpr std::string_view kName = "link_state";
   static constexpr base::Severity kSeverity = base::Severity::Trace;

@@ -112,6 +112,7 @@ struct NodeFigures {
   bool operator==(const NodeFigures&) const = default;
 };
 
+/// The node is listening on these ports.
 struct NodeStarted {
   static constexpr std::string_view kName = "node_started";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -137,6 +138,7 @@ struct OptionRemark {
   bool operator==(const OptionRemark&) const = default;
 };
 
+/// The node received a signal, and shuts down.
 struct SignalEndsNode {
   static constexpr std::string_view kName = "signal_ends_node";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -149,6 +151,7 @@ struct SignalEndsNode {
   bool operator==(const SignalEndsNode&) const = default;
 };
 
+/// The node received a signal, and ignored it.
 struct SignalIgnored {
   static constexpr std::string_view kName = "signal_ignored";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -184,6 +187,7 @@ constexpr std::string_view text_of(CloseReason reason) {
   return "?";
 }
 
+/// The node closed the connection of a client.
 struct ClientDisconnected {
   static constexpr std::string_view kName = "client_disconnected";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
