@@ -11,7 +11,7 @@
 
 namespace ovid::observe {
 
-/// Each replica reports its statistics once a second. Counters start with its process.
+/// One replica, once a second while there is a subscriber. Counters start with its process.
 struct GroupFigures {
   static constexpr std::string_view kName = "figures_of_group";
   static constexpr base::Severity kSeverity = base::Severity::Trace;

@@ -21,7 +21,7 @@
 
 namespace ovid::observe {
 
-/// The peer is up. The epochs `mine` and `theirs`, with both incarnations, identify the session.
+/// A session with the peer has begun: both directions are confirmed.
 struct SessionBegan {
   static constexpr std::string_view kName = "session_began";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -36,7 +36,7 @@ struct SessionBegan {
   bool operator==(const SessionBegan&) const = default;
 };
 
-/// The peer is down. The last four fields count the messages of the session.
+/// A session has ended, with the evidence and with the account of its records.
 struct SessionEnded {
   static constexpr std::string_view kName = "session_ended";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -63,7 +63,6 @@ struct SessionEnded {
   bool operator==(const SessionEnded&) const = default;
 };
 
-/// The node connected to the peer.
 struct ConnectionMade {
   static constexpr std::string_view kName = "connection_made";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -77,7 +76,7 @@ struct ConnectionMade {
   bool operator==(const ConnectionMade&) const = default;
 };
 
-/// The connection broke, or its handshake was not answered. A session survives a brief loss.
+/// Or the peer's kernel has accepted a connection, but the handshake was not answered.
 struct ConnectionLost {
   static constexpr std::string_view kName = "connection_lost";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -91,7 +90,6 @@ struct ConnectionLost {
   bool operator==(const ConnectionLost&) const = default;
 };
 
-/// A connection attempt failed because the port is closed.
 struct ConnectionRefused {
   static constexpr std::string_view kName = "connection_refused";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -103,7 +101,7 @@ struct ConnectionRefused {
   bool operator==(const ConnectionRefused&) const = default;
 };
 
-/// A connection attempt failed for any cause but a closed port, including a missing route.
+/// An attempt to connect was neither accepted nor refused in time.
 struct ConnectionTimedOut {
   static constexpr std::string_view kName = "connection_timed_out";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -134,7 +132,6 @@ constexpr std::string_view text_of(LinkPhase phase) {
   return "?";
 }
 
-/// The link to the peer changed its state.
 struct LinkState {
   static constexpr std::string_view kName = "link_state";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -147,7 +144,7 @@ struct LinkState {
   bool operator==(const LinkState&) const = default;
 };
 
-/// The node chose its epoch for the next session.
+/// This node offers the peer a session; `mine` will be its part of the name.
 struct EpochDrawn {
   static constexpr std::string_view kName = "epoch_drawn";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -160,8 +157,8 @@ struct EpochDrawn {
   bool operator==(const EpochDrawn&) const = default;
 };
 
-/// The node reports the statistics of each link once a second, while there is a subscriber. Counts
-/// are totals since the node started.
+/// The accounts of a link, once a second while somebody asks for them. Counts are totals since this
+/// node started.
 struct LinkFigures {
   static constexpr std::string_view kName = "figures_of_link";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -190,7 +187,7 @@ struct LinkFigures {
   bool operator==(const LinkFigures&) const = default;
 };
 
-/// The node paused or resumed reading client requests because of unacknowledged data.
+/// So many bytes for the peer are unacknowledged that clients' lines are not read; or no longer.
 struct Backpressure {
   static constexpr std::string_view kName = "backpressure";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -204,7 +201,7 @@ struct Backpressure {
   bool operator==(const Backpressure&) const = default;
 };
 
-/// The node woke up `by_ms` late, and extended the failure timeout by `doubt_ms`.
+/// A turn began later than planned: timers were late, and messages of peers may have waited.
 struct Late {
   static constexpr std::string_view kName = "late";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -217,8 +214,8 @@ struct Late {
   bool operator==(const Late&) const = default;
 };
 
-/// The peer's failure timeout grew by a quarter or more, or was reset. `late_ms` is the largest
-/// delay since the last reset, relative to the fastest message.
+/// The silence limit of a peer has become longer by a quarter since it was told last, or is an
+/// ordinary one again.
 struct SilenceLimit {
   static constexpr std::string_view kName = "silence_limit";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -233,7 +230,7 @@ struct SilenceLimit {
   bool operator==(const SilenceLimit&) const = default;
 };
 
-/// A peer has been silent for the failure timeout, possibly because of a local fault.
+/// A peer's silence has reached the limit, and this node itself may be the cause.
 struct SilenceExcused {
   static constexpr std::string_view kName = "silence_excused";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -262,7 +259,7 @@ struct SecondProcess {
   bool operator==(const SecondProcess&) const = default;
 };
 
-/// These peers are down. Each has `peer`, `address`, and the `failure` of the last attempt.
+/// Peers that have had no session with this node for some time.
 struct NotReached {
   static constexpr std::string_view kName = "not_reached";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -315,7 +312,7 @@ constexpr std::string_view text_of(DropReason reason) {
   return "?";
 }
 
-/// A message was dropped. With `not up`, a local agent had sent it to a peer that is down.
+/// A message was dropped.
 struct Dropped {
   static constexpr std::string_view kName = "dropped";
   static constexpr base::Severity kSeverity = base::Severity::Warning;

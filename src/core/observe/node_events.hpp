@@ -11,7 +11,7 @@
 
 namespace ovid::observe {
 
-/// The node read a client's request.
+/// A client's line, before an agent takes it.
 struct LineRead {
   static constexpr std::string_view kName = "line_read";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -24,7 +24,7 @@ struct LineRead {
   bool operator==(const LineRead&) const = default;
 };
 
-/// The node replied to a client. The reply leaves at the end of the turn.
+/// An answer to a client; it leaves at the end of the turn.
 struct Replied {
   static constexpr std::string_view kName = "replied";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -37,7 +37,7 @@ struct Replied {
   bool operator==(const Replied&) const = default;
 };
 
-/// An agent logged a message, with a severity of its choice.
+/// A note of an agent for the people who run the node.
 struct AgentNote {
   static constexpr std::string_view kName = "agent_note";
   static constexpr base::Severity kSeverity = base::Severity::Error;
@@ -52,7 +52,7 @@ struct AgentNote {
   bool operator==(const AgentNote&) const = default;
 };
 
-/// The node exits because an agent violated its contract, or the write-ahead log failed.
+/// The node ends because an agent has broken the contract, or because its store has failed.
 struct NodeFailed {
   static constexpr std::string_view kName = "node_failed";
   static constexpr base::Severity kSeverity = base::Severity::Error;
@@ -64,7 +64,7 @@ struct NodeFailed {
   bool operator==(const NodeFailed&) const = default;
 };
 
-/// An agent requested a crash, either at once or after its messages are delivered.
+/// An agent ends the process of its node, which is part of what it does (agent::CrashNode).
 struct NodeCrashes {
   static constexpr std::string_view kName = "node_crashes";
   static constexpr base::Severity kSeverity = base::Severity::Debug;
@@ -77,7 +77,7 @@ struct NodeCrashes {
   bool operator==(const NodeCrashes&) const = default;
 };
 
-/// The process chose its incarnation. This is its first event.
+/// The first event of a process of a node.
 struct IncarnationDrawn {
   static constexpr std::string_view kName = "incarnation_drawn";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -89,7 +89,7 @@ struct IncarnationDrawn {
   bool operator==(const IncarnationDrawn&) const = default;
 };
 
-/// The node reports the statistics of its process once a second, while there is a subscriber.
+/// The node's process, once a second while somebody asks for it.
 struct NodeFigures {
   static constexpr std::string_view kName = "figures_of_node";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -112,7 +112,6 @@ struct NodeFigures {
   bool operator==(const NodeFigures&) const = default;
 };
 
-/// The node is listening on these ports.
 struct NodeStarted {
   static constexpr std::string_view kName = "node_started";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -126,7 +125,7 @@ struct NodeStarted {
   bool operator==(const NodeStarted&) const = default;
 };
 
-/// The node warns about its options, feed, recording, keys or gateways, or waits to start.
+/// About the options that the node was started with.
 struct OptionRemark {
   static constexpr std::string_view kName = "option_remark";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -138,7 +137,6 @@ struct OptionRemark {
   bool operator==(const OptionRemark&) const = default;
 };
 
-/// The node received a signal, and shuts down.
 struct SignalEndsNode {
   static constexpr std::string_view kName = "signal_ends_node";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -151,7 +149,6 @@ struct SignalEndsNode {
   bool operator==(const SignalEndsNode&) const = default;
 };
 
-/// The node received a signal, and ignored it.
 struct SignalIgnored {
   static constexpr std::string_view kName = "signal_ignored";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -187,7 +184,6 @@ constexpr std::string_view text_of(CloseReason reason) {
   return "?";
 }
 
-/// The node closed the connection of a client.
 struct ClientDisconnected {
   static constexpr std::string_view kName = "client_disconnected";
   static constexpr base::Severity kSeverity = base::Severity::Warning;
@@ -216,8 +212,8 @@ struct LineTooLong {
   bool operator==(const LineTooLong&) const = default;
 };
 
-/// TCP connected an ephemeral port to itself, because the kernel chose an absent peer's port for
-/// this end too. The node closed the connection.
+/// The kernel chose an absent peer's port for this end too, so the connection led to itself; it was
+/// closed.
 struct ConnectedToItself {
   static constexpr std::string_view kName = "connected_to_itself";
   static constexpr base::Severity kSeverity = base::Severity::Info;
@@ -231,7 +227,7 @@ struct ConnectedToItself {
   bool operator==(const ConnectedToItself&) const = default;
 };
 
-/// A connection to the mesh port had no ZMTP handshake. A peer that probes the port is `closed`.
+/// A connection to the mesh port did not complete its ZMTP handshake.
 struct HandshakeMissing {
   static constexpr std::string_view kName = "handshake_missing";
   static constexpr base::Severity kSeverity = base::Severity::Warning;

@@ -12,7 +12,7 @@
 
 namespace ovid::observe {
 
-/// Records `first` to `first + count - 1` from agents were queued for sending.
+/// Agents have sent records first .. first + count - 1 to the peer; they wait for the connection.
 struct RecordsOffered {
   static constexpr std::string_view kName = "records_offered";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -26,7 +26,7 @@ struct RecordsOffered {
   bool operator==(const RecordsOffered&) const = default;
 };
 
-/// Records were handed to the connection, perhaps again. `messages` is the session's total.
+/// Records first .. first + count - 1 were handed to the connection, perhaps again.
 struct RecordsSent {
   static constexpr std::string_view kName = "records_sent";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -43,7 +43,7 @@ struct RecordsSent {
   bool operator==(const RecordsSent&) const = default;
 };
 
-/// Records arrived for the first time, and the messages that they complete went to the agents.
+/// Records first .. first + count - 1 have arrived for the first time, and go to the agents.
 struct RecordsDelivered {
   static constexpr std::string_view kName = "records_delivered";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -58,7 +58,7 @@ struct RecordsDelivered {
   bool operator==(const RecordsDelivered&) const = default;
 };
 
-/// The peer has acknowledged all records up to `last`.
+/// The peer has acknowledged all records up to this one.
 struct RecordsAcknowledged {
   static constexpr std::string_view kName = "records_acknowledged";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -72,7 +72,7 @@ struct RecordsAcknowledged {
   bool operator==(const RecordsAcknowledged&) const = default;
 };
 
-/// A record arrived or was sent. `text` has its first 64 bytes.
+/// The beginning of a record's contents.
 struct RecordText {
   static constexpr std::string_view kName = "text_of_record";
   static constexpr base::Severity kSeverity = base::Severity::Trace;
@@ -88,8 +88,8 @@ struct RecordText {
   bool operator==(const RecordText&) const = default;
 };
 
-/// A ping arrived or was sent. It keeps an idle session alive, and acknowledges the records up to
-/// `last`. Recordings omit these events.
+/// A ping of the session was sent or received. Pings keep an idle session alive, and acknowledge
+/// records when there are none to send in the other direction.
 struct Heartbeat {
   static constexpr std::string_view kName = "heartbeat";
   static constexpr base::Severity kSeverity = base::Severity::Trace;

@@ -49,7 +49,7 @@ constexpr std::string_view text_of(PeerKnownBy how) {
   return "?";
 }
 
-/// A ZeroMQ socket monitor reported an event. If `what` is `named`, the peer of an accepted
+/// One event of a monitor, or (`what` is "named") the moment when the peer of an accepted
 /// connection became known.
 struct SocketEvent {
   static constexpr std::string_view kName = "socket_event";

@@ -75,18 +75,18 @@ def command_section(name, text, of_run):
         yield f"It shares these options with [`ovid run`](#ovid-run): {codes(shared)}."
 
 
-def event_rows(source):
-    """Reads each event's comment, severity and fields, and the values of its enumerations."""
+def event_rows(source, meanings):
+    """Reads each event's name, severity and fields, and the values of its enumerations."""
     values = {name: re.findall(r':\s+return "(.*)";', body) for name, body
               in re.findall(r"(?ms)^constexpr [^\n]* text_of\((\w+) (.*?)^}", source)}
-    for comment, body in re.findall(r"(?m)((?:^///.*\n)*)^struct \w+ {\n((?s:.*?))^};", source):
+    for body in re.findall(r"(?m)^struct \w+ {\n((?s:.*?))^};", source):
         severity = re.search(r"kSeverity = base::Severity::(\w+)", body)[1].lower()
         types = {member: kind for kind, member in re.findall(r"(\w+) (\w+) = \S+;", body)}
         fields = [f"`{name}` ({', '.join(values[types[member]])})" if types.get(member) in values
                   else f"`{name}`" for name, member in re.findall(r'\bf\("(\w+)", (\w+)', body)]
-        yield (codes(re.findall(r'kName = "(\w+)"', body)),
-               f"up to {severity}" if " severity()" in body else severity,
-               markdown(comment.replace("///", "")), ", ".join(fields))
+        event = codes(re.findall(r'kName = "(\w+)"', body))
+        yield (event, f"up to {severity}" if " severity()" in body else severity,
+               meanings.get(event, ""), ", ".join(fields))
 
 
 def metric_sections(scraped):
@@ -146,12 +146,15 @@ class Reference(Sandbox):
     def test_the_log_events_are_those_of_the_headers(self):
         headers = [*ROOT.glob("src/core/observe/*_events.hpp"),
                    ROOT / "include/ovid/base/end_cause.hpp"]
-        rows = sorted(event_rows("".join(each.read_text() for each in headers)))
+        page = (PAGES / "log.md").read_text(encoding="utf-8")
+        meanings = dict(re.findall(r"(?m)^\| (`\w+`) \| [a-z ]+ \| (.*?) \|", page))
+        rows = sorted(event_rows("".join(each.read_text() for each in headers), meanings))
         variant = re.search(r"using Event =[^;]*",
                             (ROOT / "src/core/observe/event.hpp").read_text())
         self.assertEqual(len(rows), len(variant[0].split(",")))
-        self.assert_current("log.md", "src/core/observe",
+        self.assert_current("log.md", "src/core/observe, except for the column Meaning,",
                             table(("Event", "Severity", "Meaning", "Fields"), rows))
+        self.assertEqual([row[0] for row in rows if not row[2]], [], "explain these in log.md")
 
     def test_the_metrics_are_those_of_a_running_service(self):
         for feature in ("metrics", "python", "http", "tls"):
