@@ -69,7 +69,9 @@ class Grader:
             return [f"not run: {found}"]
         if taken:
             which = self._options.config or f"--base-port or {arguments.BASE_PORT}"
-            return [f"not run: ports in use: {taken}; change the mesh ports with {which}"]
+            return [f"not run: ports in use: {taken}; stop leftover Ovid nodes with "
+                    f"python/stopall, or change the master ports in {script.name} and the mesh "
+                    f"ports with {which}"]
         return self._run(script, expected, folder)
 
     def _run(self, script: pathlib.Path, expected: List[bytes], folder: pathlib.Path) -> List[str]:

@@ -169,8 +169,10 @@ class GradingTest(BoxesCase):
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind(("127.0.0.2", port))
             other.listen()
-            self.assertIn(f"ports in use: [{port}]; change the mesh ports with {self.file}",
-                          self.grade(status=1))
+            output = self.grade(status=1)
+        self.assertIn(f"ports in use: [{port}]; stop leftover Ovid nodes with python/stopall",
+                      output)
+        self.assertIn(f"the mesh ports with {self.file}", output)
 
 
 if __name__ == "__main__":

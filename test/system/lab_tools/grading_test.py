@@ -151,6 +151,7 @@ sys.exit(grading.main())"""
             output = grading.communicate(timeout=TIMEOUT)[0].decode()
         self.assertEqual(grading.returncode, 1)
         self.assertEqual(output.count(f"not run: ports in use: [{base_port}]"), 3)
+        self.assertRegex(output, r"python/stopall, .* master ports in \S+\.input .* --base-port")
 
     def test_signals_leave_nothing(self) -> None:
         self.add("slow", "0 alive\nsleep 100000\n", "alive 0")
