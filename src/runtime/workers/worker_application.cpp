@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <fstream>
 #include <limits>
 #include <optional>
 #include <stdexcept>
@@ -45,6 +46,44 @@ std::string error_text_in(nlohmann::json reply) {
   return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
 }
 
+/// Searches upwards from a script, as Node.js does. Returns an empty path if nothing is found.
+std::filesystem::path nearest_file(const std::filesystem::path& script, const std::string& name) {
+  std::error_code ignored;
+  for (auto path = weakly_canonical(absolute(script, ignored), ignored);
+       path.has_relative_path();) {
+    path = path.parent_path();
+    if (exists(path / name, ignored)) return path / name;
+  }
+  return {};
+}
+
+/// Returns an empty string if all packages in these sections of package.json are installed.
+std::string install_advice(const std::filesystem::path& script,
+                           std::initializer_list<const char*> sections) {
+  std::error_code ignored;
+  const std::filesystem::path file = nearest_file(script, "package.json");
+  if (!is_regular_file(file, ignored)) return "";
+  const auto manifest = nlohmann::json::parse(std::ifstream(file), nullptr, false);
+  for (const char* section : sections) {
+    const auto packages = manifest.find(section);
+    if (packages == manifest.end() || !packages->is_object()) continue;
+    for (const auto& package : packages->items())
+      if (nearest_file(script, "node_modules/" + package.key()).empty())
+        return fmt::format("the package {} is not installed, so run `npm install` in {}",
+                           package.key(), file.parent_path().string());
+  }
+  return "";
+}
+
+/// The program's own error follows any advice, because a bundle runs without its packages.
+std::string failed_start_text(const std::string& name, const entities::WorkerProgram& program,
+                              const std::string& why) {
+  const std::string advice =
+      is_node_script(name) ? install_advice(program.command.back(), {"dependencies"}) : "";
+  return worker_trouble(
+      name, advice.empty() ? why : fmt::format("cannot start: {}. The program {}", advice, why));
+}
+
 /// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
 std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
                                             const WorkerProcess::Setup& setup) {
@@ -60,7 +99,7 @@ std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
     const auto& [cause, why] = *lifecycle.ending();
     if (!(cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) &&
         !(cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
-      throw base::CannotStart(worker_trouble(name, why));
+      throw base::CannotStart(failed_start_text(name, setup.program, why));
   }
 }
 
@@ -68,11 +107,14 @@ std::string missing_program_advice(const std::filesystem::path& path) {
   std::error_code ignored;
   if (path.filename().native().find(' ') != std::string::npos)
     return "; the type names one file, without an interpreter or arguments";
-  if (is_node_script(path))
-    return exists(path.parent_path() / "tsconfig.json", ignored) ||
-                   exists(path.parent_path().parent_path() / "tsconfig.json", ignored)
-               ? "; build it first, with `npx tsc`"
-               : "";
+  if (is_node_script(path)) {
+    if (!exists(path.parent_path() / "tsconfig.json", ignored) &&
+        !exists(path.parent_path().parent_path() / "tsconfig.json", ignored))
+      return "";
+    const std::string advice = install_advice(path, {"dependencies", "devDependencies"});
+    return advice.empty() ? "; build it first, with `npx tsc`"
+                          : fmt::format("; {}, and then build with `npx tsc`", advice);
+  }
   if (app::is_source_file(path.native())) return "";
   for (const char* extension : {".mjs", ".js", ".cjs"})
     if (exists(std::filesystem::path(path) += extension, ignored))

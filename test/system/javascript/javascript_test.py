@@ -62,6 +62,26 @@ def test_a_new_project_passes_its_tests(project):
     assert "crashes and partitions" in run(project, "node", "--test")
 
 
+def test_a_fresh_clone_is_told_to_install_its_packages(project):
+    check = (support.OVID, "check", "bank.toml")
+    modules = (project / "node_modules").rename(project.parent / "aside")
+    advice = f"ovid-agents is not installed, so run `npm install` in {project.resolve()}"
+    assert advice in run(project, *check, status=1)
+    (project / "bank.mjs").write_text('throw new Error("another cause");')
+    assert "another cause" in run(project, *check, status=1)
+    modules.rename(project.parent / "node_modules")  # A workspace installs packages at its root.
+    assert "npm install" not in run(project, *check, status=1)
+
+
+def test_the_compiler_must_be_installed_before_the_build(tmp_path):
+    run(tmp_path, support.OVID, "new", "bank", "--ts")
+    check = (support.OVID, "check", "bank/bank.toml")
+    for name in "@types/node", "typescript":
+        assert f"{name} is not installed, so run `npm install`" in run(tmp_path, *check, status=1)
+        (tmp_path / "bank/node_modules" / name).mkdir(parents=True)
+    assert "build it first, with `npx tsc`" in run(tmp_path, *check, status=1)
+
+
 def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     """The linters' compiler and types stand in for `npm install`."""
     types = ROOT / "build-tools/npm/node_modules/@types"
@@ -72,6 +92,7 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
     (project / "node_modules/@types").symlink_to(types)
     assert "pass 4" in run(project, "npm", "--no-update-notifier", "test")
+    assert "class Account" in (project / "dist/entities.d.ts").read_text()
     run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
     shutil.rmtree(project)
     assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js 18 needs its "type".
