@@ -212,7 +212,7 @@ class InstallCommands {
     for (const char* section : {"dependencies", "devDependencies", "optionalDependencies",
                                 "peerDependencies", "overrides"})
       for (const nlohmann::json& each : manifest[section].flatten()) {
-        if (!each.is_string() || each == "") continue;
+        if (!each.is_string() || each.get<std::string>().empty()) continue;
         std::string source = each.get<std::string>();
         if (source.starts_with("file:")) source.erase(0, source.find(':') + 1);
         if (!add_files(path.parent_path() / source) &&

@@ -27,13 +27,12 @@ def rows_of(texts: dict[str, str]) -> str:
 def npm_archive(texts: dict[str, str]) -> bytes:
     """Equal files give an equal archive, so that a rebuild of Ovid changes no lock file."""
     packed = io.BytesIO()
-    with gzip.GzipFile(fileobj=packed, mode="wb", mtime=0) as compressor, \
-            tarfile.open(fileobj=compressor, mode="w", format=tarfile.USTAR_FORMAT) as tar:
+    with tarfile.open(fileobj=packed, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for name, text in sorted(texts.items()):
             member = tarfile.TarInfo(f"package/{name}")
             member.size, member.mtime = len(text.encode()), NPM_MTIME
             tar.addfile(member, io.BytesIO(text.encode()))
-    return packed.getvalue()
+    return gzip.compress(packed.getvalue(), mtime=NPM_MTIME)
 
 
 # A project's module would shadow these, which pytest or the interpreter imports at startup.
