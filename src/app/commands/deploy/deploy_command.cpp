@@ -196,7 +196,7 @@ void print_python_need(const config::Configuration& service, bool kubernetes) {
   print_result(fmt::format(
       "\n{} needs python3, in the same minor version as the machine that has built Ovid.\n{}",
       kubernetes ? "The image" : "Each host",
-      kubernetes ? "" : "Install both outside /home and /root, which the unit cannot see.\n"));
+      kubernetes ? "" : "Install it outside /home and /root, which the unit cannot see.\n"));
 }
 
 void print_secret_names(const config::Configuration& service, bool kubernetes) {
