@@ -143,7 +143,7 @@ class LastWordsTest(MasterTest):
         shutil.copy(PYTHON_DIR / "process", self.nodes / "process")
         _, words = self.run_script(self.starts(1))
         self.assertRegex(words, r"^master: node 0 exited unexpectedly, exit status 1: process: "
-                         r"build/ovid not found; run /.*\n$")
+                         r"build/ovid-labs not found; run python/build --labs in /.*\n$")
 
     def test_a_real_port_that_is_taken_is_named(self) -> None:
         ovid = os.environ.get("OVID")
