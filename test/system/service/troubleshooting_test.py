@@ -72,6 +72,7 @@ class RealBoxes(unittest.TestCase):
         self.service.start("b", "c")
         self.await_line("has lost the data of a majority of its replicas")
         self.await_line("not voting", hint="stop no other box")
+        self.await_line("not voting", hint="Attend to the group first")
         self.service.check("restore", self.service.file, "kv", self.service.data("a"))
         self.service.wait_healthy()
 

@@ -145,16 +145,20 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
   const bool up = health.reports.contains(box);
   const bool voting = health.votes(group, box);
   std::string role = voting ? "follower" : "learner";
-  if (cluster::leader_of(health.reports, group) == box) role = "leader";
+  const auto leader = cluster::leader_of(health.reports, group);
+  if (leader == box) role = "leader";
+  const char* const remedy =
+      leader ? "Wait until it has copied the state from the leader, and stop no other box of the "
+               "group."
+             : "It cannot catch up without a leader. Attend to the group first, and stop no other "
+               "box of it.";
   if (up && (!voting || !replica.problem.empty()))
     problems.add(
         group_problem(voting ? ProblemKind::Replica : ProblemKind::NotVoting, health.layout, group,
                       health.layout.box_name(box)),
         fmt::format("{} on {}: {}", health.layout.group_name(group), health.layout.box_name(box),
                     replica.problem.empty() ? "not voting" : replica.problem),
-        replica.problem.empty() ? "Wait until it has copied the state from the leader, and stop no "
-                                  "other box of the group."
-                                : "");
+        replica.problem.empty() ? remedy : "");
   return {{"box", health.layout.box_name(box)},
           {"role", up ? role : "down"},
           {"voting", voting},
