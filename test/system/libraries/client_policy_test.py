@@ -64,6 +64,8 @@ POLICY = {
         Row(2, [first_server_is_frozen], BURST | {"timeout": 30}, 50, range(51, 121)),
     "all calls outlast a short outage":
         Row(1, [rejected(1)] * 60 + [ok(1)], BURST | {"timeout": 30}, 50, range(110, 121)),
+    "all calls outlast an outage that empties the budget":
+        Row(1, [rejected(1)] * 63 + [ok(1)], BURST | {"timeout": 30}, 50, range(113, 124)),
     "a wait ends with a read that begins after its end":
         Row(1, [late(1, NOT_YET), ok(1)], TOTAL | {"wait": 0.5}, 1, exactly(2)),
     "a start gets its result in one request":

@@ -66,6 +66,7 @@ type attempt struct {
 	began, end time.Time     // It is cut off at its end.
 	slice      time.Duration // The gateway may hold it for so long.
 	isPaid     bool          // It has taken a retry from the budget.
+	isProbe    bool          // It repeats a rejected call for free.
 	isSent     atomic.Bool
 	cancel     context.CancelFunc
 }
@@ -134,7 +135,7 @@ func (s *schedule) start(now time.Time) *attempt {
 	}
 	slice := longer(0, shorter(s.holdEnd.Sub(now), waitSliceMax))
 	next := &attempt{address: address, began: now, slice: slice, isPaid: isPaid,
-		end: now.Add(shorter(s.deadline.Sub(now), slice+s.timeout))}
+		isProbe: s.isRejected && !isPaid, end: now.Add(shorter(s.deadline.Sub(now), slice+s.timeout))}
 	s.open, s.address, s.isRejected = append(s.open, next), address+1, false
 	silence := shorter(patience, s.timeout/2)
 	if due := now.Add(slice + between(silence, silence*5/4)); due.Before(s.lastStart()) {
@@ -166,6 +167,10 @@ func (s *schedule) noteAnswer(winner *attempt) {
 		if winner.isPaid && each.isPaid {
 			s.budget.refund(1)
 		}
+	}
+	// The outage is over, and the waiting calls need a retry that they can pass on.
+	if winner.isProbe {
+		s.budget.refund(1)
 	}
 	s.remove(winner)
 	s.current.Store(int64(winner.address))

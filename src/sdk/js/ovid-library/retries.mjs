@@ -81,7 +81,8 @@ export class Schedule {
     if (isPaid && !budget.take()) return this.#backOff(began);
     const slice = Math.max(0, Math.min(holdEnd - began, WAIT_SLICE_MAX));
     const end = Math.min(deadline, began + slice + timeout);
-    this.open.add(Object.assign(send(url, slice), { heldUntil: began + slice, end, isPaid }));
+    const [heldUntil, isProbe] = [began + slice, this.#isRejected && !isPaid];
+    this.open.add(Object.assign(send(url, slice), { heldUntil, end, isPaid, isProbe }));
     [this.#place, this.#isRejected] = [urls.indexOf(url) + 1, false];
     const due = began + slice + Math.min(PATIENCE, timeout / 2) * between(1, 1.25);
     if (due < this.#lastStart) this.due = due;
@@ -90,6 +91,8 @@ export class Schedule {
   noteAnswer(winner) {
     // These retries have bypassed a failure, so they have added no load.
     if (winner.isPaid) this.#gateways.budget.refund([...this.open].filter((a) => a.isPaid).length);
+    // The outage is over, and the waiting calls need a retry that they can pass on.
+    if (winner.isProbe) this.#gateways.budget.refund(1);
     this.open.delete(winner);
     this.#gateways.preferred = winner.url;
   }

@@ -121,7 +121,8 @@ class Attempts(Generic[T]):
         left = self._wait_end - now if self._can_wait and self._may_hold else 0
         wait = min(max(left, 0), _SLICE_SECONDS_MAX)
         deadline = min(self._deadline, now + wait + self._timeout)
-        attempt = Attempt(self._request, place, wait, deadline, is_paid=is_paid)
+        attempt = Attempt(self._request, place, wait, deadline, is_paid=is_paid,
+                          is_probe=self._is_rejected and not is_paid)
         self._open[attempt], self._place, self._is_rejected = self._make(attempt), place + 1, False
         silence = min(_SILENCE_SECONDS_MAX, self._timeout / 2)
         due = now + wait + silence * chance.uniform(1, _SILENCE_SPREAD_MAX)
@@ -137,6 +138,9 @@ class Attempts(Generic[T]):
     def _note_answer(self, attempt: Attempt) -> None:
         if attempt.is_paid:  # These retries have bypassed a failure, so they have added no load.
             self._transport.budget.refund(sum(each.is_paid for each in self._open))
+        # The outage is over, and the waiting calls need a retry that they can pass on.
+        if attempt.is_probe:
+            self._transport.budget.refund(1)
         del self._open[attempt]
         self._transport.preferred = attempt.place
 

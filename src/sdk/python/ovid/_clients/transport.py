@@ -28,6 +28,7 @@ class Attempt:
     has_reply: bool = False
     retry_after: float = 0  # the seconds in that header of the reply
     is_paid: bool = False  # It has taken a retry from the budget.
+    is_probe: bool = False  # It repeats a rejected call for free.
     began: float = dataclasses.field(default_factory=time.monotonic)
 
 
