@@ -1,6 +1,7 @@
 platform_os_files = files(
   'child_process.cpp',
   'clocks.cpp',
+  'dependency_paths.cpp',
   'environment.cpp',
   'executables.cpp',
   'files.cpp',

@@ -17,6 +17,7 @@
 #include "agents/entities/kind.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
+#include "platform/os/dependency_paths.hpp"
 #include "platform/os/executables.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/journal.hpp"
@@ -46,29 +47,19 @@ std::string error_text_in(nlohmann::json reply) {
   return error.is_null() ? "" : error.is_string() ? error.get<std::string>() : error.dump();
 }
 
-/// Searches upwards from a script, as Node.js does. Returns an empty path if nothing is found.
-std::filesystem::path nearest_file(const std::filesystem::path& script, const std::string& name) {
-  std::error_code ignored;
-  for (auto path = weakly_canonical(absolute(script, ignored), ignored);
-       path.has_relative_path();) {
-    path = path.parent_path();
-    if (exists(path / name, ignored)) return path / name;
-  }
-  return {};
-}
-
 /// Returns an empty string if all packages in these sections of package.json are installed.
 std::string install_advice(const std::filesystem::path& script,
                            std::initializer_list<const char*> sections) {
   std::error_code ignored;
-  const std::filesystem::path file = nearest_file(script, "package.json");
+  const auto directory = weakly_canonical(absolute(script, ignored), ignored).parent_path();
+  const std::filesystem::path file = app::find_upwards(directory, "package.json");
   if (!is_regular_file(file, ignored)) return "";
   const auto manifest = nlohmann::json::parse(std::ifstream(file), nullptr, false);
   for (const char* section : sections) {
     const auto packages = manifest.find(section);
     if (packages == manifest.end() || !packages->is_object()) continue;
     for (const auto& package : packages->items())
-      if (nearest_file(script, "node_modules/" + package.key()).empty())
+      if (app::find_upwards(directory, "node_modules/" + package.key()).empty())
         return fmt::format("the package {} is not installed, so run `npm install` in {}",
                            package.key(), file.parent_path().string());
   }
@@ -201,6 +192,7 @@ nlohmann::json WorkerApplication::ask(const nlohmann::json& request, Child child
   const auto log = [child](base::Severity severity, std::string_view line) {
     // The caller learns of everything but the worker's own output from the reply.
     if (severity != base::Severity::Info || child != Child::First) return;
+    // Unlike print_diagnostic, this keeps the tabs and colors of the program's output.
     std::string text = std::string(line) + '\n';
     if (app::is_journal(fileno(stderr))) text = app::journal_lines(severity, text);
     std::fputs(text.c_str(), stderr);

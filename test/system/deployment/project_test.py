@@ -162,6 +162,32 @@ class Project(unittest.TestCase):
         self.assertEqual({name: (self.etc / name).read_text() for name in needed}, needed)
 
     @needs_node
+    def test_an_archive_is_deployed_if_npm_reads_its_specifier_as_a_path(self):
+        local = {"a.tgz": "a.tgz", "./v/b.tgz": "v/b.tgz", "v/w/c.tar": "v/w/c.tar",
+                 "FILE:v/d.tgz": "v/d.tgz", "file://./e.tgz": "e.tgz"}
+        remote = ["owner/repository.tgz", "latest", "npm:f.tgz"]
+        files = dict.fromkeys([*local.values(), *remote], "")
+        self.write({**files, "app.mjs": PACKAGED % "", "package.json": manifest(
+            "app", dependencies={f"p{at}": each for at, each in enumerate([*local, *remote])})})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js"})
+        self.deploy("worker:app.mjs", setup="npm install")
+        self.assertCountEqual([each for each in files if (self.etc / each).exists()],
+                              local.values())
+
+    @needs_node
+    def test_a_malformed_lock_file_above_matters_only_to_the_members_of_its_workspace(self):
+        self.write({"app.mjs": PACKAGED % "", "package.json": manifest("app"),
+                    "../package-lock.json": "<<<<<<<"})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js"})
+        for unrelated in "{", "{}", manifest("all", workspaces=["packages/*"]):
+            self.write({"../package.json": unrelated})
+            self.deploy("worker:app.mjs", setup="npm install")
+        for workspaces in ["./project/"], {"packages": ["*"]}:
+            self.write({"../package.json": manifest("all", workspaces=workspaces)})
+            self.assertIn("package-lock.json is not a valid JSON object",
+                          self.deploy("worker:app.mjs", status=1, setup="npm install"))
+
+    @needs_node
     @needs_yaml
     def test_pods_get_the_library_from_config_maps_that_kubectl_can_apply(self):
         self.write({"app.mjs": PACKAGED % ""})

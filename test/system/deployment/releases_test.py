@@ -266,6 +266,7 @@ class Dependencies(Host):
         for setup, files in (
                 *((PIP, {"requirements.txt": each}) for each in (".", "-e lib", "-r /etc/more")),
                 (PIP + " $(true)", {"requirements.txt": ""}), ("true; " + PIP, {}),
+                ("npm ci", {"package.json": '{"dependencies": {"a": "~/a.tgz"}}'}),
                 ("npm ci", {"package.json": '{"scripts": {"prepare": "tsc"}}'})):
             self.fetches(setup, files)
             self.assertTrue(self.fetches(setup), (setup, files))

@@ -134,7 +134,8 @@ class Update(ProjectCase):
             self.write("app/go.mod", f"module app\nreplace ovid => {target}\n")
             self.assert_refused(why)
         os.remove(self.directory / "app/go.mod")
-        for specifier in "^0.7.0", "file:../checkout", "https://example.com/ovid-agents.tgz":
+        for specifier in ("^0.7.0", "file:../checkout", "https://example.com/ovid-agents.tgz",
+                          "owner/repository.tgz"):
             self.write("app/package.json", json.dumps({"dependencies": {"ovid-agents": specifier}}))
             self.assert_refused(f'takes ovid-agents from "{specifier}"')
 

@@ -3,16 +3,17 @@
 #include <algorithm>
 #include <array>
 #include <deque>
-#include <string_view>
 #include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
+#include <fnmatch.h>
 #include <linux/limits.h>
 #include <nlohmann/json.hpp>
 
 #include "core/base/cannot_start.hpp"
 #include "core/base/text_hash.hpp"
+#include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"
 
 namespace ovid::app {
@@ -24,15 +25,17 @@ using Json = nlohmann::ordered_json;  // The order of the conditions in `exports
 
 /// A release keeps the members and archives here that lie outside the service's directory.
 constexpr const char* kOutsideDirectory = "ovid-packages";
-constexpr std::string_view kFileScheme = "file:";
 constexpr std::array kDependencyFields{"dependencies", "optionalDependencies", "peerDependencies",
                                        "devDependencies"};
 
-/// Returns an empty object if the file is missing.
-Json read_json(const Path& file) {
+/// Returns an empty object if the file is missing, and a discarded value if it is malformed.
+Json try_read_json(const Path& file) {
   std::string text;
-  if (!read_file(file, text).empty()) return Json::object();
-  Json value = Json::parse(text, nullptr, false);
+  return read_file(file, text).empty() ? Json::parse(text, nullptr, false) : Json::object();
+}
+
+Json read_json(const Path& file) {
+  Json value = try_read_json(file);
   if (!value.is_object())
     throw base::CannotStart(
         fmt::format("{} is not a valid JSON object; correct it", file.string()));
@@ -49,33 +52,46 @@ Path normal(const Path& directory) {
   return (directory / "").lexically_normal().parent_path();
 }
 
-/// Searches for a package as Node.js does. Returns an empty path if it is missing.
-Path resolve(Path from, const std::string& name, const auto& is_present) {
-  for (;; from = from.parent_path()) {
-    if (Path path = from / "node_modules" / name; is_present(path)) return path;
-    if (!from.has_relative_path()) return {};
-  }
-}
-
-bool is_installed(const Path& path) {
-  return std::find(path.begin(), path.end(), "node_modules") != path.end();
-}
-
 /// Returns the directory of a package of the workspace, or an empty path for any other package.
 Path linked_directory(const Path& from, const std::string& name) {
   std::error_code ignored;
-  const Path link = resolve(from, name, [&](const Path& each) { return exists(each, ignored); });
+  const Path link = find_upwards(from, "node_modules/" + name);
   const Path target = canonical(link, ignored);
-  return is_symlink(link, ignored) && !is_installed(target) ? target : Path();
+  return is_symlink(link, ignored) && !is_in_node_modules(target) ? target : Path();
 }
 
 /// Returns the archive that a dependency names, or an empty path.
 Path archive_of(const Json& specifier, const Path& directory) {
-  const std::string text = specifier.is_string() ? specifier.get<std::string>() : "";
-  if (!text.starts_with(kFileScheme)) return {};
+  const auto path = npm_local_path(specifier.is_string() ? specifier.get<std::string>() : "");
+  if (!path) return {};
   std::error_code ignored;
-  const Path file = (directory / text.substr(kFileScheme.size())).lexically_normal();
+  const Path file = (directory / *path).lexically_normal();
   return is_regular_file(file, ignored) ? file : Path();
+}
+
+bool declares_member(const Path& workspace, const Path& member) {
+  const Json manifest = try_read_json(workspace / "package.json");
+  if (!manifest.contains("workspaces")) return false;
+  const Json patterns = manifest.at("workspaces").flatten();
+  return std::any_of(patterns.begin(), patterns.end(), [&](const Json& each) {
+    const std::string pattern = normal(each.is_string() ? each.get<std::string>() : "");
+    const int flags = pattern.find("**") == pattern.npos ? FNM_PATHNAME : 0;
+    return fnmatch(pattern.c_str(), member.c_str(), flags) == 0;
+  });
+}
+
+/// `parsed` caches the lock files. A malformed one matters only to the members of its workspace.
+Path lock_file_of(const Path& directory, std::map<Path, Json>& parsed) {
+  return find_upwards(directory, kNpmLockFile, [&](const Path& file) {
+    std::error_code ignored;
+    const Path member = directory.lexically_relative(file.parent_path());
+    if (member == ".") return exists(file, ignored);
+    const auto [entry, is_new] = parsed.try_emplace(file);
+    Json& lock = entry->second;
+    if (is_new) lock = try_read_json(file);
+    if (!lock.is_object()) return declares_member(file.parent_path(), member);
+    return lock["packages"].contains(member.string());
+  });
 }
 
 /// A home is a path in the release, where that of the root is empty. Other paths are absolute.
@@ -89,7 +105,7 @@ class Release {
   void read_manifests() {
     for (const auto& [path, contents] : deployment_.code) {
       const Path home = Path(path).parent_path();
-      if (Path(path).filename() != "package.json" || is_installed(home)) continue;
+      if (Path(path).filename() != "package.json" || is_in_node_modules(home)) continue;
       const Json manifest = Json::parse(contents, nullptr, false);
       const Path directory = normal(project_.root / home);
       for (const char* field : kDependencyFields)
@@ -102,7 +118,7 @@ class Release {
     }
   }
 
-  bool stands_alone() const {
+  bool stands_alone() {
     const Json manifest = read_json(project_.root / "package.json");
     for (const char* field : kDependencyFields)
       for (const auto& [name, specifier] : field_of(manifest, field))
@@ -110,10 +126,10 @@ class Release {
             !linked_directory(project_.root, name).empty() ||
             (!archive.empty() && !is_inside(archive)))
           return false;
-    const Path lock = npm_lock_file_of(project_.root);
+    const Path lock = lock_file_of(project_.root, parsed_locks_);
     return (lock.empty() || lock.parent_path() == project_.root) &&
            std::ranges::all_of(project_.copied, [&](const auto& each) {
-             return is_installed(each.second) &&
+             return is_in_node_modules(each.second) &&
                     field_of(manifest, "dependencies").count(each.first) > 0;
            });
   }
@@ -132,7 +148,7 @@ class Release {
     }
     Json manifest = read_json(project_.root / "package.json");
     manifest["workspaces"] = homes;
-    const Path lock = npm_lock_file_of(project_.root);
+    const Path lock = lock_file_of(project_.root, parsed_locks_);
     if (!lock.empty()) inherit(manifest, read_json(lock.parent_path() / "package.json"));
     add_manifest(std::move(manifest), {project_.root, {}});
     if (lock.empty()) return;
@@ -153,7 +169,7 @@ class Release {
 
   bool is_inside(const Path& path) const {
     const Path relative = path.lexically_relative(project_.root);
-    return *relative.begin() != ".." && relative != "." && !is_installed(relative);
+    return *relative.begin() != ".." && relative != "." && !is_in_node_modules(relative);
   }
 
   /// If a dependency of this directory is an archive, copies it and corrects the specifier.
@@ -168,7 +184,7 @@ class Release {
                                             fmt::format("{:016x}-{}", base::text_hash(bytes),
                                                         file.filename().string());
     deployment_.code.try_emplace(path, std::move(bytes));
-    specifier = std::string(kFileScheme) + path.lexically_relative(home).string();
+    specifier = "file:" + path.lexically_relative(home).string();
   }
 
   void copy_member(const std::string& name, const Path& directory) {
@@ -179,7 +195,7 @@ class Release {
     for (const auto& [path, contents] : deployment_.code) {
       if (!path.starts_with(prefix)) continue;
       const Path copy = home / path.substr(prefix.size());
-      if (is_installed(copy))
+      if (is_in_node_modules(copy))
         throw base::CannotStart(
             fmt::format("cannot deploy {}: npm cannot install two packages of a workspace under "
                         "one name; rename one",
@@ -212,7 +228,8 @@ class Release {
       if (manifest.contains(field)) entry[field] = manifest[field];
     deployment_.code[package.home / "package.json"] = manifest.dump(2) + '\n';
     unresolved_.push_front(package);  // The root comes last, and must be resolved first.
-    const Path lock = npm_lock_file_of(package.directory);
+    const Path lock = lock_file_of(package.directory, parsed_locks_);
+    if (!merged_locks_.insert(lock).second) return;
     for (const auto& [key, each] : field_of(read_json(lock), "packages"))
       locked_.try_emplace(normal(lock.parent_path() / key), Locked{each, lock.parent_path()});
   }
@@ -222,13 +239,13 @@ class Release {
   void lock_dependencies(const Package& package) {
     for (const char* field : kDependencyFields)
       for (const auto& [name, specifier] : field_of(lock_.at(package.home), field)) {
-        const Path wanted = resolve(package.directory, name,
-                                    [&](const Path& each) { return locked_.contains(each); });
+        const Path wanted = find_upwards(package.directory, "node_modules/" + name,
+                                         [&](const Path& each) { return locked_.contains(each); });
         if (wanted.empty() || name == kJavaScriptLibrary ||
             locked_.at(wanted).entry.contains("link"))
           continue;
-        const Path found =
-            resolve(package.home, name, [&](const Path& each) { return lock_.contains(each); });
+        const Path found = find_upwards(package.home, "node_modules/" + name,
+                                        [&](const Path& each) { return lock_.contains(each); });
         if (!found.empty() && origins_[found] == wanted) continue;
         auto [entry, directory] = locked_.at(wanted);
         const bool is_nested =
@@ -250,6 +267,8 @@ class Release {
   std::map<Path, Locked> locked_;           // These are the entries of the project's lock files.
   std::map<std::string, Json> lock_;        // These are the release's entries, by home.
   std::map<Path, Path> origins_;            // This maps the keys of lock_ to those of locked_.
+  std::map<Path, Json> parsed_locks_;
+  std::set<Path> merged_locks_;  // The entries of these files are in locked_.
   std::deque<Package> unresolved_;
 };
 
@@ -257,15 +276,8 @@ class Release {
 }  // namespace npm
 
 std::filesystem::path npm_lock_file_of(const std::filesystem::path& directory) {
-  for (std::filesystem::path each = directory;; each = each.parent_path()) {
-    std::error_code ignored;
-    std::filesystem::path file = each / kNpmLockFile;
-    if (each == directory ? exists(file, ignored)
-                          : npm::field_of(npm::read_json(file), "packages")
-                                    .count(directory.lexically_relative(each).string()) > 0)
-      return file;
-    if (!each.has_relative_path()) return {};
-  }
+  std::map<std::filesystem::path, npm::Json> parsed;
+  return npm::lock_file_of(directory, parsed);
 }
 
 void prepare_for_npm(Deployment& deployment, const NpmProject& project) try {

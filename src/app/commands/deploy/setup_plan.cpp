@@ -12,6 +12,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "platform/os/dependency_paths.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -212,11 +214,9 @@ class InstallCommands {
     for (const char* section : {"dependencies", "devDependencies", "optionalDependencies",
                                 "peerDependencies", "overrides"})
       for (const nlohmann::json& each : manifest[section].flatten()) {
-        if (!each.is_string() || each.get<std::string>().empty()) continue;
-        std::string source = each.get<std::string>();
-        if (source.starts_with("file:")) source.erase(0, source.find(':') + 1);
-        if (!add_files(path.parent_path() / source) &&
-            (source.starts_with('/') || source.starts_with("..")))
+        const auto local = npm_local_path(each.is_string() ? each.get<std::string>() : "");
+        if (local && !add_files(path.parent_path() / *local) &&
+            (local->is_absolute() || local->native().starts_with("..")))
           return false;
       }
     return true;

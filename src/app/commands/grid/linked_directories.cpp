@@ -1,13 +1,12 @@
 #include "app/commands/grid/linked_directories.hpp"
 
-#include <algorithm>
 #include <cstdlib>
 #include <fstream>
-#include <iomanip>
-#include <sstream>
 #include <string>
 #include <system_error>
 #include <vector>
+
+#include "platform/os/dependency_paths.hpp"
 
 namespace ovid::app {
 namespace {
@@ -33,8 +32,7 @@ void add_go_modules(const std::filesystem::path& file,
   if (file.filename() == "go.mod") modules.push_back(file.parent_path());
   std::ifstream lines(file);
   for (std::string line; std::getline(lines, line);) {
-    std::istringstream words(line.substr(0, line.find("//")));
-    for (std::string word; words >> std::quoted(word);)
+    for (const std::string& word : go_mod_words(line))
       if (exists(file.parent_path() / word / "go.mod", ignored))
         modules.push_back(file.parent_path() / word);
   }
@@ -52,8 +50,7 @@ std::set<std::filesystem::path> directories_linked_by(const std::filesystem::pat
     std::error_code error;
     const std::filesystem::path target = canonical(link, error);
     // pnpm links every package, but those of third parties lead into another node_modules.
-    if (!error && std::find(target.begin(), target.end(), "node_modules") == target.end())
-      directories.insert(target);
+    if (!error && !is_in_node_modules(target)) directories.insert(target);
   }
   return directories;
 }

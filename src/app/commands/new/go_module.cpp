@@ -1,11 +1,12 @@
 #include "app/commands/new/go_module.hpp"
 
-#include <iomanip>
+#include <algorithm>
 #include <sstream>
 
 #include <fmt/format.h>
 
 #include "app/commands/new/library_copy.hpp"
+#include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"
 
 namespace ovid::app {
@@ -16,13 +17,9 @@ namespace {
 std::string replacement_in(const std::string& go_mod) {
   std::istringstream lines(as_utf8(go_mod));
   for (std::string line; std::getline(lines, line);) {
-    std::istringstream words(line.substr(0, line.find("//")));
-    std::string word;
-    const auto next = [&] { return static_cast<bool>(words >> std::quoted(word)); };
-    if (next() && word == "replace") next();
-    if (word != "ovid") continue;
-    while (next())
-      if (word == "=>" && next()) return word;
+    const std::vector<std::string> words = go_mod_words(line);
+    const auto arrow = std::ranges::find(words, "=>");
+    if (words.end() - arrow > 1 && words[words[0] == "replace" ? 1 : 0] == "ovid") return arrow[1];
   }
   return {};
 }

@@ -9,6 +9,7 @@
 #include "agents/entities/json_errors.hpp"
 #include "agents/entities/json_parts.hpp"
 #include "app/commands/new/embedded_files.hpp"
+#include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"
 
 namespace ovid::app {
@@ -51,12 +52,8 @@ std::string specifier_in(const fs::path& file) {
 /// Returns the archive that a specifier names, or nullopt for a version, a URL or a directory.
 std::optional<fs::path> archive_of(std::string_view specifier, const fs::path& directory) {
   if (!specifier.ends_with(".tgz") && !specifier.ends_with(".tar.gz")) return std::nullopt;
-  if (specifier.starts_with("file:"))
-    specifier.remove_prefix(5);
-  else if (specifier.find(':') != std::string_view::npos)
-    return std::nullopt;
-  if (specifier.starts_with("~/")) return std::nullopt;
-  return directory / fs::path(specifier).lexically_normal();
+  const std::optional<fs::path> path = npm_local_path(std::string(specifier));
+  return path ? directory / *path : path;
 }
 
 std::string_view npm_version_json() {
