@@ -1,0 +1,60 @@
+"""Measures the memory, descriptors and disk of boxes, and tells whether they level off."""
+import collections
+import contextlib
+import pathlib
+import re
+import statistics
+
+MIB = 1 << 20
+TOLERANCE = 0.1
+
+
+def children(pid):
+    found = []
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            found += map(int, (thread / "children").read_text().split())
+    return found
+
+
+def _usage(pids):
+    """Returns the MiB and descriptors of these processes. Mapped files are left out."""
+    kib = descriptors = 0
+    for process in (pathlib.Path(f"/proc/{pid}") for pid in pids):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            kib += sum(map(int, re.findall(r"(?:RssAnon|RssShmem|VmSwap):\s+(\d+)",
+                                           (process / "status").read_text())))
+            descriptors += len(list((process / "fd").iterdir()))
+    return kib / 1024, descriptors
+
+
+def _disk_mib(directory):
+    blocks = 0
+    for file in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            blocks += file.stat().st_blocks
+    return blocks * 512 / MIB
+
+
+def measure(box, pid, directory):
+    """Returns what a box uses now, by the name of the resource."""
+    memory, descriptors = _usage([pid])
+    worker_memory, worker_descriptors = _usage(children(pid))
+    return {f"{box}: memory (MiB)": memory, f"{box}: descriptors": descriptors,
+            f"{box}: memory of workers (MiB)": worker_memory,
+            f"{box}: descriptors of workers": worker_descriptors,
+            f"{box}: disk (MiB)": _disk_mib(directory)}
+
+
+def quarters(samples):
+    """Returns the mean of each resource in each quarter of the samples."""
+    values = collections.defaultdict(lambda: ([], [], [], []))
+    for index, sample in enumerate(samples):
+        for name, value in sample.items():
+            values[name][4 * index // len(samples)].append(value)
+    return {name: [statistics.fmean(each) for each in parts] for name, parts in values.items()}
+
+
+def growing(means):
+    """Returns the resources that have not levelled off. The first quarter is the warm-up."""
+    return [name for name, (_, second, _, last) in means.items() if last > second * (1 + TOLERANCE)]

@@ -1,0 +1,278 @@
+"""Runs an application on three real boxes under load and faults. Checks that its ledgers are
+exact, and that memory, descriptors and disk level off. It needs root and an idle machine:
+
+    sudo build/ovid python test/system/soak/soak.py
+
+$OVID names the program (default: build/ovid). docs/internals/tests.md describes the checks."""
+import argparse
+import asyncio
+import collections
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import random
+import shutil
+import signal
+import sys
+import threading
+import time
+
+import ovid
+
+import bank
+import resources
+from customers import SAVERS, TRADERS, Customers, savings
+from support import ROOT, TIMEOUT, eventually, isolate, namespaces, skip
+from support.cluster import OPERATOR
+from support.seeds import seed
+from support.service import Service
+
+sys.path.append(str(ROOT / "test/system/service"))
+
+from nemesis import ChangeNemesis  # noqa: E402
+
+BOXES = ["a", "b", "c"]
+HOSTS = {box: namespaces.Cables.address(index) for index, box in enumerate(BOXES)}
+LIFETIMES_TO_LEVEL_OFF = 20
+
+
+class SoakNemesis(ChangeNemesis):
+    """A restart would hide a leak. So box a and its workers are never killed, and only box c
+    loses its disk."""
+
+    WEIGHTS = {"kill": 4, "terminate": 1, "kill_worker": 1, "pause": 2, "partition": 4, "wipe": 1,
+               "kill_apply": 1, "change": 2}
+
+    def disturb(self):
+        """Injects a few overlapping faults, and then waits until the service has recovered."""
+        for _ in range(self.random.randint(1, 3)):
+            self.step()
+            time.sleep(self.interval())
+        time.sleep(self.random.choice((0, 0, 2, 12)))
+        self.require_running()
+        self.settle()
+
+    def kill_worker(self):
+        for box in self._some(set(self._up()) - {"a"}):
+            for worker in self._some(resources.children(self.cluster.processes[box].pid)):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(worker, signal.SIGKILL)
+                    self.counts["kills of workers"] += 1
+
+    def wipe(self):
+        self.settle()
+        self.cluster.wipe("c")
+        self.counts["wipes"] += 1
+
+    def _stop(self, boxes, how, counter):
+        super()._stop([box for box in boxes if box != "a"], how, counter)
+
+    def _draw_target(self):
+        """The shards follow a cycle, so that each quarter of the run has equally many."""
+        self.target = self.settings_of({1: 3, 3: 2, 2: 4, 4: 1}[
+            self.current["agents"]["bank"]["shards"]])
+        self.attempts = 0
+        self.cluster.configure(self.target, self.TARGET)
+
+
+class Bank(Service):
+    """Runs the application, with a replica and a gateway on each of `hosts`."""
+
+    def __init__(self, hosts, lifetime, machines=None):
+        super().__init__(machines=machines)
+        self.lifetime = lifetime
+        self.addresses = [f"{host}:8080" for host in hosts.values()]
+        self.environment["SOAK_LIFETIME"] = str(lifetime)
+        self.token = os.urandom(16).hex()
+        (self.directory / "web.token").touch(0o600)
+        (self.directory / "web.token").write_text(self.token)
+        shutil.copy(bank.__file__, self.directory)
+        self.configure({
+            "name": "soak", "boxes": {box: f"{host}:5000" for box, host in hosts.items()},
+            "agents": {"bank": {"type": "python:bank", "replicas": len(hosts), "shards": 2,
+                                "attrs": {"idempotency_seconds": lifetime}}},
+            "gateways": {"web": {"protocol": "http", "to": "bank", "password_file": "web.token",
+                                 "listen": dict(zip(hosts, self.addresses))}}})
+        self.check("keys", self.file)
+
+    def settings_of(self, shards):
+        settings = self.settings()
+        settings["agents"]["bank"]["shards"] = shards
+        return settings
+
+    def listing(self, *what):
+        return json.loads(self.check("entities", self.file, "bank", *what, "--json"))
+
+    def stored_bytes(self, capacity):
+        return sum(group["capacities"][capacity]["bytes"] for group in self.status()["groups"]
+                   if group["agent"] == "bank")
+
+    def ledger(self):
+        """Returns the totals of all accounts, once no money is on its way any more."""
+        def open_work():
+            # Work moves through these lists in this order, so none slips between them.
+            return (self.listing("workflows") + self.listing("sends")
+                    + self.listing("keys", "Escrow") + self.listing("sends")
+                    + self.listing("tasks") + self.listing("parked"))
+
+        assert eventually(lambda: not open_work(), TIMEOUT, 2), f"stuck: {open_work()[:5]}"
+        with self.on_machine(OPERATOR), ovid.connect(self.addresses, token=self.token) as client:
+            return {key: client.with_options(timeout=TIMEOUT).call(bank.Account.totals, key)
+                    for key in SAVERS + TRADERS}
+
+
+def try_backup(service, customers):
+    """Takes a backup, and checks it in a second service. Returns False if a fault prevents it."""
+    before = dict(customers.ledger)
+    result = service.run("backup", service.file, "bank", "-o", "bank.backup")
+    after = dict(customers.ledger)
+    assert result.returncode in (0, 1), result
+    if result.returncode:
+        return False
+    with Bank({"a": "127.0.0.1"}, service.lifetime) as trial:
+        trial.start_all()
+        trial.check("restore", trial.file, "bank", service.directory / "bank.backup")
+        trial.check("resume", trial.file, "bank")
+        ledger = trial.ledger()
+    surplus = sum(ledger[trader][1] for trader in TRADERS)
+    assert surplus == 0, f"the orders of a backup have created {surplus} cents"
+    for saver in SAVERS:
+        assert ledger[saver] in map(savings, range(before[saver][0], after[saver][0] + 2)), \
+            f"a backup between {before[saver]} and {after[saver]} has {ledger[saver]} for {saver}"
+    return True
+
+
+def take_sample(service):
+    sample = {}
+    for box in BOXES:
+        sample |= resources.measure(box, service.processes[box].pid, service.data(box))
+    with open(service.directory / "samples.jsonl", "a") as log:
+        print(json.dumps({"time": time.time(), **sample}), file=log)
+    return sample
+
+
+def run(service, nemesis, customers, seconds):
+    """Returns the samples of the resources, which are taken between the faults."""
+    def serve_customers():
+        with service.on_machine(OPERATOR):
+            asyncio.run(customers.run(service.addresses, service.token))
+
+    def keep_backing_up():
+        while not customers.stopping.wait(service.lifetime / 4):
+            backups["restored backups" if try_backup(service, customers) else "failed backups"] += 1
+
+    samples, backups, began = [], collections.Counter(), time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(2) as threads:
+        jobs = [threads.submit(serve_customers), threads.submit(keep_backing_up)]
+        try:
+            while time.monotonic() < began + seconds:
+                nemesis.disturb()
+                for _ in range(4):
+                    for ended in concurrent.futures.wait(jobs, timeout=3).done:
+                        ended.result()
+                    samples.append(take_sample(service))
+                if len(samples) % 60 == 0:
+                    print(f"{(time.monotonic() - began) / 60:.0f} min:", summary(customers.counts))
+        finally:
+            customers.stopping.set()
+            nemesis.heal()
+        for job in jobs:
+            job.result()
+    print("load:", summary(customers.counts))
+    print("faults:", summary(nemesis.counts))
+    print("backups:", summary(backups))
+    return samples
+
+
+def summary(counts):
+    return ", ".join(f"{count:,} {name}" for name, count in sorted(dict(counts).items()))
+
+
+def check_ledgers(service, customers):
+    wrong = {key: (totals, customers.ledger[key]) for key, totals in service.ledger().items()
+             if totals != customers.ledger[key]}
+    assert not wrong, f"these accounts differ from the ledger of the customers: {wrong}"
+    wrong = set((service.directory / bank.CHARGES).read_text().split()) ^ customers.paid
+    assert not wrong, f"these orders are either charged or paid, but not both: {sorted(wrong)}"
+
+
+def check_expiry(service):
+    def remains():
+        return ([key for key in service.listing("keys") if key["type"] != "Account"][:5]
+                or service.listing("timers")[:5] or service.stored_bytes("idempotency_capacity"))
+
+    assert eventually(lambda: not remains(), 2 * service.lifetime + TIMEOUT, 5), \
+        f"these entities, timers or bytes of idempotency keys have not expired: {remains()}"
+    print(f"expiry: only the accounts remain, with {service.stored_bytes('capacity'):,} bytes")
+
+
+def check_resources(samples, options):
+    means = resources.quarters(samples)
+    print("resources, as means of the four quarters:")
+    for name, values in means.items():
+        print(f"  {name:28}" + "".join(f"{value:9.1f}" for value in values))
+    if options.minutes * 60 < LIFETIMES_TO_LEVEL_OFF * options.lifetime:
+        print(f"resources: not checked, since that takes {LIFETIMES_TO_LEVEL_OFF} lifetimes")
+        return
+    assert not resources.growing(means), f"still growing: {resources.growing(means)}"
+    print("resources: all have levelled off")
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--minutes", type=float, default=120, help="of load (default: 120)")
+    parser.add_argument("--rate", type=float, default=20,
+                        help="orders per second, with four deposits for each (default: 20)")
+    parser.add_argument("--lifetime", type=int, default=180, metavar="SECONDS",
+                        help="of finished workflows and of idempotency keys (default: 180)")
+    parser.add_argument("--seed", type=int, help="default: $OVID_SEED or 1")
+    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR",
+                        help="copy the logs, samples and data to DIR, which must be new")
+    options = parser.parse_args()
+    if not (options.minutes > 0 and options.rate >= 1):
+        parser.error("--minutes must be positive, and --rate at least 1")
+    if options.lifetime < 120:
+        parser.error("--lifetime must be at least 120, so that a key outlasts an outage")
+    if options.keep and options.keep.exists():
+        parser.error(f"--keep: {options.keep} exists")
+    if options.seed is None:
+        options.seed = seed()
+    return options
+
+
+def main():
+    options = parse_options()
+    sys.stdout.reconfigure(line_buffering=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    isolate()
+    if reason := namespaces.impossible():
+        skip(f"partitions need root: {reason}")
+    cables = namespaces.Cables(len(BOXES) + 1)
+    machines = dict(zip([*BOXES, OPERATOR], cables.machines))
+    with contextlib.closing(cables), Bank(HOSTS, options.lifetime, machines) as service:
+        if options.keep:
+            service.callback(shutil.copytree, service.directory, options.keep,
+                             ignore=shutil.ignore_patterns("*.feed"))
+            service.callback(lambda: service.kill(*service.processes))
+        print(f"{options.minutes:g} minutes, seed {options.seed}, in {service.directory}")
+        service.start_all()
+        nemesis = SoakNemesis(service, BOXES, cables, random.Random(options.seed),
+                              service.settings_of)
+        customers = Customers(random.Random(f"load {options.seed}"), options.rate,
+                              options.lifetime, threading.Event())
+        samples = run(service, nemesis, customers, options.minutes * 60)
+        check_ledgers(service, customers)
+        assert try_backup(service, customers), "a backup has failed without faults"
+        service.kill(*BOXES)
+        service.start_all()
+        check_ledgers(service, customers)
+        print("ledgers: exact, also after a crash of all boxes")
+        check_expiry(service)
+        check_resources(samples, options)
+
+
+if __name__ == "__main__":
+    main()
