@@ -1,15 +1,20 @@
-"""Upgrades an application in Python from the previous release to $OVID, under load over HTTP.
+"""Upgrades applications in Python, Go and JavaScript from the previous release to $OVID, under load
+over HTTP and with open workflows.
 
-The application uses only what that release has. The clients are those of this build."""
+The applications use only what that release has. The clients are those of this build."""
 import concurrent.futures
 import itertools
+import os
 import pathlib
+import shutil
+import subprocess
 import sys
 import threading
 import unittest
 
+from orders import Orders
 from releases import LEVELS, MixedService, previous_release
-from support import OVID, isolate, wait_until
+from support import OVID, isolate, require_programs, wait_until
 from support.cluster import OPERATOR
 from support.service_case import apply
 
@@ -19,63 +24,85 @@ sys.path.insert(0, str(pathlib.Path(OVID).parent / "src/python"))
 import ovid  # noqa: E402
 
 BOXES = "abc"
-ADDRESSES = {box: f"127.0.0.1:{8081 + index}" for index, box in enumerate(BOXES)}
+CODE = {"python": "python:bank", "go": "worker:go/bank", "js": "worker:js/bank.mjs"}
+ADDRESSES = {agent: {box: f"127.0.0.1:{port + index}" for index, box in enumerate(BOXES)}
+             for agent, port in zip(CODE, (8081, 8091, 8101))}
 CLIENTS = 4
-APPLICATION = '''
-import ovid
-
-@ovid.task(timeout=10, fake=lambda task, amount: amount)
-def echo(task: ovid.Task, amount: int) -> int:
-    return amount
-
-class Account(ovid.Entity):
-    balance: int = 0
-
-    @ovid.public
-    def deposit(self, amount: int, rate: float) -> int:
-        self.balance += amount
-        self.report("sends", amount)
-        self.after(0.5, self.report, "timers", amount)
-        self.run(echo, amount).then(self.echoed)
-        return self.balance
-
-    def echoed(self, amount: int) -> None:
-        self.report("tasks", amount)
-
-    def report(self, cause: str, amount: int) -> None:
-        self.send(Totals.add, "all", cause, amount)
-
-class Totals(ovid.Entity):
-    by_cause: dict[str, int] = {}
-
-    def add(self, cause: str, amount: int) -> None:
-        self.by_cause[cause] = self.by_cause.get(cause, 0) + amount
-
-    @ovid.query
-    def totals(self) -> dict[str, int]:
-        return self.by_cause
-'''
+APPLICATION = pathlib.Path(__file__).resolve().parent / "application"
 
 
 def settings(shards):
     return {"name": "bank",
             "boxes": {box: f"127.0.0.1:{5401 + index}" for index, box in enumerate(BOXES)},
-            "agents": {"bank": {"type": "python:bank", "replicas": 3, "shards": shards}},
-            "gateways": {"web": {"protocol": "http", "to": "bank", "listen": ADDRESSES}}}
+            "agents": {agent: {"type": code, "replicas": 3, "shards": shards}
+                       for agent, code in CODE.items()},
+            "gateways": {f"{agent}-web": {"protocol": "http", "to": agent, "listen": addresses}
+                         for agent, addresses in ADDRESSES.items()}}
+
+
+class DeployedService(MixedService):
+    """The operator has the projects. A box gets its own copy of them whenever it starts."""
+
+    def create_projects(self):
+        shutil.copy(APPLICATION / "bank.py", self.directory)
+        for language, source in (("go", "main.go"), ("js", "bank.mjs")):
+            self.check("new", "bank", f"--{language}")
+            project = (self.directory / "bank").rename(self.directory / language)
+            shutil.copy(APPLICATION / source, project)
+        self.build()
+
+    def build(self):
+        subprocess.run(["go", "build", "-trimpath", "-buildvcs=false", "-o", "bank"], check=True,
+                       cwd=self.directory / "go", env=os.environ | {"CGO_ENABLED": "0"})
+
+    def renew_libraries(self):
+        files = [self.directory / name for name in ("go/bank", "js/.ovid-library")]
+        before = [each.read_bytes() for each in files]
+        for language in ("go", "js"):
+            self.check("new", "--update", language)
+        self.build()
+        assert all(each.read_bytes() not in before for each in files)
+
+    def check_code_against_backups(self):
+        self.check("check", self.file)
+        for agent in CODE:
+            self.check("backup", self.file, agent, "-o", backup := f"{agent}.backup")
+            self.check("restore", self.file, agent, backup, "--dry-run")
+            (self.directory / backup).unlink()
+
+    def start(self, *boxes):
+        for box in boxes:
+            host = self.directory / box
+            for language in ("go", "js"):
+                shutil.rmtree(host / language, ignore_errors=True)
+                shutil.copytree(self.directory / language, host / language)
+            for name in ("bank.py", self.file):
+                shutil.copy(self.directory / name, host)
+            self.spawn(box, "run", f"{box}/{self.file}", box)
 
 
 class Upgrade(unittest.TestCase):
+    maxDiff = None
+
     def setUp(self):
-        self.service = self.enterContext(MixedService(settings(shards=2), PROGRAMS))
-        (self.service.directory / "bank.py").write_text(APPLICATION)
+        self.service = self.enterContext(DeployedService(settings(shards=2), PROGRAMS))
+        self.service.create_projects()
         self.service.start_all()
-        self.bank = self.enterContext(ovid.connect(list(ADDRESSES.values()))).with_options(
-            timeout=120)
+        self.bank = self.connect("python")
+        self.orders = [Orders(self, self.service, agent, self.connect(agent)) for agent in CODE]
         self.deposits = [0] * CLIENTS
         self.is_done = threading.Event()
-        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(CLIENTS))
+        self.pool = self.enterContext(
+            concurrent.futures.ThreadPoolExecutor(CLIENTS + 2 * len(CODE)))
         self.addCleanup(self.is_done.set)
-        self.clients = [pool.submit(self.keep_depositing, each) for each in range(CLIENTS)]
+        self.clients = [self.pool.submit(self.keep_depositing, each) for each in range(CLIENTS)]
+        self.clients += [self.pool.submit(each.keep_placing, self.is_done) for each in self.orders]
+        self.expect_service()
+        self.service.installed[OPERATOR] = "new"
+
+    def connect(self, agent):
+        client = self.enterContext(ovid.connect(list(ADDRESSES[agent].values())))
+        return client.with_options(timeout=120)
 
     def deposit(self, client, amount):
         """The amounts of a client are 1, 2, 3 and so on, so each reply tells what has counted."""
@@ -92,20 +119,24 @@ class Upgrade(unittest.TestCase):
             if self.is_done.wait(0.02):
                 return
 
+    def progress(self):
+        return [*self.deposits, *(each.completed for each in self.orders)]
+
     def expect_service(self, level=LEVELS["old"]):
-        before = list(self.deposits)
+        before = self.progress()
 
         def has_progressed():
             for each in self.clients:
                 self.assertFalse(each.done(), each.done() and each.result())
-            return all(now >= then + 10 for now, then in zip(self.deposits, before))
+            return all(now >= then + 10 for now, then in zip(self.progress(), before))
 
-        wait_until(has_progressed, "deposits of all clients")
+        list(self.pool.map(Orders.begin_phase, self.orders))
+        wait_until(has_progressed, "progress of all clients")
         self.service.wait_healthy()
         self.assertEqual(self.service.levels(),
                          (level, [LEVELS[self.service.installed[box]] for box in BOXES]))
 
-    def roll(self, version, boxes, shards):
+    def roll(self, version, boxes, shards, level=LEVELS["old"]):
         service = self.service
         service.installed[OPERATOR] = version
         for box, stop in zip(boxes, (service.stop, service.kill, service.stop)):
@@ -114,16 +145,30 @@ class Upgrade(unittest.TestCase):
             stop(box)
             service.installed[box] = version
             service.start_all()
-            self.expect_service()
+            self.expect_service(level)
 
-    def test_each_call_send_timer_and_task_counts_once(self):
-        service = self.service
-        self.expect_service()
+    def upgrade_with_a_rollback(self):
+        self.service.check_code_against_backups()
         self.roll("new", "abc", shards=3)
         self.roll("old", "bca", shards=2)
         self.roll("new", "cab", shards=3)
-        service.check("upgrade", service.file, "--yes")
+        self.service.check("upgrade", self.service.file, "--yes")
         self.expect_service(LEVELS["new"])
+
+    def test_libraries_renewed_before_the_upgrade(self):
+        self.service.renew_libraries()
+        self.upgrade_with_a_rollback()
+        self.expect_that_all_work_counts_once()
+
+    def test_libraries_renewed_after_the_upgrade(self):
+        self.upgrade_with_a_rollback()
+        self.service.renew_libraries()
+        self.service.check_code_against_backups()
+        self.roll("new", "abc", shards=2, level=LEVELS["new"])
+        self.expect_that_all_work_counts_once()
+
+    def expect_that_all_work_counts_once(self):
+        service = self.service
         self.is_done.set()
         for each in self.clients:
             each.result()
@@ -137,11 +182,14 @@ class Upgrade(unittest.TestCase):
                     ("sends", "timers", "tasks"), total):
                 self.assertLessEqual(max(totals.values()), total, totals)
         print(f"{sum(self.deposits)} deposits")
+        print(*self.pool.map(Orders.finish_and_audit, self.orders), sep="\n")
+        service.wait_healthy()
         for box in BOXES:
             self.assertNotRegex(service.log(box), "not deterministic|malformed")
 
 
 if __name__ == "__main__":
+    require_programs("go", "node")
     PROGRAMS = {"old": previous_release(), "new": OVID}
     isolate()
     unittest.main()

@@ -1,0 +1,8 @@
+// Only the linters use this file. The test builds main.go in a project from `ovid new`.
+module example.com/bank
+
+go 1.19
+
+require example.com/bank/ovid v0.0.0
+
+replace example.com/bank/ovid => ../../../../src/sdk/go/ovid
