@@ -3,10 +3,10 @@ import collections
 import contextlib
 import pathlib
 import re
-import statistics
+from statistics import fmean, pstdev
 
 MIB = 1 << 20
-TOLERANCE = 0.1
+TOLERANCE = 0.05
 
 
 def children(pid):
@@ -47,14 +47,18 @@ def measure(box, pid, directory):
 
 
 def quarters(samples):
-    """Returns the mean of each resource in each quarter of the samples."""
+    """Returns the values of each resource in each quarter of the samples."""
     values = collections.defaultdict(lambda: ([], [], [], []))
     for index, sample in enumerate(samples):
         for name, value in sample.items():
             values[name][4 * index // len(samples)].append(value)
-    return {name: [statistics.fmean(each) for each in parts] for name, parts in values.items()}
+    return values
 
 
-def growing(means):
-    """Returns the resources that have not levelled off. The first quarter is the warm-up."""
-    return [name for name, (_, second, _, last) in means.items() if last > second * (1 + TOLERANCE)]
+def growing(values):
+    """Returns the resources that have not levelled off. The first quarter is the warm-up.
+    Snapshots, restarts and reshardings make some resources swing, so the limit allows for that."""
+    def limit(quarter):
+        return fmean(quarter) + max(pstdev(quarter), TOLERANCE * fmean(quarter))
+
+    return [name for name, (_, second, _, last) in values.items() if fmean(last) > limit(second)]

@@ -10,9 +10,9 @@ from resources import MIB, growing, measure, quarters
 
 class Resources(unittest.TestCase):
     def test_a_slow_leak_is_growth_but_warm_up_and_compaction_are_not(self):
-        samples = [{"leak": 40 + minute / 10, "warm-up": min(minute, 25), "sawtooth": minute % 10}
-                   for minute in range(120)]
-        self.assertEqual(growing(quarters(samples)), ["leak"])
+        samples = [{"leak": 40 + minute / 20, "warm-up": min(minute, 25), "sawtooth": minute % 13,
+                    "leak and sawtooth": minute / 10 + minute % 13} for minute in range(120)]
+        self.assertEqual(growing(quarters(samples)), ["leak", "leak and sawtooth"])
 
     def test_each_resource_rises_when_it_is_used(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

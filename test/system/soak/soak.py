@@ -15,6 +15,7 @@ import pathlib
 import random
 import shutil
 import signal
+import statistics
 import sys
 import threading
 import time
@@ -209,14 +210,14 @@ def check_expiry(service):
 
 
 def check_resources(samples, options):
-    means = resources.quarters(samples)
+    quarters = resources.quarters(samples)
     print("resources, as means of the four quarters:")
-    for name, values in means.items():
-        print(f"  {name:28}" + "".join(f"{value:9.1f}" for value in values))
+    for name, values in quarters.items():
+        print(f"  {name:28}" + "".join(f"{statistics.fmean(each):9.1f}" for each in values))
     if options.minutes * 60 < LIFETIMES_TO_LEVEL_OFF * options.lifetime:
         print(f"resources: not checked, since that takes {LIFETIMES_TO_LEVEL_OFF} lifetimes")
         return
-    assert not resources.growing(means), f"still growing: {resources.growing(means)}"
+    assert not resources.growing(quarters), f"still growing: {resources.growing(quarters)}"
     print("resources: all have levelled off")
 
 
