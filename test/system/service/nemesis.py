@@ -71,7 +71,7 @@ class Nemesis:
         for cut in cuts - self.cuts:
             self.cables.mislead(*cut)
         self.cuts |= cuts
-        self.counts["partitions"] += 1
+        self.counts["partitions"] += bool(cuts)
 
     def restart(self):
         self._start(self._some(self._down()))

@@ -1,12 +1,14 @@
 """The clients of the soak, and the ledger that they keep of their replies."""
 import asyncio
 import collections
+import functools
 import itertools
 import time
 
 import ovid
 
 from bank import APPROVAL_SECONDS, Account, Order, is_declined
+from support import wait_until
 
 SAVERS = [f"saver-{number}" for number in range(8)]
 TRADERS = [f"trader-{number}" for number in range(50)]
@@ -28,10 +30,14 @@ class Customers:
         self.ledger = dict.fromkeys(SAVERS + TRADERS, (0, 0))
         self.paid = set()
         self.counts = collections.Counter()
+        self.streamed = dict.fromkeys(SAVERS, (0, 0))
         self.clients = []
+        self.abort = lambda: None
 
     async def run(self, addresses, token):
         """Keeps up the load until `stopping` is set, and then awaits the open orders."""
+        self.abort = functools.partial(asyncio.get_running_loop().call_soon_threadsafe,
+                                       asyncio.current_task().cancel)
         clients = [ovid.connect_async(addresses, token=token) for _ in range(CLIENTS)]
         self.clients = [client.with_options(timeout=self.patience) for client in clients]
         try:
@@ -45,8 +51,15 @@ class Customers:
                     order = tasks.create_task(self._order(f"order-{number}"))
                     order.add_done_callback(lambda _: slots.release())
         finally:
+            self.abort = lambda: None
             for client in clients:
                 await client.close()
+
+    def await_streams(self):
+        """Waits until the streams have caught up. Otherwise the next fault could revive one."""
+        ledger = dict(self.ledger)
+        wait_until(lambda: all(self.streamed[saver] >= ledger[saver] for saver in SAVERS),
+                   "the streams to catch up")
 
     async def _paced(self, rate):
         for number in itertools.count(1):
@@ -82,7 +95,7 @@ class Customers:
                 self.counts["repeated deposits"] += 1
 
     async def _watch(self, saver, saving):
-        """One stream lasts for the whole run. It must never go back, nor stay behind."""
+        """One stream lasts for the whole run. It must never go back, and must reach the end."""
         latest, changed = (0, 0), time.monotonic()
         async with self._client().stream(Account.totals, saver) as stream:
             while not (saving.done() and latest == self.ledger[saver]):
@@ -95,6 +108,7 @@ class Customers:
                 assert latest <= totals == savings(totals[0]), \
                     f"the stream of {saver} gave {totals} after {latest}"
                 latest, changed = totals, time.monotonic()
+                self.streamed[saver] = totals
                 self.counts["streamed results"] += 1
 
     async def _order(self, key):
@@ -112,6 +126,8 @@ class Customers:
             expected.add("TimedOut")
         outcome = await self._outcome(key)
         assert outcome in expected, f"{key} has ended as {outcome}, and not as one of {expected}"
+        assert outcome != "TimedOut" or time.monotonic() - began >= APPROVAL_SECONDS, \
+            f"{key} has timed out early"
         self._post(payer, -cents)
         self._post(payee if outcome == "Paid" else payer, cents)
         if outcome == "Paid":

@@ -3,6 +3,8 @@ import collections
 import contextlib
 import pathlib
 import re
+import socket
+import sys
 from statistics import fmean, pstdev
 
 MIB = 1 << 20
@@ -36,11 +38,19 @@ def _disk_mib(directory):
     return blocks * 512 / MIB
 
 
-def measure(box, pid, directory):
-    """Returns what a box uses now, by the name of the resource."""
+def connections_to(host, port):
+    """Counts the established connections from this thread's network namespace to an address."""
+    remote = f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{port:04X}"
+    lines = pathlib.Path("/proc/thread-self/net/tcp").read_text().splitlines()
+    return sum(line.split()[2:4] == [remote, "01"] for line in lines)
+
+
+def measure(box, pid, directory, clients=0):
+    """Returns what a box uses now, by the name of the resource. The connections that its clients
+    hold open are left out of its descriptors, because their swings would hide a leak."""
     memory, descriptors = _usage([pid])
     worker_memory, worker_descriptors = _usage(children(pid))
-    return {f"{box}: memory (MiB)": memory, f"{box}: descriptors": descriptors,
+    return {f"{box}: memory (MiB)": memory, f"{box}: descriptors": descriptors - clients,
             f"{box}: memory of workers (MiB)": worker_memory,
             f"{box}: descriptors of workers": worker_descriptors,
             f"{box}: disk (MiB)": _disk_mib(directory)}

@@ -1,11 +1,12 @@
 """Shows that the soak would notice a leak."""
 import os
 import pathlib
+import socket
 import subprocess
 import tempfile
 import unittest
 
-from resources import MIB, growing, measure, quarters
+from resources import MIB, connections_to, growing, measure, quarters
 
 
 class Resources(unittest.TestCase):
@@ -26,6 +27,12 @@ class Resources(unittest.TestCase):
             child.stdout.readline()
             after = measure("a", os.getpid(), directory)
         self.assertEqual([name for name in before if after[name] <= before[name]], [])
+
+    def test_a_connection_counts_only_until_its_client_closes_it(self):
+        address = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()
+        with socket.create_connection(address):
+            self.assertEqual(connections_to(*address), 1)
+        self.assertEqual(connections_to(*address), 0)
 
 
 if __name__ == "__main__":

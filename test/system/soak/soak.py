@@ -6,7 +6,6 @@ exact, and that memory, descriptors and disk level off. It needs root and an idl
 $OVID names the program (default: build/ovid). docs/internals/tests.md describes the checks."""
 import argparse
 import asyncio
-import collections
 import concurrent.futures
 import contextlib
 import json
@@ -27,6 +26,7 @@ import resources
 from customers import SAVERS, TRADERS, Customers, savings
 from support import ROOT, TIMEOUT, eventually, isolate, namespaces, skip
 from support.cluster import OPERATOR
+from support.processes import runs
 from support.seeds import seed
 from support.service import Service
 
@@ -36,12 +36,14 @@ from nemesis import ChangeNemesis  # noqa: E402
 
 BOXES = ["a", "b", "c"]
 HOSTS = {box: namespaces.Cables.address(index) for index, box in enumerate(BOXES)}
+PORT = 8080
 LIFETIMES_TO_LEVEL_OFF = 20
+BYTES_PER_POSTING = 80  # at most, with the key of its entry
 
 
 class SoakNemesis(ChangeNemesis):
-    """A restart would hide a leak. So box a and its workers are never killed, and only box c
-    loses its disk."""
+    """A restart would hide a leak. So this nemesis kills neither box a nor its workers, and
+    wipes only the disk of box c."""
 
     WEIGHTS = {"kill": 4, "terminate": 1, "kill_worker": 1, "pause": 2, "partition": 4, "wipe": 1,
                "kill_apply": 1, "change": 2}
@@ -68,10 +70,13 @@ class SoakNemesis(ChangeNemesis):
         self.counts["wipes"] += 1
 
     def _stop(self, boxes, how, counter):
-        super()._stop([box for box in boxes if box != "a"], how, counter)
+        victims = {box: self.cluster.processes[box] for box in boxes if box != "a"}
+        super()._stop(list(victims), how, counter)
+        for box, process in victims.items():
+            assert process.returncode in (0, -how), f"{box} exited with {process.returncode}"
 
     def _draw_target(self):
-        """The shards follow a cycle, so that each quarter of the run has equally many."""
+        """The shards follow a cycle, so that each quarter of the run has about as many."""
         self.target = self.settings_of({1: 3, 3: 2, 2: 4, 4: 1}[
             self.current["agents"]["bank"]["shards"]])
         self.attempts = 0
@@ -84,7 +89,7 @@ class Bank(Service):
     def __init__(self, hosts, lifetime, machines=None):
         super().__init__(machines=machines)
         self.lifetime = lifetime
-        self.addresses = [f"{host}:8080" for host in hosts.values()]
+        self.addresses = [f"{host}:{PORT}" for host in hosts.values()]
         self.environment["SOAK_LIFETIME"] = str(lifetime)
         self.token = os.urandom(16).hex()
         (self.directory / "web.token").touch(0o600)
@@ -131,6 +136,7 @@ def try_backup(service, customers):
     after = dict(customers.ledger)
     assert result.returncode in (0, 1), result
     if result.returncode:
+        print("a backup has failed:", result.stderr.strip())
         return False
     with Bank({"a": "127.0.0.1"}, service.lifetime) as trial:
         trial.start_all()
@@ -138,7 +144,9 @@ def try_backup(service, customers):
         trial.check("resume", trial.file, "bank")
         ledger = trial.ledger()
     surplus = sum(ledger[trader][1] for trader in TRADERS)
-    assert surplus == 0, f"the orders of a backup have created {surplus} cents"
+    assert surplus == 0, f"the traders' balances in a backup sum to {surplus}; expected 0"
+    for trader in TRADERS:
+        assert ledger[trader][0] >= before[trader][0], f"a backup lacks postings of {trader}"
     for saver in SAVERS:
         assert ledger[saver] in map(savings, range(before[saver][0], after[saver][0] + 2)), \
             f"a backup between {before[saver]} and {after[saver]} has {ledger[saver]} for {saver}"
@@ -146,9 +154,12 @@ def try_backup(service, customers):
 
 
 def take_sample(service):
-    sample = {}
+    sample = {"clients: connections": 0}
     for box in BOXES:
-        sample |= resources.measure(box, service.processes[box].pid, service.data(box))
+        with service.on_machine(OPERATOR):
+            clients = resources.connections_to(HOSTS[box], PORT)
+        sample["clients: connections"] += clients
+        sample |= resources.measure(box, service.processes[box].pid, service.data(box), clients)
     with open(service.directory / "samples.jsonl", "a") as log:
         print(json.dumps({"time": time.time(), **sample}), file=log)
     return sample
@@ -162,9 +173,11 @@ def run(service, nemesis, customers, seconds):
 
     def keep_backing_up():
         while not customers.stopping.wait(service.lifetime / 4):
-            backups["restored backups" if try_backup(service, customers) else "failed backups"] += 1
+            is_restored = try_backup(service, customers)
+            nemesis.counts["restored backups" if is_restored else "failed backups"] += 1
 
-    samples, backups, began = [], collections.Counter(), time.monotonic()
+    samples, began = [], time.monotonic()
+    workers = set(resources.children(service.processes["a"].pid))
     with concurrent.futures.ThreadPoolExecutor(2) as threads:
         jobs = [threads.submit(serve_customers), threads.submit(keep_backing_up)]
         try:
@@ -174,16 +187,21 @@ def run(service, nemesis, customers, seconds):
                     for ended in concurrent.futures.wait(jobs, timeout=3).done:
                         ended.result()
                     samples.append(take_sample(service))
+                customers.await_streams()
+                assert all(map(runs, workers)), "a worker of box a has ended"
+                workers.update(resources.children(service.processes["a"].pid))
                 if len(samples) % 60 == 0:
                     print(f"{(time.monotonic() - began) / 60:.0f} min:", summary(customers.counts))
+        except BaseException:
+            customers.abort()
+            raise
         finally:
             customers.stopping.set()
             nemesis.heal()
         for job in jobs:
             job.result()
     print("load:", summary(customers.counts))
-    print("faults:", summary(nemesis.counts))
-    print("backups:", summary(backups))
+    print("faults and backups:", summary(nemesis.counts))
     return samples
 
 
@@ -206,10 +224,13 @@ def check_expiry(service):
 
     assert eventually(lambda: not remains(), 2 * service.lifetime + TIMEOUT, 5), \
         f"these entities, timers or bytes of idempotency keys have not expired: {remains()}"
-    print(f"expiry: only the accounts remain, with {service.stored_bytes('capacity'):,} bytes")
+    stored = service.stored_bytes("capacity")
+    assert stored <= len(SAVERS + TRADERS) * bank.STATEMENT_LENGTH * BYTES_PER_POSTING, \
+        f"{stored:,} bytes are more than the accounts need"
+    print(f"expiry: only the accounts remain, with {stored:,} bytes")
 
 
-def check_resources(samples, options):
+def check_long_run(samples, counts, options):
     quarters = resources.quarters(samples)
     print("resources, as means of the four quarters:")
     for name, values in quarters.items():
@@ -217,6 +238,9 @@ def check_resources(samples, options):
     if options.minutes * 60 < LIFETIMES_TO_LEVEL_OFF * options.lifetime:
         print(f"resources: not checked, since that takes {LIFETIMES_TO_LEVEL_OFF} lifetimes")
         return
+    for name in ("kills", "partitions", "completed changes"):
+        assert counts[name], f"the run had no {name}"
+    assert counts["restored backups"] > counts["failed backups"], "most backups have failed"
     assert not resources.growing(quarters), f"still growing: {resources.growing(quarters)}"
     print("resources: all have levelled off")
 
@@ -247,7 +271,8 @@ def parse_options():
 def main():
     options = parse_options()
     sys.stdout.reconfigure(line_buffering=True)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for number in (signal.SIGHUP, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
     isolate()
     if reason := namespaces.impossible():
         skip(f"partitions need root: {reason}")
@@ -267,12 +292,12 @@ def main():
         samples = run(service, nemesis, customers, options.minutes * 60)
         check_ledgers(service, customers)
         assert try_backup(service, customers), "a backup has failed without faults"
+        check_expiry(service)
         service.kill(*BOXES)
         service.start_all()
         check_ledgers(service, customers)
         print("ledgers: exact, also after a crash of all boxes")
-        check_expiry(service)
-        check_resources(samples, options)
+        check_long_run(samples, nemesis.counts, options)
 
 
 if __name__ == "__main__":
