@@ -96,9 +96,10 @@ class Customers:
 
     async def _watch(self, saver, saving):
         """One stream lasts for the whole run. It must never go back, and must reach the end."""
-        latest, changed = (0, 0), time.monotonic()
+        changed = time.monotonic()
         async with self._client().stream(Account.totals, saver) as stream:
-            while not (saving.done() and latest == self.ledger[saver]):
+            while not (saving.done() and self.streamed[saver] == self.ledger[saver]):
+                latest = self.streamed[saver]
                 try:
                     totals = await stream.next(timeout=5)
                 except TimeoutError:
@@ -107,8 +108,7 @@ class Customers:
                     continue
                 assert latest <= totals == savings(totals[0]), \
                     f"the stream of {saver} gave {totals} after {latest}"
-                latest, changed = totals, time.monotonic()
-                self.streamed[saver] = totals
+                self.streamed[saver], changed = totals, time.monotonic()
                 self.counts["streamed results"] += 1
 
     async def _order(self, key):

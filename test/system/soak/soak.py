@@ -32,6 +32,7 @@ from support.service import Service
 
 sys.path.append(str(ROOT / "test/system/service"))
 
+from chaos import manage  # noqa: E402
 from nemesis import ChangeNemesis  # noqa: E402
 
 BOXES = ["a", "b", "c"]
@@ -276,13 +277,10 @@ def main():
     isolate()
     if reason := namespaces.impossible():
         skip(f"partitions need root: {reason}")
-    cables = namespaces.Cables(len(BOXES) + 1)
-    machines = dict(zip([*BOXES, OPERATOR], cables.machines))
-    with contextlib.closing(cables), Bank(HOSTS, options.lifetime, machines) as service:
-        if options.keep:
-            service.callback(shutil.copytree, service.directory, options.keep,
-                             ignore=shutil.ignore_patterns("*.feed"))
-            service.callback(lambda: service.kill(*service.processes))
+    with contextlib.ExitStack() as stack:
+        cables = stack.enter_context(contextlib.closing(namespaces.Cables(len(BOXES) + 1)))
+        machines = dict(zip([*BOXES, OPERATOR], cables.machines))
+        service = manage(Bank(HOSTS, options.lifetime, machines), options, stack)
         print(f"{options.minutes:g} minutes, seed {options.seed}, in {service.directory}")
         service.start_all()
         nemesis = SoakNemesis(service, BOXES, cables, random.Random(options.seed),
