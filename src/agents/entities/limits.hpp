@@ -77,6 +77,10 @@ struct Limits {
   bool has_margin(const table::Table& table) const {
     return used_bytes(table) < capacity + kMarginBytes;
   }
+  /// Waiting signals leave half of the margin to the events that let a workflow receive them.
+  bool may_keep_signal(const table::Table& table) const {
+    return used_bytes(table) < capacity + kMarginBytes / 2;
+  }
   bool is_backlogged(const table::Table& table) const {
     return usage_of(table, Space::Outbox).bytes >= backlog;
   }

@@ -147,6 +147,17 @@ TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
   EXPECT_GT(shard.state("a").size(), 3 * 999U);
 }
 
+TEST_F(FullShard, WaitingSignalsLeaveRoomForTheResultThatLetsTheirWorkflowGoOn) {
+  wait_for_task();
+  bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
+  const std::string large = "[\"" + std::string(kJsonBytesMax / 2, 'x') + "\"]";
+  std::size_t accepted = 0;
+  while (accepted < 2 * Limits::kMarginBytes && send("note", large)) accepted += large.size();
+  EXPECT_GT(accepted, Limits::kMarginBytes / 4);
+  finish_task();
+  EXPECT_EQ(handled, "#reply ");
+}
+
 TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
   wait_at(kReceive);
   const auto sent = [](const char* key, const char* method, std::uint64_t number) {
