@@ -430,6 +430,8 @@ void ShardStep::wake_within(base::Duration delay) {
 }
 
 void ShardStep::review_parked() {
+  // The host undoes a stalled step, but the search would have lost its place.
+  if (stall<Pending>() || stall<Unavailable>()) return;
   host.retry_from = prefix_of(Space::Parked);
   wake_within({});
 }

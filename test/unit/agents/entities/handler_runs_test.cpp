@@ -1,5 +1,6 @@
 #include <chrono>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -211,6 +212,34 @@ TEST_F(EntityRunner, AnEventThatABreakerHasParkedRunsOnceItIsClosed) {
   runner->is_suspending = false;
   shard.advance(11s);
   EXPECT_EQ(shard.state("a"), "first[];second[];");
+}
+
+TEST_F(EntityRunner, PostponedResultsDoNotKeepTheLastParkedEventsFromBeingTried) {
+  constexpr int kParked = 300;  // One step tries fewer events than this.
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.tasks = {{"work", "[]", Continuation{"take", "[]"}}};
+    for (int i = 0; i < kParked; ++i) outcome.timers.push_back({std::to_string(i), "[]", 1s});
+  });
+  ASSERT_EQ(shard.request("Box/a/act"), "ok null");
+  runner->is_suspending = true;
+  shard.advance(2s);
+  const Item task = shard.visit(Visit::Subject::Tasks).at(0);
+  const Finish finish{
+      partition_of("a"), task.sequence, {TaskResult::End::Returned, "7"}, task.task_id, 1};
+  make_slow("take");
+  runner->started.clear();
+  shard.elapsed += 10s;
+  for (int i = 0; i < 5; ++i) {
+    runner->is_suspending = false;
+    ASSERT_EQ(shard.request(finish), "postponed");
+    runner->expire();
+    shard.request("Box/a/state");
+    runner->is_suspending = true;
+    shard.wake();
+  }
+  std::erase_if(runner->started,
+                [](const std::string& name) { return name == "a/take" || name == "a/state"; });
+  EXPECT_EQ(std::ssize(std::set(runner->started.begin(), runner->started.end())), kParked);
 }
 
 TEST_F(EntityRunner, AnOperatorsRetryResetsTheBreakersEvenIfNothingIsParked) {
