@@ -333,7 +333,7 @@ bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* 
   if (!outcome) return false;
   if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
   if (waits_for_room(*outcome)) {
-    if (!has_room_for(message) || !host.limits.may_keep_signal(records.table())) return false;
+    if (capacity == Capacity::Applies && !has_room_for(message)) return false;
     keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
     return true;
   }

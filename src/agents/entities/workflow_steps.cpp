@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "agents/entities/requests.hpp"
+#include "agents/entities/waiting_signals.hpp"
 #include "agents/entities/workflow_record.hpp"
 #include "agents/entities/workflow_text.hpp"
 #include "core/agent/callers.hpp"
@@ -79,8 +80,11 @@ bool asks_for_open_result(const Schema& schema, const Event& event,
 
 bool continues_workflow(const ShardStep& step, const Message& message) {
   const Event& event = message.event;
-  if (event.reply_to || step.records.first(prefix_of(Space::OpenWorkflow, event.entity)))
-    return true;
+  if (event.reply_to) return true;
+  if (!step.host.limits.may_keep_signal(step.records.table()) &&
+      follows_waiting_signal(step, event, kJustArrived))
+    return false;
+  if (step.records.first(prefix_of(Space::OpenWorkflow, event.entity))) return true;
   // A workflow's send that had to wait would hold up the calls and replies in its lane.
   const Schema& schema = step.host.application->schema();
   const Schema::Type* const sender = schema.stored_type(message.from.type);

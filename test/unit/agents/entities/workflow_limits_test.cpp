@@ -131,7 +131,29 @@ TEST_F(LargeWorkflow, AResultThatIsTooLargeForItsReplyIsGivenUp) {
 
 class FullShard : public WorkflowShard {
  protected:
+  static constexpr std::size_t kSignalBytes = kJsonBytesMax / 2;
+
   FullShard() : WorkflowShard(attribute("capacity", 100)) {}
+
+  static std::string sent(const std::string& key, const char* method, std::uint64_t number) {
+    return cluster::encode(Outgoing{Message{
+        {Event::Cause::Send, {"Box", key}, method, "[]"}, {"Box", "p"}, number, number, 1}});
+  }
+  /// Returns another key in the partition of Box/a.
+  static std::string neighbor() {
+    int key = 0;
+    while (partition_of(std::to_string(key)) != partition_of("a")) ++key;
+    return std::to_string(key);
+  }
+  /// Lets Box/a await a task with a full queue. Returns how many signals the shard then accepts.
+  std::uint64_t flood() {
+    wait_for_task();
+    bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
+    const std::string large = "[\"" + std::string(kSignalBytes, 'x') + "\"]";
+    std::uint64_t count = 0;
+    while (count * kSignalBytes < 2 * Limits::kMarginBytes && send("note", large)) ++count;
+    return count;
+  }
 };
 
 TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
@@ -147,30 +169,32 @@ TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
   EXPECT_GT(shard.state("a").size(), 3 * 999U);
 }
 
+TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
+  wait_at(kReceive);
+  const std::string start = sent(neighbor(), "act", 1);
+  const std::string note = sent("a", "note", 2);
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start}}), "ok 0");
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 2");
+}
+
 TEST_F(FullShard, WaitingSignalsLeaveRoomForTheResultThatLetsTheirWorkflowGoOn) {
-  wait_for_task();
-  bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
-  const std::string large = "[\"" + std::string(kJsonBytesMax / 2, 'x') + "\"]";
-  std::size_t accepted = 0;
-  while (accepted < 2 * Limits::kMarginBytes && send("note", large)) accepted += large.size();
-  EXPECT_GT(accepted, Limits::kMarginBytes / 4);
+  EXPECT_GT(flood() * kSignalBytes, Limits::kMarginBytes / 4);
   finish_task();
   EXPECT_EQ(handled, "#reply ");
 }
 
-TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
-  wait_at(kReceive);
-  const auto sent = [](const char* key, const char* method, std::uint64_t number) {
-    return cluster::encode(Outgoing{Message{
-        {Event::Cause::Send, {"Box", key}, method, "[]"}, {"Box", "p"}, number, number, 1}});
-  };
-  std::string other;
-  for (int i = 0; other.empty() || partition_of(other) != partition_of("a"); ++i)
-    other = std::to_string(i);
-  const std::string start = sent(other.c_str(), "act", 1);
-  const std::string note = sent("a", "note", 2);
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start}}), "ok 0");
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 2");
+TEST_F(FullShard, ASignalThatItRefusesClearsTheWayForNoOtherSend) {
+  const std::uint64_t last = flood();
+  const std::string start = sent(neighbor(), "act", last + 1);
+  const std::string note = sent("a", "note", last + 2);
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 0");
+}
+
+TEST_F(FullShard, TakesAWaitingSignalThatIsInTheWayOfAReply) {
+  const std::uint64_t last = flood();
+  const std::string note = sent("a", "note", last + 1);
+  const std::string reply = sent("a", kReplyMethod, last + 2);
+  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {note, reply}}), "ok 2");
 }
 
 TEST_F(FullShard, ItsCensusTellsFinishedWorkflowsFromOpenOnes) {
