@@ -97,6 +97,12 @@ void CallMeter::record_timeout(const Event& event, std::string_view error,
   record_failure(method, static_cast<std::uint16_t>(base::text_hash(event.entity.key)), error);
 }
 
+void CallMeter::end_suspensions() {
+  for (std::vector<Method>& methods : methods_)
+    for (Method& method : methods) method.hangs_until = {};
+  unknown_.hangs_until = {};
+}
+
 ApplicationFigures CallMeter::figures() const {
   const base::Time now = settings_.now();
   ApplicationFigures all{settings_.version};

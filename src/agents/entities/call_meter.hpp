@@ -37,6 +37,7 @@ class CallMeter {
   /// given up by then. This counts as a failed run, but not as a call. For the time
   /// `suspension`, the method fails for all entities.
   void record_timeout(const Event& event, std::string_view error, base::Duration suspension = {});
+  void end_suspensions();
 
  private:
   friend class MeteredCall;

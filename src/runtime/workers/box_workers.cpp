@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/call.hpp"
+#include "agents/entities/call_meter.hpp"
 #include "agents/entities/kind.hpp"
 #include "agents/entities/relay.hpp"
 #include "agents/entities/signature.hpp"
@@ -64,12 +65,18 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   if (!setup->program.checks_json)
     parts.bind = std::bind_front(&entities::Signatures::bind,
                                  entities::Signatures(kind.application->schema()));
+  const auto find_meter = [this, agent = key.first] {
+    return find_meter_ ? find_meter_(agent) : nullptr;
+  };
   // The step that would log the failure never comes if the caller has given up.
-  parts.on_timeout = [this, log, &schema = kind.application->schema(), agent = key.first](
+  parts.on_timeout = [find_meter, log, &schema = kind.application->schema()](
                          const entities::Event& event, const std::string& error,
                          base::Duration suspension) {
     log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
-    if (on_timeout_) on_timeout_(agent, event, error, suspension);
+    if (entities::CallMeter* meter = find_meter()) meter->record_timeout(event, error, suspension);
+  };
+  parts.on_reset = [find_meter] {
+    if (entities::CallMeter* meter = find_meter()) meter->end_suspensions();
   };
   parts.version = kind.version;
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));

@@ -19,7 +19,7 @@
 #include "replication/cluster/layout/settings.hpp"
 
 namespace ovid::entities {
-struct Event;
+class CallMeter;
 }
 
 namespace ovid::workers {
@@ -31,10 +31,8 @@ class TaskWorker;
 class BoxWorkers final : public net::Source {
  public:
   using Log = std::function<void(base::Severity, const std::string&)>;
-  /// Takes the name of the agent, the event of a handler that has exceeded its deadline, and the
-  /// error.
-  using OnTimeout = std::function<void(const std::string&, const entities::Event&,
-                                       const std::string&, base::Duration suspension)>;
+  /// Takes the name of an agent, and returns null if that has no meter.
+  using FindMeter = std::function<entities::CallMeter*(const std::string&)>;
 
   BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
 
@@ -44,7 +42,8 @@ class BoxWorkers final : public net::Source {
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
   /// Starts the workers that this box needs, and ends those that nothing uses any more.
   void follow(const cluster::Spec& spec, const std::string& box);
-  void on_timeout(OnTimeout observer) { on_timeout_ = std::move(observer); }
+  /// The meters learn of handlers that exceed their deadlines, and of suspended methods.
+  void report_to(FindMeter find) { find_meter_ = std::move(find); }
   /// Starts no further attempt of a task. For a box that shuts down.
   void stop();
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
@@ -69,7 +68,7 @@ class BoxWorkers final : public net::Source {
 
   const app::AgentKinds& kinds_;
   const Log log_;
-  OnTimeout on_timeout_;  // may be empty
+  FindMeter find_meter_;  // may be empty
   net::Epoll epoll_;
   std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
   std::map<Key, std::shared_ptr<TaskWorker>> tasks_;

@@ -256,6 +256,9 @@ class Report(ovid.Workflow):
     for key in "efgh":
         make(key, hangs=True)
     reports("Report (a wait times out) of it keeps hanging")
+    service.check("entities", service.file, "it", "terminate", "Report", "-y")
+    service.check("entities", service.file, "it", "retry", "--all")
+    assert "keeps hanging" not in " ".join(service.status()["problems"])
 
 
 def test_the_page_shows_journals_and_their_text_stays_text(page, trips):

@@ -181,15 +181,11 @@ ServiceBox::ServiceBox(const Parts& parts)
   parts_.loop.add(*this);
   parts_.loop.add(parts_.workers);
   parts_.loop.add(code_);
-  parts_.workers.on_timeout([this](const std::string& agent, const auto& event, const auto& error,
-                                   base::Duration suspension) {
-    if (entities::CallMeter* meter = meters_.find(agent))
-      meter->record_timeout(event, error, suspension);
-  });
+  parts_.workers.report_to([this](const std::string& agent) { return meters_.find(agent); });
 }
 
 ServiceBox::~ServiceBox() {
-  parts_.workers.on_timeout({});
+  parts_.workers.report_to({});
   parts_.loop.remove(code_);
   parts_.loop.remove(parts_.workers);
   parts_.loop.remove(*this);

@@ -138,6 +138,7 @@ std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const 
 
 void HandlerWorker::reset_breakers() {
   spent_until_.clear();
+  if (parts_.on_reset) parts_.on_reset();
   for (auto& [handler, breaker] : breakers_)
     breaker.open_until = std::min(breaker.open_until, parts_.now());
 }

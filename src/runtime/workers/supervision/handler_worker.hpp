@@ -32,6 +32,8 @@ class HandlerWorker : public entities::HandlerRunner {
     /// If set, gets the event and the error of each handler that exceeds its deadline, and the
     /// time for which its method now fails for all entities.
     std::function<void(const entities::Event&, const std::string&, base::Duration)> on_timeout{};
+    /// If set, this is called when an operator ends those periods early.
+    std::function<void()> on_reset{};
     std::uint32_t version = 0;  ///< of the code
   };
 
