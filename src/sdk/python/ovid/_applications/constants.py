@@ -44,8 +44,9 @@ def _is_code(value: object) -> bool:
 
 
 def _variables(owner: object) -> dict[str, Any]:
+    # Since Python 3.14, a function computes the annotations. Its closure has a line number.
     return {name: value for name, value in vars(owner).items()
-            if not name.startswith(("_ovid", "_abc_")) and name != "code_version"
+            if not name.startswith(("_ovid", "_abc_", "__annotate")) and name != "code_version"
             and (not name.startswith("__") or issubclass(type(value), types.FunctionType))}
 
 
