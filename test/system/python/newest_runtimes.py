@@ -53,9 +53,10 @@ def main(build, *arguments):
         print(*lines_of(*command), flush=True)
     with tempfile.TemporaryDirectory() as directory:
         build_package(build, python, pathlib.Path(directory, "ovid"))
-        # pip_test.py would compile everything.
+        # pip_test.py would compile everything, and handover_test.py needs the build's own Python.
+        ignored = [f"--ignore={HERE}/{name}_test.py" for name in ("pip", "handover")]
         return subprocess.run(
-            [python, "-B", HERE / "run.py", f"--ignore={HERE}/pip_test.py", *(arguments or [HERE])],
+            [python, "-B", HERE / "run.py", *ignored, *(arguments or [HERE])],
             env={**os.environ, "OVID_BUILD": str(build), "PYTHONPATH": directory}).returncode
 
 

@@ -37,6 +37,8 @@ MODULES = {
     "ovid._world": "Call Caller Operation World assert_linearizable at_end eventually invariant",
 }
 MODULE_OF = {name: module for module, names in MODULES.items() for name in names.split()}
+if typing.Annotated[int, ""].__module__ == "typing":  # Older Pythons take that of the first item.
+    MODULE_OF["Durable"] = "typing"
 
 
 def test_each_public_name_has_its_module():

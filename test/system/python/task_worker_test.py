@@ -21,7 +21,7 @@ APP = '''
 import asyncio, bdb, dataclasses, functools, importlib, os, pkgutil, sys, threading, time, typing
 import ovid
 
-LOOP = asyncio.get_event_loop()
+asyncio.set_event_loop(LOOP := asyncio.new_event_loop())
 notes = []
 
 def throw(error): raise error
