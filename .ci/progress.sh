@@ -36,12 +36,13 @@ pieces_had_one_version() {
 
 # keep_passed <stage> <build directory>: moves the passed tests from the stage's last log to the
 # file in `earlier`. Sets `earlier_passed` to the number of tests in that file, and also leaves it in
-# the form that .ci/run counts.
+# the form that .ci/run counts. A test with an unexpected skip does not count as passed.
 keep_passed() {
     earlier=$logs/earlier-$1.log
     touch "$earlier"
     for last in "$2/meson-logs/check-$1"*.txt; do
-        [ ! -f "$last" ] || awk -f .ci/passed.awk "${last%.txt}.json" "$last" >>"$earlier"
+        [ ! -f "$last" ] || awk -f .ci/skipped.awk "$last" | grep -vE -e "$expected_skips" |
+            awk -f .ci/passed.awk - "${last%.txt}.json" "$last" >>"$earlier"
         rm -f "$last"
     done
     earlier_passed=$(grep -cE '^=+ [0-9]+/[0-9]+ =+$' "$earlier")

@@ -25,6 +25,7 @@ echo "$1" >>ran
 trap 'exit 0' TERM  # An interrupted test has not passed, whatever its exit status.
 while [ -e "hang $1" ]; do sleep 0.01; done
 [ "$1" != skips ] || { echo "skipped: there is no nats-server"; exit 77; }
+[ ! -e "print $1" ] || cat "print $1"
 [ ! -e "fail $1" ]
 """
 
@@ -80,6 +81,14 @@ class ResumeTest(unittest.TestCase):
         self.assertIn("3 passed, 0 failed, 1 skipped (2 in earlier pieces)", output)
         self.assertRegex(output, "check: everything passed\n10 passed, 0 failed, 1 skipped\n$")
         self.assertRegex(output, r"skipped: .*skips \(there is no nats-server\)")
+
+    def test_a_skipped_case_repeats_its_test_only_if_it_is_unexpected(self):
+        (self.checkout / "print lasting").write_text("skipped: a case: there is no nats-server\n")
+        (self.checkout / "print third").write_text("skipped: a case: needs a compiler\n")
+        self.check("--release")
+        output = self.check("--release", "--resume")
+        self.assertEqual(self.ran(), ["skips", "third"])
+        self.assertRegex(output, r"skipped: .*lasting \(a case: there is no nats-server\)")
 
     def test_only_failed_tests_run_again_and_a_repair_is_reported(self):
         def commit():
