@@ -177,9 +177,9 @@ void run_http_jobs(const std::vector<int>& ports, int clients, const HttpJobs& j
 }
 
 void repeat_until_success(int port, const HttpCall& call) {
-  constexpr std::chrono::milliseconds kPause{100};
+  constexpr std::chrono::milliseconds kRetryPause{100};
   const auto end = Clock::now() + kPatience;
-  for (;; std::this_thread::sleep_for(kPause)) {
+  for (;; std::this_thread::sleep_for(kRetryPause)) {
     std::vector<HttpCall> job{call};
     const HttpJobs once = [&] { return std::exchange(job, {}); };
     try {
