@@ -126,9 +126,11 @@ class Differential(unittest.TestCase):
             with self.subTest(seed=seed):
                 for client in clients:
                     client.send(*(command for request in requests for command, _ in request))
-                for request in requests:
-                    self.assertEqual(*(comparable_replies(client, request) for client in clients),
-                                     [command for command, _ in request])
+                # After a failure, unanswered commands would change the next seed's data.
+                replies = [[comparable_replies(client, request) for client in clients]
+                           for request in requests]
+                for request, pair in zip(requests, replies):
+                    self.assertEqual(*pair, [command for command, _ in request])
 
     def test_random_patterns(self):
         rng = random.Random(1)

@@ -4,8 +4,11 @@ WORDS = {"k": ["x1", "x2"], "i": IDS, "a": IDS + [f"{ms}-*" for ms in range(9)] 
          "r": IDS + ["-", "+", "(3", "(2-1"], "g": ["g1", "g2"], "c": ["ann", "bob"],
          "n": "0 1 2 3 50".split(), "d": ["$", "0", "0", "3-1"], "p": [">", ">", ">", "0", "3"],
          "t": ["0", "0", "999999"]}
+# Ovid and Redis follow this error with different advice.
+MISPLACED_DOLLAR = b"-ERR The $ ID is meaningless in the context of XREADGROUP"
+GREATEST_ID, ID_BEFORE_GREATEST = (f"{2**64 - 1}-{2**64 - each}" for each in (1, 2))
 ODD = ["", "x", "-1", "0", "1-x", "string", "l1", "$", ">", "+", "(",
-       "18446744073709551616", "18446744073709551615-18446744073709551615"]
+       "18446744073709551616", GREATEST_ID]
 # A single letter stands for one of WORDS, and brackets enclose an option.
 FORMS = """
 xadd k a f v; xadd k a f v [e w]; xadd k a f v; xadd k nomkstream maxlen = n a f v; del k k;
@@ -29,6 +32,8 @@ def random_command(rng):
     if rng.random() < 0.1 and command[0].startswith("x"):
         at = rng.randrange(1, len(command))
         command[at:at + 1] = rng.choice([[], *([word] for word in ODD)])
+    if command[0] == "xreadgroup":  # Redis stores `>` as the greatest ID, and confuses the two.
+        return [ID_BEFORE_GREATEST if word == GREATEST_ID else word for word in command]
     return command
 
 
@@ -40,6 +45,8 @@ def comparable(command, reply):
     """Removes times, and the shape of Redis' radix tree. Of a group's counters it keeps whether
     they are known, because Redis 7.0 miscounts removed entries; keyspace_test.cpp checks them."""
     if not isinstance(reply, list):
+        if reply.startswith(MISPLACED_DOLLAR):
+            return MISPLACED_DOLLAR
         return "time" if reply[:1] == b":" and len(reply) == 16 else reply
     if command[0] == "xpending" and len(command) > 3:
         return [each[:3] + each[4:] for each in reply[1:]]
