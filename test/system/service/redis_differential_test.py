@@ -119,6 +119,15 @@ class Differential(unittest.TestCase):
     def test_random_commands_on_streams(self):
         self.compare_random([stream_commands])
 
+    def test_xreadgroup_keeps_the_replies_that_differ_from_redis(self):
+        clients = self.connect()
+        self.compare(clients, [["XADD", "x", "1-0", "f", "v"], ["XGROUP", "CREATE", "x", "g", 0]])
+        gateway, read = clients[0], ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "x"]
+        self.assertEqual(gateway(*read, stream_commands.GREATEST_ID), [["x", []]])
+        gateway.send([*read, "$"])
+        self.assertEqual(raw_reply(gateway), stream_commands.MISPLACED_DOLLAR
+                         + b"; use > or the ID of a pending entry\r\n")
+
     def compare_random(self, generators):
         for seed in SEEDS:
             clients = self.connect("abc"[seed % 3], 2 + seed % 2)
