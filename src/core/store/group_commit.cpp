@@ -59,7 +59,10 @@ std::optional<Refusal> GroupCommit::file_read(const File& file) {
   base::check(busy_, "a file is being read");
   busy_ = false;
   // A checkpoint may have made it obsolete in the meantime.
-  return log_.wanted() == file.name ? log_.move(file) : std::nullopt;
+  if (log_.wanted() != file.name) return std::nullopt;
+  if (auto refusal = log_.move(file)) return refusal;
+  to_read_ = log_.wanted();
+  return std::nullopt;
 }
 
 }  // namespace ovid::store

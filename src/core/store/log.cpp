@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kSegmentsBorne = 2;
 /// Zeros are written for at least so many transactions.
 constexpr std::size_t kTransactionsAhead = 16;
+/// A commit waits for the reads of the files that its transaction merges.
+constexpr std::size_t kMergedFilesMax = 32;
 
 }  // namespace
 
@@ -72,7 +74,7 @@ Plan Log::seal() {
   sealed_ = true;
   const std::uint64_t begin = end().offset;
   const Segment& segment = segments_.last();
-  if (moving_ || (segment.bytes > 0 && begin + pending_.size() > settings_.segment_bytes))
+  if (moved_bytes_ > 0 || (segment.bytes > 0 && begin + pending_.size() > settings_.segment_bytes))
     return seal_into_next_segment();
   const std::string name = file_name(segment.number);
   std::string values = take_pending(false);
@@ -116,7 +118,7 @@ Plan Log::seal_into_next_segment() {
   }
   for (; segments_.all().front().number < header.needed; segments_.remove_first())
     plan.push_back(RemoveFile{file_name(segments_.all().front().number)});
-  moving_ = false;
+  moved_bytes_ = 0;
   return plan;
 }
 
@@ -147,9 +149,10 @@ Position Log::end() const {
 }
 
 /// A large transaction gets none: the next one would not gain what it costs to write them.
+/// Nor do moved values, because the next move may close the file with its zeros unused.
 std::size_t Log::zeros_behind(std::uint64_t end, std::size_t written) {
   if (end <= file_bytes_) return 0;
-  const bool pays = written <= settings_.ahead_bytes / kTransactionsAhead;
+  const bool pays = moved_bytes_ == 0 && written <= settings_.ahead_bytes / kTransactionsAhead;
   const std::size_t zeros = pays ? zeros_ahead(settings_, end) : 0;
   file_bytes_ = end + zeros;
   return zeros;
@@ -162,15 +165,20 @@ std::size_t zeros_ahead(const Settings& settings, std::uint64_t end) {
 }
 
 std::optional<std::string> Log::wanted(Gain gain) const {
-  base::check(!sealed_ && !moving_, "a segment is moved when nothing else is going on");
+  base::check(!sealed_, "a segment is moved when nothing else is going on");
+  const Segment& first = segments_.first_needed();
+  if (moved_bytes_ > 0) {
+    if (first.live.empty() || moved_bytes_ + first.bytes > settings_.segment_bytes) return {};
+    return file_name(first.number);
+  }
   const std::uint64_t borne =
       gain == Gain::Any ? 0 : segments_.live_bytes() / 2 + kSegmentsBorne * settings_.segment_bytes;
   if (segments_.obsolete_bytes() <= borne) return {};
-  return file_name(segments_.first_needed().number);
+  return file_name(first.number);
 }
 
 std::optional<Refusal> Log::move(const File& file) {
-  base::check(!sealed_ && !moving_, "a segment is moved when nothing else is going on");
+  base::check(!sealed_, "a segment is moved when nothing else is going on");
   const Segment segment = segments_.first_needed();
   base::check(file.name == file_name(segment.number), "the wanted segment is moved");
   const auto decoded = decode_segment(file.bytes);
@@ -187,7 +195,7 @@ std::optional<Refusal> Log::move(const File& file) {
       add(value.agent, value.number, value.kind, read->value);
   }
   segments_.make_obsolete(segment.number);
-  moving_ = true;
+  moved_bytes_ += std::max(file.bytes.size(), settings_.segment_bytes / kMergedFilesMax);
   return {};
 }
 

@@ -77,10 +77,12 @@ class Log {
   /// the disk. If there is that much to gain, this is the name of a segment: read the whole file,
   /// and give it to move(). To be asked after done(). (`ovid data --compact` does so with Gain::Any
   /// until there is nothing to gain.)
+  ///
+  /// Each transaction with moved values begins a file, so small files must be merged. Ask again
+  /// after move(): whatever the gain, this names further segments while all of them fit into one.
   std::optional<std::string> wanted(Gain gain = Gain::Much) const;
-  /// Adds the live values of the wanted segment to what is pending, which is to be sealed next:
-  /// this removes the segment. Not while a plan is carried out. Refuses damaged bytes: the node
-  /// must end.
+  /// Adds the live values of the wanted segment to what is pending. The next seal() removes the
+  /// segment. Not while a plan is carried out. Refuses damaged bytes: the node must end.
   std::optional<Refusal> move(const File& segment);
 
   const Segments& segments() const { return segments_; }
@@ -113,7 +115,8 @@ class Log {
   std::size_t last_pending_ = 0;             // where the last of them begins
   std::uint64_t last_pending_checksum_ = 0;  // of its header
   AgentBytes pending_live_;
-  bool moving_ = false;  // what is pending begins a segment, and one that was moved goes
+  // This is the size of the files moved since the last seal(), with tiny ones rounded up.
+  std::size_t moved_bytes_ = 0;
   bool sealed_ = false;  // a plan is being carried out
 };
 

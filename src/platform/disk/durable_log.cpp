@@ -93,13 +93,16 @@ void DurableLog::go_on() {
 }
 
 /// A large checkpoint frees hundreds of segments, and removing them all at once would stall the
-/// next commit. Recovery removes those that are left.
+/// next commit. Recovery removes those that are left. A plan removes as many files as it has
+/// copied, so that compaction does not fill the disk.
 void DurableLog::spread_removals(store::Plan& plan) {
   for (; !plan.empty() && std::holds_alternative<store::RemoveFile>(plan.back()); plan.pop_back())
     removals_.push_back(std::move(plan.back()));
-  if (removals_.empty()) return;
-  plan.push_back(std::move(removals_.back()));
-  removals_.pop_back();
+  for (auto count = std::max<std::size_t>(std::exchange(files_read_, 0), 1);
+       count > 0 && !removals_.empty(); --count) {
+    plan.push_back(std::move(removals_.back()));
+    removals_.pop_back();
+  }
 }
 
 std::optional<DurableLog::News> DurableLog::take_news() {
@@ -117,6 +120,7 @@ std::optional<DurableLog::News> DurableLog::take_news() {
   if (std::holds_alternative<Worker::PlanDone>(*outcome)) {
     if (activity_ == Activity::Committing) news = commit_.plan_done();
   } else if (const auto* file = std::get_if<FileBytes>(&*outcome)) {
+    ++files_read_;
     if (const auto refusal = commit_.file_read({file->name, file->view()}))
       news = Failed{text_of(folder_, *refusal)};
   } else {

@@ -84,6 +84,7 @@ class DurableLog {
   std::optional<Worker> worker_;  // until the destructor
   Activity activity_ = Activity::Idle;
   store::Plan removals_;        // postponed
+  std::size_t files_read_ = 0;  // Compaction has read this many since the last plan.
   Clock::time_point mark_due_;  // of its next sync, or the beginning of the one under way
   bool failed_ = false;
 };

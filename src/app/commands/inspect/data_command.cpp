@@ -110,6 +110,7 @@ void compact(const disk::Folder& folder, const LoadedStore& found) {
     const disk::FileBytes segment = folder.read(*name);
     if (const auto refusal = log.move({segment.name, segment.view()}))
       throw base::CannotStart(fmt::format("{}: {}", folder.path(), refusal->why));
+    if (log.wanted(store::Gain::Any)) continue;  // The next segment fits into the same file.
     writer.carry_out(log.seal());
     log.done();
   }

@@ -76,6 +76,8 @@ class Life {
     const auto file = std::ranges::find(files, *wanted, &store::File::name);
     RC_ASSERT(file != files.end());
     RC_ASSERT(!machine_.log->move(*file));
+    if (machine_.random.chance(1, 2)) write(static_cast<int>(machine_.random.below(50)));
+    if (machine_.log->wanted()) return move();
     sync(machine_.random.chance(1, 4) ? std::optional<std::size_t>(machine_.random.below(9))
                                       : std::nullopt);
   }

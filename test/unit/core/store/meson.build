@@ -1,5 +1,6 @@
 unit_core += files(
   'codec_test.cpp',
+  'compaction_test.cpp',
   'crashes_test.cpp',
   'damage_test.cpp',
   'mark_test.cpp',

@@ -177,6 +177,31 @@ TEST_F(ALog, CommitsACheckpointBeforeItHasRemovedAllObsoleteSegments) {
   }
 }
 
+TEST_F(ALog, RemovesSmallSegmentsAsFastAsItMergesThem) {
+  constexpr std::size_t kValues = 100;
+  const std::string value(4000, 'x');
+  auto log = open(kNode, {.segment_bytes = value.size(), .ahead_bytes = 0});
+  for (std::uint64_t number = 1; number <= kValues; ++number) {
+    log->append(kOther, value);
+    log->sync(number);
+    expect_synced(*log, number);
+  }
+  log.reset();
+  log = open(kNode, {.segment_bytes = 6 * value.size(), .ahead_bytes = 0});
+  for (std::uint64_t number = 1; number <= kValues; ++number) {
+    log->checkpoint(kAgent, value);
+    log->sync(number);
+    expect_synced(*log, number);
+    std::uintmax_t bytes = 0;
+    for (const auto& file : std::filesystem::directory_iterator(temporary_.path())) {
+      std::error_code is_removed;
+      if (const std::uintmax_t size = file.file_size(is_removed); !is_removed) bytes += size;
+    }
+    ASSERT_LT(bytes, 9 * kValues * value.size() / 4);
+  }
+  EXPECT_FALSE(std::filesystem::exists(temporary_.path() + "/" + store::file_name(kValues)));
+}
+
 TEST_F(ALog, ReportsTheFirstFailureAndThenNothing) {
   auto log = open();
   log->append(kAgent, "one");
