@@ -53,7 +53,8 @@ def measure(box, pid, directory, clients=0):
     return {f"{box}: memory (MiB)": memory, f"{box}: descriptors": descriptors - clients,
             f"{box}: memory of workers (MiB)": worker_memory,
             f"{box}: descriptors of workers": worker_descriptors,
-            f"{box}: disk (MiB)": _disk_mib(directory)}
+            f"{box}: disk (MiB)": _disk_mib(directory),
+            f"{box}: files": len(list(directory.iterdir()))}
 
 
 def quarters(samples):
