@@ -166,15 +166,15 @@ std::size_t zeros_ahead(const Settings& settings, std::uint64_t end) {
 
 std::optional<std::string> Log::wanted(Gain gain) const {
   base::check(!sealed_, "a segment is moved when nothing else is going on");
-  const Segment& first = segments_.first_needed();
   if (moved_bytes_ > 0) {
+    const Segment& first = segments_.first_needed();
     if (first.live.empty() || moved_bytes_ + first.bytes > settings_.segment_bytes) return {};
     return file_name(first.number);
   }
   const std::uint64_t borne =
       gain == Gain::Any ? 0 : segments_.live_bytes() / 2 + kSegmentsBorne * settings_.segment_bytes;
   if (segments_.obsolete_bytes() <= borne) return {};
-  return file_name(first.number);
+  return file_name(segments_.first_needed().number);
 }
 
 std::optional<Refusal> Log::move(const File& file) {
