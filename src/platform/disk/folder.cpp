@@ -13,6 +13,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "platform/disk/open_file.hpp"
+
 namespace ovid::disk {
 namespace {
 
@@ -49,7 +51,7 @@ void make_folder(const std::string& path) {
 FileBytes read_in(int folder, const std::string& name, const std::string& path,
                   Unreadable unreadable = Unreadable::Throws) {
   constexpr std::size_t kPageBytes = 4096;
-  const Descriptor from(openat(folder, name.c_str(), O_RDONLY | O_CLOEXEC));
+  const Descriptor from = open_file(folder, name, O_RDONLY);
   struct stat status {};
   if (from.number() < 0 || fstat(from.number(), &status) != 0) fail("open " + path);
   FileBytes read{name, nullptr, static_cast<std::size_t>(status.st_size), status.st_mtime};

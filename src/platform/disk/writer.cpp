@@ -1,10 +1,8 @@
 #include "platform/disk/writer.hpp"
 
 #include <cerrno>
-#include <chrono>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <variant>
 
@@ -13,25 +11,9 @@
 #include <unistd.h>
 
 #include "core/store/mark.hpp"
+#include "platform/disk/open_file.hpp"
 
 namespace ovid::disk {
-namespace {
-
-constexpr mode_t kSegmentMode = 0666;  // less the umask
-constexpr std::chrono::seconds kDescriptorWaitMax{10};
-
-/// libzmq accepts connections on its own thread, so a burst of clients can hold every descriptor
-/// until the node's loop has disconnected them. The log waits for that instead of failing.
-Descriptor open_for_writing(int folder, const std::string& name, int flags) {
-  const auto deadline = std::chrono::steady_clock::now() + kDescriptorWaitMax;
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
-    const int file = openat(folder, name.c_str(), O_WRONLY | O_CLOEXEC | flags, kSegmentMode);
-    if (file >= 0 || errno != EMFILE || std::chrono::steady_clock::now() > deadline)
-      return Descriptor(file);
-  }
-}
-
-}  // namespace
 
 void Writer::carry_out(const store::Plan& plan) {
   for (const store::Step& step : plan)
@@ -42,7 +24,7 @@ void Writer::perform(const store::CreateFile& step) {
   // A leftover would keep its mode and its owner.
   if (unlinkat(folder_.descriptor(), step.name.c_str(), 0) != 0 && errno != ENOENT) fail(step);
   OpenFile& file = slot_of(step.name);
-  file = {step.name, open_for_writing(folder_.descriptor(), step.name, O_CREAT | O_TRUNC)};
+  file = {step.name, open_file(folder_.descriptor(), step.name, O_WRONLY | O_CREAT | O_TRUNC)};
   if (!file.descriptor) fail(step);
 }
 
@@ -95,7 +77,7 @@ Writer::OpenFile& Writer::slot_of(const std::string& name) {
 
 int Writer::use(const std::string& name, const store::Step& step) {
   OpenFile& file = slot_of(name);
-  if (file.name != name) file = {name, open_for_writing(folder_.descriptor(), name, 0)};
+  if (file.name != name) file = {name, open_file(folder_.descriptor(), name, O_WRONLY)};
   if (!file.descriptor) fail(step);
   return file.descriptor.number();
 }

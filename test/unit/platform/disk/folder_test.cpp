@@ -1,10 +1,12 @@
 #include "platform/disk/folder.hpp"
 
+#include <fstream>
 #include <functional>
 
 #include "temporary_folder.hpp"
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -54,6 +56,25 @@ TEST(AFolder, IsReadByManyProcessesAtATime) {
                                                                                                : 1;
             }),
             7);
+}
+
+TEST(AFolder, ReadsAFileOnceADescriptorIsFree) {
+  const TemporaryFolder temporary;
+  std::ofstream(temporary.path() + "/segment") << "values";
+  const Folder folder(temporary.path());
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
+  const pid_t restorer = fork();  // UBSan would need a descriptor to start a thread.
+  if (restorer == 0) {
+    usleep(200'000);
+    _exit(prlimit(getppid(), RLIMIT_NOFILE, &usual, nullptr));
+  }
+  FileBytes read;
+  EXPECT_NO_THROW(read = folder.read("segment"));
+  waitpid(restorer, nullptr, 0);
+  EXPECT_EQ(read.view(), "values");
 }
 
 TEST(AFolder, ThatWasNeverWrittenCanBeReadWithoutALeftover) {
