@@ -1,5 +1,5 @@
 #pragma once
-// A running node opens the files of its log here, so that a shortage of descriptors is not fatal.
+// A running node opens the files of its log here, to survive a brief shortage of descriptors.
 
 #include <cerrno>
 #include <chrono>
@@ -12,8 +12,9 @@
 
 namespace ovid::disk {
 
-/// This is openat(2), but waits for a free descriptor. libzmq accepts connections on its own
-/// thread, so a burst of clients can hold all of them until the node's loop has disconnected some.
+/// This is openat(2), but fails with EMFILE only after ten seconds. libzmq accepts connections on
+/// its own thread, so a burst of clients can hold every descriptor until the node's loop has
+/// disconnected some.
 inline Descriptor open_file(int directory, const std::string& name, int flags) {
   constexpr mode_t kMode = 0666;  // The umask applies.
   constexpr std::chrono::seconds kWaitMax{10};

@@ -61,7 +61,8 @@ void Worker::begin(store::Work wanted) {
   base::check(!busy_, "the disk has not finished its last work");
   busy_ = true;
   work_ = std::move(wanted);
-  if (in_memory_ && is_small(work_))
+  // The caller must not wait for a descriptor, because it is the thread that frees them.
+  if (in_memory_ && is_small(work_) && !writer_.opens_file(std::get<store::Plan>(work_)))
     work();
   else
     set(wanted_);

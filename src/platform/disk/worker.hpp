@@ -31,8 +31,8 @@ class Worker {
   };
   using Outcome = std::variant<PlanDone, FileBytes, Failed>;
 
-  /// Only if nothing is being done. A small plan for files in memory is carried out at once: to
-  /// wake the thread would take longer.
+  /// Only if nothing is being done. A small plan for open files in memory is carried out at once:
+  /// to wake the thread would take longer.
   void begin(store::Work wanted);
   /// The outcome of the work, once, as soon as there is one. Costs nothing if there is none.
   std::optional<Outcome> take_outcome() {

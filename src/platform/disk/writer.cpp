@@ -1,5 +1,6 @@
 #include "platform/disk/writer.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <string>
 #include <string_view>
@@ -18,6 +19,17 @@ namespace ovid::disk {
 void Writer::carry_out(const store::Plan& plan) {
   for (const store::Step& step : plan)
     std::visit([this](const auto& each) { perform(each); }, step);
+}
+
+bool Writer::opens_file(const store::Plan& plan) const {
+  const auto is_closed = [this](const auto* step) {
+    return step && step->name != mark_.name && step->name != last_.name;
+  };
+  return std::ranges::any_of(plan, [&](const store::Step& step) {
+    return std::holds_alternative<store::CreateFile>(step) ||
+           is_closed(std::get_if<store::WriteBytes>(&step)) ||
+           is_closed(std::get_if<store::SyncFile>(&step));
+  });
 }
 
 void Writer::perform(const store::CreateFile& step) {

@@ -17,6 +17,8 @@ class Writer {
   /// All steps, in order. Throws std::system_error at the first that fails; the writer is of no use
   /// then.
   void carry_out(const store::Plan& plan);
+  /// Returns whether the plan needs a new descriptor, and so may have to wait for one.
+  bool opens_file(const store::Plan& plan) const;
 
  private:
   void perform(const store::CreateFile& step);

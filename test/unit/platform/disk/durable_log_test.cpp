@@ -5,6 +5,7 @@
 #include "temporary_folder.hpp"
 #include <gtest/gtest.h>
 #include <poll.h>
+#include <sys/resource.h>
 
 #include "core/base/cannot_start.hpp"
 
@@ -89,15 +90,36 @@ TEST_F(ALog, MakesTogetherDurableWhatGathersWhileTheDiskIsBusy) {
   EXPECT_EQ(recovered(*open(), kAgent), "|1|2|3|4|5");
 }
 
-TEST(ALogInMemory, IsSyncedAtOnce) {
+TEST_F(ALog, InMemoryIsSyncedAtOnceIfItsFilesAreOpen) {
   const TemporaryFolder temporary("/dev/shm");
   DurableLog log(Folder(temporary.path()), kNode, 1);
-  for (std::uint64_t number = 1; number <= 3; ++number) {
+  log.append(kAgent, "1");
+  log.sync(1);
+  expect_synced(log, 1);
+  for (std::uint64_t number = 2; number <= 4; ++number) {
     log.append(kAgent, std::to_string(number));
     log.sync(number);
     const auto news = log.take_news();  // without waiting
     ASSERT_TRUE(news);
     EXPECT_EQ(std::get<DurableLog::Synced>(*news).number, number);
+  }
+}
+
+TEST_F(ALog, InMemoryLetsItsOwnerFreeADescriptor) {
+  const TemporaryFolder temporary("/dev/shm");
+  const std::string value(1000, 'x');
+  DurableLog log(Folder(temporary.path()), kNode, 1,
+                 {.segment_bytes = 4 * value.size(), .ahead_bytes = 0});
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  for (std::uint64_t number = 1; number <= 12; ++number) {
+    log.append(kAgent, value);
+    // UBSan needs a descriptor when it first checks a type.
+    setrlimit(RLIMIT_NOFILE, number > 6 ? &none : &usual);
+    log.sync(number);
+    setrlimit(RLIMIT_NOFILE, &usual);
+    expect_synced(log, number);
   }
 }
 

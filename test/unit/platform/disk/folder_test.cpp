@@ -74,6 +74,7 @@ TEST(AFolder, ReadsAFileOnceADescriptorIsFree) {
   FileBytes read;
   EXPECT_NO_THROW(read = folder.read("segment"));
   waitpid(restorer, nullptr, 0);
+  setrlimit(RLIMIT_NOFILE, &usual);
   EXPECT_EQ(read.view(), "values");
 }
 
