@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "core/base/cannot_start.hpp"
 #include "core/base/check.hpp"
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/now.hpp"
@@ -106,14 +107,19 @@ void Loop::apply_membership() {
   const Membership membership = *next_membership_;
   next_membership_.reset();
   figures_.set_nodes(static_cast<int>(membership.members.size()));
+  const auto retry = [&](const std::exception& error) {
+    authenticator().warn(std::string("cannot add a peer: ") + error.what());
+    if (!next_membership_) next_membership_ = membership;
+    membership_retry_ = turn_began_ + 1s;
+  };
   try {
     mesh_.set_membership(membership, [this](base::NodeId peer, bool is_member) {
       node_.take(node::PeerChanged{peer, is_member});
     });
   } catch (const zmq::error_t& error) {  // out of descriptors
-    authenticator().warn(std::string("cannot add a peer: ") + error.what());
-    if (!next_membership_) next_membership_ = membership;
-    membership_retry_ = turn_began_ + 1s;
+    retry(error);
+  } catch (const base::CannotStart& error) {  // The resolver needs a descriptor too.
+    retry(error);
   }
 }
 

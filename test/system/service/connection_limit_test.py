@@ -7,11 +7,12 @@ import socket
 import types
 import unittest
 
-from support import TIMEOUT, isolate, skip, wait_until
+from support import SANITIZED, TIMEOUT, isolate, skip, wait_until
 from support.configurations import store_service
 from support.service import Service
 
 LIMIT = 1024
+ALWAYS_OPEN = 20  # A box never closes its first descriptors. With a limit of 0, poll(2) would fail.
 MESH, REDIS, API, MASTER, FEED = 5101, 6381, 7001, 7002, 7003
 SOCKET_TYPES = {MESH: b"DEALER", API: b"REQ", FEED: b"SUB"}
 
@@ -77,6 +78,53 @@ class IdleClients(unittest.TestCase):
             self.await_refusals(leaked)
             self.service.wait_healthy()
             self.write_new_log_segments()
+
+
+@unittest.skipIf(SANITIZED, "UBSan reports a valid vptr as invalid if it gets no pipe")
+class NoDescriptorLeft(unittest.TestCase):
+    """A burst holds all descriptors only for a moment, so these tests lower the limit instead."""
+
+    def setUp(self):
+        self.service = self.enterContext(Service({**store_service(), "security": "none"}))
+        self.service.start_all()
+
+    @contextlib.contextmanager
+    def shortage(self, box, warning):
+        """The box can open nothing until it has logged the warning, and must not exit."""
+        process = self.service.processes[box]
+        usual = resource.prlimit(process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (ALWAYS_OPEN, usual[1]))
+        yield
+        wait_until(lambda: warning in self.service.log(box) or process.poll() is not None, warning)
+        self.assertIsNone(process.poll())
+        resource.prlimit(process.pid, resource.RLIMIT_NOFILE, usual)
+
+    def test_a_box_that_loses_its_leader_survives(self):
+        with self.shortage("a", "cannot ask"):
+            self.service.kill("b", "c")
+        self.service.start_all()
+
+    def test_a_box_that_is_connecting_to_ask_for_the_members_survives(self):
+        self.service.kill("b", "c")
+        with contextlib.ExitStack() as stack:
+            listener = stack.enter_context(socket.create_server(("127.0.0.1", MESH + 1)))
+            listener.settimeout(TIMEOUT)
+            # libzmq sends ten bytes and waits, whereas a probe sends more of its greeting.
+            while len((probe := stack.enter_context(listener.accept()[0])).recv(64)) <= 10:
+                probe.close()
+            listener.close()
+            with self.shortage("a", "cannot ask"):
+                probe.sendall(handshake(b"ROUTER"))
+        self.service.start_all()
+
+    def test_a_box_that_gets_its_first_peer_with_a_host_name_survives(self):
+        follower = min(set("abc") - {each["leader"] for each in self.service.status()["groups"]})
+        settings = self.service.settings()
+        settings["boxes"]["d"] = f"d.test:{MESH}"
+        self.service.configure(settings)
+        with self.shortage(follower, "cannot add a peer"):
+            self.service.spawn("apply", "apply", self.service.file, "--yes")
+        self.service.await_log("d.test", box=follower)  # It has added d, and cannot resolve it.
 
 
 if __name__ == "__main__":

@@ -17,13 +17,26 @@ MemberDiscovery::~MemberDiscovery() {
   loop_.remove(*this);
 }
 
-void MemberDiscovery::ask(const std::string& service, const net::Member& box) {
+void MemberDiscovery::ask(const std::string& service, const net::Member& box) try {
   client_.send(box, rpc::encode({service, box.name, rpc::Join{}}), Discovery::kTimeout);
+} catch (const base::CannotStart& error) {
+  warn(loop_, error);  // The client keeps the request, which times out.
+}
+
+void MemberDiscovery::warn(net::Loop& loop, const base::CannotStart& error) {
+  loop.authenticator().warn(std::string("cannot ask other boxes for the members: ") + error.what());
+}
+
+std::optional<net::Response> MemberDiscovery::receive() try {
+  return client_.receive({});
+} catch (const base::CannotStart& error) {
+  warn(loop_, error);
+  return std::nullopt;
 }
 
 void MemberDiscovery::read(const Turn& turn) {
   if (!turn.readable && turn.now < client_.deadline()) return;
-  while (auto response = client_.receive({})) on_reply_(delivery_of(*std::move(response)));
+  while (auto response = receive()) on_reply_(delivery_of(*std::move(response)));
 }
 
 }  // namespace ovid::app

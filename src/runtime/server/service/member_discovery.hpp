@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "core/base/cannot_start.hpp"
 #include "platform/zeromq/loop.hpp"
 #include "platform/zeromq/operator_client.hpp"
 #include "runtime/operator/requests.hpp"
@@ -22,11 +23,15 @@ class MemberDiscovery final : private net::Source {
                   OnReply on_reply);
   ~MemberDiscovery() override;
 
+  /// Exactly one reply follows. If no descriptor is left for the connection, it is an error.
   void ask(const std::string& service, const net::Member& box);
+  /// Logs why a box cannot be asked. The constructor throws such an error, too.
+  static void warn(net::Loop& loop, const base::CannotStart& error);
 
  private:
   Wait wait(bool) override { return {client_.descriptor(), client_.deadline()}; }
   void read(const Turn& turn) override;
+  std::optional<net::Response> receive();
 
   net::Loop& loop_;
   net::OperatorClient client_;

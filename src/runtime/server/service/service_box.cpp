@@ -15,6 +15,7 @@
 #include "core/base/cannot_start.hpp"
 #include "platform/cli/version.hpp"
 #include "platform/os/program_hash.hpp"
+#include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/gateways/send_progress.hpp"
@@ -304,9 +305,16 @@ cluster::BoxNumber ServiceBox::number() const {
 }
 
 void ServiceBox::ask(const std::string& box) {
-  if (!inquiries_)
-    inquiries_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
-                       std::bind_front(&Discovery::hear, &discovery_));
+  try {
+    if (!inquiries_)
+      inquiries_.emplace(parts_.loop, parts_.context, parts_.options.mesh.key,
+                         std::bind_front(&Discovery::hear, &discovery_));
+    // The client would report this as a missing route.
+    if (net::out_of_descriptors()) throw base::CannotStart("no file descriptor is left");
+  } catch (const base::CannotStart& error) {
+    MemberDiscovery::warn(parts_.loop, error);
+    return discovery_.hear({.box = box, .error = error.what()});
+  }
   const auto peer =
       std::ranges::find_if(peers_, [&](const auto& each) { return each.second.name == box; });
   const config::Box* listed = box_named(local_, box);
