@@ -8,8 +8,13 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kSlotOverheadBytes = 128;
+constexpr std::size_t kControllerLogBytes = std::size_t{512} << 10;
 
 }  // namespace
+
+std::size_t log_limit(const GroupPlan& plan, std::size_t tuned_bytes) {
+  return plan.agent == kController ? std::min(tuned_bytes, kControllerLogBytes) : tuned_bytes;
+}
 
 void LogTail::add(std::size_t bytes, std::uint64_t digest) {
   positions_.push_back({bytes + kSlotOverheadBytes, digest});
@@ -18,8 +23,8 @@ void LogTail::add(std::size_t bytes, std::uint64_t digest) {
 
 void LogTail::trim(std::size_t spare_bytes) {
   const GroupPlan& plan = box_.latest.groups.at(group_);
-  const std::size_t limit =
-      plan.boxes.size() + plan.leaving.size() > 1 ? box_.settings.tuning.retained_bytes : 0;
+  const bool has_peers = plan.boxes.size() + plan.leaving.size() > 1;
+  const std::size_t limit = has_peers ? log_limit(plan, box_.settings.tuning.retained_bytes) : 0;
   if (bytes_ <= limit) return;
   paxos::Slot needed = first_ + positions_.size();
   for (const BoxNumber box : plan.hosts())

@@ -14,6 +14,10 @@
 
 namespace ovid::cluster {
 
+/// Returns the group's limit on the bytes of its log, given the limit in Tuning. The controller's
+/// is lower: each of its entries holds a whole layout, so its snapshot is about as small as one.
+std::size_t log_limit(const GroupPlan& plan, std::size_t tuned_bytes);
+
 class LogTail {
  public:
   LogTail(Context& box, GroupId group, paxos::Slot first, std::uint64_t digest)

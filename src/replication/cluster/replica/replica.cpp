@@ -207,8 +207,8 @@ void Replica::catch_up() {
 bool Replica::is_snapshot_due(const Running& run) const {
   if (store_.is_writing() || catch_up_.is_fetching_snapshot() || shutdown_) return false;
   const std::size_t bytes = run.applier.state_bytes();
-  const bool is_long =
-      store_.journal_bytes() > std::max(box_.settings.tuning.snapshot_bytes, bytes);
+  const std::size_t limit = log_limit(run.applier.plan(), box_.settings.tuning.snapshot_bytes);
+  const bool is_long = store_.journal_bytes() > std::max(limit, bytes);
   return (is_long || run.cost.warrants_snapshot(bytes)) && log_.can_rotate(run.position().next);
 }
 

@@ -250,6 +250,28 @@ OVID_SCENARIO(a_failing_move_is_reported) {
   }
 }
 
+OVID_SCENARIO(many_changes_leave_the_controller_a_short_log) {
+  constexpr std::size_t kFileBytes = 20'000;
+  constexpr std::size_t kBytesMax = 50 * kFileBytes;
+  DefaultStoreGrid grid;
+  grid.run(1000);
+  grid.kill("c");
+  for (int change = 0; change < 80; ++change) {
+    grid.spec.file = std::string(kFileBytes, '#') + std::to_string(change);
+    grid.apply();
+    grid.until([&] { return !grid.layout('a').change && !grid.layout('b').change; });
+    require(grid['a'].disk_bytes() < kBytesMax, "the log keeps old layouts");
+  }
+  grid['a'].sent_bytes = grid['b'].sent_bytes = 0;
+  grid.start("c");
+  grid.run(3000);
+  require(grid['a'].sent_bytes + grid['b'].sent_bytes < kBytesMax, "c was sent old layouts");
+  grid.kill("a");
+  grid.spec.file = "last";
+  grid.apply();  // This needs the vote of c.
+  grid.until([&] { return grid.layout('c').spec.file == "last"; });
+}
+
 OVID_SCENARIO(routes_can_be_removed_and_added) {
   ProbeGrid grid("probe", true);
   const auto routes = std::exchange(grid.spec.agents["x"].routes, {});
