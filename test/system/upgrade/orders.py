@@ -68,6 +68,18 @@ class Orders:
     def expect_bookings(self, key):
         self.expect(lambda: self.page(key).get(key), self.ledger[key])
 
+    def open_gate(self, key):
+        gate = f"Gate/{key}"
+        self.test.assertIn(gate, self.listed("parked"))
+        self.client.call_by_name("Gate", key, "unlock")
+        retry = self.service.run("entities", self.service.file, self.agent, "retry", gate, "--json")
+        if self.agent in self.service.rebuilt and (retry.returncode, retry.stdout) == (1, ""):
+            # New code retries parked events by itself, and may do so before the operator.
+            self.test.assertNotIn(gate, self.listed("parked"), retry)
+        else:
+            self.test.assertEqual(retry.returncode, 0, retry)
+            self.test.assertEqual(json.loads(retry.stdout)["parked"], [], retry)
+
     def release(self, order):
         bookings = self.ledger[order.key]
         if order.kind in ("task", "gather"):
@@ -81,8 +93,7 @@ class Orders:
             self.test.assertTrue(self.client.call_by_name("Order", order.key, "cancel"), order)
             self.ledger[order.receiver].append(CANCELLED)
         elif order.ending == "retry":
-            self.client.call_by_name("Gate", order.key, "unlock")
-            self.entities("retry", f"Gate/{order.key}")
+            self.open_gate(order.key)
             bookings.append(ENTERED)
         else:
             bookings.append({"signal": TIMED_OUT, "sleep": 0, "task": POLLED}[order.kind])

@@ -43,6 +43,8 @@ def settings(shards):
 class DeployedService(MixedService):
     """The operator has the projects. A box gets its own copy of them whenever it starts."""
 
+    rebuilt = ()  # These agents have new code, because their library has been renewed.
+
     def create_projects(self):
         shutil.copy(APPLICATION / "bank.py", self.directory)
         for language, source in (("go", "main.go"), ("js", "bank.mjs")):
@@ -62,6 +64,7 @@ class DeployedService(MixedService):
             self.check("new", "--update", language)
         self.build()
         assert all(each.read_bytes() not in before for each in files)
+        self.rebuilt = ("go", "js")
 
     def check_code_against_backups(self):
         self.check("check", self.file)
