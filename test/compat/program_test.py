@@ -43,7 +43,7 @@ class ProgramTest(unittest.TestCase):
         headers = [fact.split()[1] for fact in frozen("interface.txt", "header")]
         self.assertTrue(headers)
         self.assertEqual([each for each in headers if "/" + each not in installed], [])
-        self.assertNotRegex(installed, r"libovid\.so\.0\.[1-6]\b", "the ABI has changed")
+        self.assertNotRegex(installed, r"libovid\.so\.0\.[1-7]\b", "the ABI has changed")
 
 
 if __name__ == "__main__":
