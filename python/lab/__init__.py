@@ -1,5 +1,7 @@
 """The modules of master.py, grading.py and demo.py.
 
+master        the program master.py
+grading       the program grading.py
 tool          what each program does first and last: streams, failures of the machine in one line
 arguments     command lines: numbers, options given once, the base port
 text          texts as any editor saves them -> lines
