@@ -3,8 +3,9 @@ from typing import Callable, Mapping, Protocol
 
 from .grid import Grid, Report
 from .loop import Loop
+from .node import Node
 from .script import Command
-from .settle import Conditions, LabSleeps, Pace
+from .settle import START_SECONDS, Conditions, LabSleeps, Pace
 
 Act = Callable[[Command], None]
 
@@ -28,7 +29,14 @@ class Chatroom:
 
     def __init__(self, grid: Grid, loop: Loop, report: Report, _pace: Pace, lab_timing: bool
                  ) -> None:
-        grid.settle = LabSleeps(loop) if lab_timing else Conditions(
+        def connect(node: Node) -> None:
+            """The course's master tries once. Some servers do nothing until it has connected."""
+            if node.exit_status() is None and not grid.connect(node):
+                self.incomplete = True
+                report.say(f"node {node.id} does not listen on port {node.port} "
+                           f"{START_SECONDS:g} s after its start")
+
+        grid.settle = LabSleeps(loop, connect) if lab_timing else Conditions(
             loop, grid.awake, grid.connect, report.say, report.debug)
 
         def ask(command: Command) -> None:

@@ -2,12 +2,13 @@
 
 Portable except for prctl (Linux); without it, a killed master may leave its nodes behind.
 """
+import contextlib
 import ctypes
 import os
 import resource
 import signal
 import time
-from typing import Callable, Iterable, List, Optional
+from typing import Callable, Container, Dict, Iterable, List, Optional
 
 ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -92,15 +93,14 @@ def how_it_ended(status: int) -> str:
         return f"killed by signal {-status}"
 
 
-def exit_status(pid: int) -> Optional[int]:
-    """How a child ended (negative: by which signal), None while it runs; does not reap it."""
-    try:
-        ended = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-    except ChildProcessError:
-        return 0
-    if ended is None:
-        return None
-    return ended.si_status if ended.si_code == os.CLD_EXITED else -ended.si_status
+def reap_group(group: int) -> Dict[int, int]:
+    """Reaps the children in this process group that have exited, adopted ones too. Returns the
+    status of each by its process id; a negative status is a signal."""
+    statuses = {}
+    with contextlib.suppress(ChildProcessError):
+        while (ended := os.waitpid(-group, os.WNOHANG))[0]:
+            statuses[ended[0]] = os.waitstatus_to_exitcode(ended[1])
+    return statuses
 
 
 def signal_group(group: int, signum: int) -> None:
@@ -117,18 +117,16 @@ def end_groups(groups: Iterable[int]) -> List[int]:
         signal_group(group, signal.SIGKILL)
     end = time.monotonic() + _END_SECONDS_MAX
     while True:
-        left = [group for group in left if not _group_is_gone(group)]
+        for group in left:
+            reap_group(group)
+        left = [group for group in left if not group_is_gone(group)]
         if not left or time.monotonic() > end:
             return left
         time.sleep(0.001)
 
 
-def _group_is_gone(group: int) -> bool:
-    try:
-        while os.waitpid(-group, os.WNOHANG)[0]:
-            pass
-    except ChildProcessError:
-        pass
+def group_is_gone(group: int) -> bool:
+    """A member that has exited counts until it is reaped."""
     try:
         os.killpg(group, 0)
     except ProcessLookupError:

@@ -141,6 +141,11 @@ class Grid:
     def crash(self, node_id: NodeId) -> None:
         node = self.addressed(node_id)
         self._loop.turn(0)
+        # As under the course's master, the node dies before its connection closes. It thus gets no
+        # warning, and leaves its port in TIME_WAIT.
+        node.signal(signal.SIGKILL)
+        if connection := node.connection:
+            self._loop.until(lambda: connection.closed, _CLOSING_SECONDS_MAX)
         self.remove(node)
         self.settle.went(node)
         self._bury_dead()

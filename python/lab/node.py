@@ -4,7 +4,7 @@ import signal
 import socket
 import subprocess
 import time
-from typing import Callable, List, Optional, Sequence
+from typing import Callable, Dict, List, Optional, Sequence
 
 from . import child
 from .checkout import HOST
@@ -19,8 +19,8 @@ _STOPPING_SECONDS_MAX = 0.5
 class Node:
     """A process group started as `./process <argument>... <port>`, leader of its own session.
 
-    The leader is reaped only by end_all(), so that its process id cannot be reused while this
-    object exists.
+    The leader may exit and leave the server running in the background. The server then becomes a
+    child of this program; see child.adopt_orphans().
     """
 
     def __init__(self, folder: pathlib.Path, node_id: NodeId, arguments: Sequence[str], port: int,
@@ -31,6 +31,9 @@ class Node:
         self.connection: Optional[Connection] = None
         self.poll: Optional[Request] = None
         self._exit_status: Optional[int] = None
+        self._statuses: Dict[int, int] = {}  # These are the reaped members, in order.
+        self._is_detached = False  # The node has outlived its leader.
+        self._is_gone = False  # The group is empty, so its id may be reused.
         self._process = subprocess.Popen(
             ["./process", *arguments, str(port)], cwd=folder, stdin=subprocess.DEVNULL,
             stdout=words.fd, stderr=words.fd, start_new_session=True,
@@ -41,13 +44,25 @@ class Node:
         return self._process.pid
 
     def exit_status(self) -> Optional[int]:
-        """How it ended by itself (negative: by this signal); None while it runs."""
+        """How it ended by itself (negative: by this signal); None while it runs.
+
+        A node ends with the last process of its group. So that a leftover child cannot keep a dead
+        server alive, a node that has accepted the master also ends if its leader then fails, or if
+        both its leader and its connection are gone.
+        """
         if self._exit_status is None:
-            self._exit_status = child.exit_status(self.group)
+            self._statuses.update(child.reap_group(self.group))
+            if self.group in self._statuses:
+                self._is_gone = child.group_is_gone(self.group)
+                has_failed = self._statuses[self.group] != 0 and not self._is_detached
+                if self._is_gone or (self.connection and (has_failed or self.connection.closed)):
+                    self._exit_status = next(filter(None, reversed(self._statuses.values())), 0)
+                self._is_detached = True
         return self._exit_status
 
     def signal(self, signum: int) -> None:
-        child.signal_group(self.group, signum)
+        if not self._is_gone:
+            child.signal_group(self.group, signum)
 
     def connect(self, talk: Callable[[socket.socket], Connection]) -> bool:
         """Whether there is a connection, after one attempt if there was none."""
@@ -83,7 +98,7 @@ class Node:
         for node in nodes:
             if node.connection:
                 node.connection.close()
-        left = set(child.end_groups(node.group for node in nodes))
+        left = set(child.end_groups(node.group for node in nodes if not node._is_gone))
         for node in nodes:
             node._process.returncode = -signal.SIGKILL
             node.words.close()

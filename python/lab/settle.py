@@ -28,11 +28,12 @@ class Pace:
 class LabSleeps:
     """The times of the lab's own master, whatever the nodes do meanwhile."""
 
-    def __init__(self, loop: Loop) -> None:
-        self._loop = loop
+    def __init__(self, loop: Loop, connect: Callable[[Node], None]) -> None:
+        self._loop, self._connect = loop, connect
 
-    def came(self, _node: Node) -> None:
+    def came(self, node: Node) -> None:
         self._loop.sleep(START_SECONDS)
+        self._connect(node)
 
     def went(self, _node: Node) -> None:
         self._loop.sleep(LOSS_SECONDS)
