@@ -25,6 +25,7 @@ checkout      this checkout: folders, version, free ports
 namespace     network namespaces
 side_by_side  scripts of a grader, several at a time
 store         the replicated store of the demo
+building      runs the `build` of the directory under test
 submission    copies of the directory under test; missing interpreters
 verdict       compares expected and actual output, shows differences
 """

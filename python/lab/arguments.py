@@ -112,12 +112,15 @@ def settle_base_port(parser: Parser, options: argparse.Namespace, nodes: int = 1
                      f"beyond {PORT_MAX}")
 
 
-def process_folder(parser: Parser, name: str) -> pathlib.Path:
-    """The folder's real path; refused without an executable `process` in it."""
+def process_folder(parser: Parser, name: str, builds: bool = False) -> pathlib.Path:
+    """The folder's real path; refused without an executable `process` in it, unless the caller
+    builds and the folder has a `build`, which may create it."""
     try:
         folder = pathlib.Path(os.path.realpath(name))
     except OSError as error:  # a relative path in a folder that was deleted
         parser.error(f"{name}: {tool.reason(error)}")
-    if not os.access(folder / "process", os.X_OK):
-        parser.error(f"no executable `process` in {folder}")
+    has_build = os.path.isfile(folder / "build")
+    if not os.access(folder / "process", os.X_OK) and not (builds and has_build):
+        hint = "; run its ./build first" if has_build else ""
+        parser.error(f"no executable `process` in {folder}{hint}")
     return folder

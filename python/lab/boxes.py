@@ -86,11 +86,11 @@ def add_arguments(parser: arguments.Parser) -> None:
     arguments.add_base_port(parser)
 
 
-def settle(parser: arguments.Parser, options: argparse.Namespace) -> None:
+def settle(parser: arguments.Parser, options: argparse.Namespace, builds: bool = False) -> None:
     """Sets `process` to a folder, and `boxes` to those of the configuration or to None."""
     default = BOXES_DIR if options.config else PYTHON_DIR
     options.process = arguments.process_folder(
-        parser, str(default) if options.process is None else options.process)
+        parser, str(default) if options.process is None else options.process, builds)
     options.boxes = None
     if not options.config:
         arguments.settle_base_port(parser, options)

@@ -40,7 +40,8 @@ def _is_own(script: pathlib.Path, mark: "re.Pattern[bytes]") -> bool:
 
 def builds_own_nodes(folder: pathlib.Path) -> bool:
     """Whether the folder's `build` is this checkout's script."""
-    return os.access(folder / "build", os.R_OK) and _is_own(folder / "build", _BUILDS_OVID)
+    script = folder / "build"
+    return script.is_file() and os.access(script, os.R_OK) and _is_own(script, _BUILDS_OVID)
 
 
 def missing_build(folder: pathlib.Path) -> str:

@@ -136,8 +136,11 @@ def group_is_gone(group: int) -> bool:
     return False
 
 
-def descendants() -> Optional[List[int]]:
-    """All descendants of this process, including zombies; None if /proc does not show them."""
+def descendants(spared: Container[int] = ()) -> Optional[List[int]]:
+    """All descendants of this process, including zombies; None if /proc does not show them.
+
+    The spared processes are left out, with their own descendants.
+    """
     children: "dict[int, list[int]]" = {}
     try:
         if os.readlink("/proc/self") != str(os.getpid()):
@@ -146,7 +149,7 @@ def descendants() -> Optional[List[int]]:
     except OSError:
         return None
     for name in names:
-        if name.isdigit():
+        if name.isdigit() and int(name) not in spared:
             try:
                 with open(f"/proc/{name}/stat", "rb") as stat:
                     parent = int(stat.read().rpartition(b")")[2].split()[1])
@@ -159,11 +162,11 @@ def descendants() -> Optional[List[int]]:
     return found
 
 
-def end_descendants() -> str:
+def end_descendants(spared: Container[int] = ()) -> str:
     """SIGKILL and reap every descendant of this process; returns those that did not end."""
     end = time.monotonic() + _END_SECONDS_MAX
     while True:
-        left = descendants()
+        left = descendants(spared)
         for pid in left or ():
             try:
                 os.kill(pid, signal.SIGKILL)

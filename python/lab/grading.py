@@ -23,12 +23,11 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 import time
 from typing import Dict, Iterator, List, Optional, Set, Tuple
 
-from . import (arguments, boxes, checkout, child, labs, namespace, picture, submission, text,
-               tool, verdict)
+from . import (arguments, boxes, building, checkout, child, labs, namespace, picture, submission,
+               text, tool, verdict)
 from .script import Refused, is_command, parse
 from .side_by_side import SideBySide, one_by_one
 
@@ -80,6 +79,7 @@ class Grader:
         if not self._options.in_place:
             process = submission.fresh_copy(process, folder / "copy")
         command = [*self._command, "--process", str(process), "--log-dir", str(logs)]
+        daemons = child.descendants() or []  # The build has left these, and nodes may need them.
         with script.open("rb") as stdin, output.open("wb") as out, words.open("wb") as err:
             master = subprocess.Popen(command, stdin=stdin, stdout=out, stderr=err,
                                       start_new_session=True, env=environment,
@@ -89,7 +89,7 @@ class Grader:
             except subprocess.TimeoutExpired:
                 status = None
             finally:
-                end_master(master)
+                end_master(master, daemons)
         wrong = []
         if status is None:
             wrong.append(f"timed out after {self._timeout:g} s")
@@ -120,7 +120,7 @@ class Grader:
             time.sleep(0.01)
 
 
-def end_master(master: "subprocess.Popen[bytes]") -> None:
+def end_master(master: "subprocess.Popen[bytes]", spared: List[int]) -> None:
     """Let the master end its nodes if it still runs, then end whatever is left."""
     if master.poll() is None:
         master.terminate()
@@ -129,7 +129,7 @@ def end_master(master: "subprocess.Popen[bytes]") -> None:
         except subprocess.TimeoutExpired:
             master.kill()
             master.wait()
-    left = child.end_descendants()
+    left = child.end_descendants(spared)
     if left:
         tool.say("grading", f"cannot kill processes: {left}")
 
@@ -167,14 +167,6 @@ def ports_of(script: bytes, options: argparse.Namespace) -> Set[checkout.Address
     return {(host, port) for host, port in ports if port <= checkout.PORT_MAX}
 
 
-def has_interpreter(program: pathlib.Path) -> bool:
-    """Prints an error if it has not."""
-    error = submission.missing_interpreter(program)
-    if error:
-        tool.show(f"grading: {program} cannot be run: {error}")
-    return not error
-
-
 def read_extras(directory: pathlib.Path) -> Dict[str, str]:
     """For each extra script, what it requires beyond the lab."""
     try:
@@ -191,35 +183,6 @@ def extras_among(scripts: List[pathlib.Path]) -> Dict[str, str]:
     required = {script.stem for script in scripts if script.stem not in listed[script.parent]}
     return {script.stem: listed[script.parent][script.stem] for script in scripts
             if script.stem not in required}
-
-
-def build(process_dir: pathlib.Path, draws: bool) -> bool:
-    """Run ./build if there is one. Ovid's own shows its progress; the output of any other is
-    printed only if it fails."""
-    if not os.access(process_dir / "build", os.X_OK) or (process_dir / "build").is_dir():
-        return True
-    if not has_interpreter(process_dir / "build"):
-        return False
-    command = ["./build"]
-    errors: Optional[int] = subprocess.STDOUT
-    if checkout.builds_own_nodes(process_dir):
-        labs_only = [] if draws or process_dir == checkout.BOXES_DIR else ["--labs"]
-        command = [str(checkout.PYTHON_DIR / "build"), "--progress", *labs_only]
-        errors = None if sys.stderr else errors  # Standard error may be closed.
-    elif os.isatty(2):
-        tool.say("grading", f"running {process_dir}/build")
-    try:
-        result = subprocess.run(command, cwd=process_dir, stdin=subprocess.DEVNULL,
-                                stdout=subprocess.PIPE, stderr=errors, check=False)
-    except OSError as error:
-        tool.show(f"grading: {process_dir}/build cannot be run: {tool.reason(error)}")
-        return False
-    if result.returncode != 0 and errors is not None:
-        lines = [line.decode("utf-8", "backslashreplace") for line in result.stdout.splitlines()]
-        failure = f"grading: {process_dir}/build failed with status {result.returncode}"
-        for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
-            tool.show(tool.printable(line))
-    return result.returncode == 0
 
 
 class Progress:
@@ -288,6 +251,9 @@ def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
                         help=f"timeout per script in seconds (default: {TIMEOUT_SECONDS:g}; with "
                              f"--lab-timing {LAB_TIMEOUT_SECONDS:g})")
+    parser.add_argument("--build-timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
+                        default=building.TIMEOUT_SECONDS,
+                        help="timeout for the ./build of --process (default: %(default)g)")
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
 
 
@@ -327,7 +293,7 @@ def parse_arguments() -> argparse.Namespace:
     options.config = options.config or config_beside(parser, options.scripts)
     options.strict |= options.process is None
     labs.settle(parser, options, options.scripts)
-    boxes.settle(parser, options)
+    boxes.settle(parser, options, builds=True)
     # Ovid's own nodes write only to OVID_DATA_DIR, which is new for each script.
     options.in_place |= options.process in (options.lab.folder, checkout.BOXES_DIR)
     processors = len(os.sched_getaffinity(0))
@@ -359,8 +325,8 @@ def verdicts(options: argparse.Namespace, progress: Progress
 
 
 def grade_all(options: argparse.Namespace) -> int:
-    if (not build(options.process, draws=options.pictures is not None)
-            or not has_interpreter(options.process / "process")):
+    if not building.build(options.process, options.build_timeout,
+                          needs_full_program=options.pictures is not None):
         return 1
     progress = Progress(len(options.scripts) * options.repeat,
                         {} if options.strict else extras_among(options.scripts))

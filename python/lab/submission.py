@@ -1,4 +1,5 @@
 """The directory of an implementation under test: private copies, and why it cannot start."""
+import contextlib
 import os
 import pathlib
 import re
@@ -40,7 +41,8 @@ def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
     if stat.S_ISDIR(mode):
         target.mkdir()
         for entry in _entries(path):
-            _copy(entry, source, copy)
+            with contextlib.suppress(FileNotFoundError):  # A daemon of the build may remove files.
+                _copy(entry, source, copy)
     elif stat.S_ISLNK(mode):
         link = path.readlink()
         target.symlink_to(copy / link.relative_to(source) if link.is_relative_to(source) else link)
@@ -50,8 +52,11 @@ def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
         os.mkfifo(target)
 
 
-def missing_interpreter(program: pathlib.Path) -> str:
-    """An error message if a script has no #! line or its interpreter is missing, else empty."""
+def missing_interpreter(program: pathlib.Path, in_shell: bool = False) -> str:
+    """An error message if a script has no #! line or its interpreter is missing, else empty.
+
+    A script that a shell starts needs no such line.
+    """
     try:
         with program.open("rb") as file:
             head = file.read(256)
@@ -59,8 +64,8 @@ def missing_interpreter(program: pathlib.Path) -> str:
         return ""
     shebang = _SHEBANG.match(head)
     if not shebang:
-        is_binary = b"\0" in head
-        return "" if is_binary else "the file must start with a shebang line, such as #!/bin/sh"
+        can_run = in_shell or b"\0" in head
+        return "" if can_run else "the file must start with a shebang line, such as #!/bin/sh"
     name, argument = map(os.fsdecode, shebang.groups())
     directories = [""]
     if os.path.basename(name) == "env" and re.fullmatch(r"[^-=$'\"][^=$]*", argument):
