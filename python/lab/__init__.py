@@ -14,6 +14,7 @@ connection    a connected master port: lines out, answers in
 node          one started node: its process group
 grid          the nodes of one run and what a script can do to them
 settle        how long to wait after a node was started or ended
+deliveries    how long to wait after a broadcast
 labs          the labs: for each its language, its actions, and how it is graded
 actions       what the commands of Lab 0 do
 later_lab     what the commands of the later labs have in common

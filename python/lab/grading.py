@@ -11,7 +11,7 @@ Scripts listed in an extras.txt beside them go beyond the lab's requirements: th
 separately and do not affect the exit status.
 
 examples: grading.py test/lab0/message.input
-          grading.py --lab paxos --process ~/my-paxos --lab-timing
+          grading.py --lab paxos --process ~/my-paxos --lab-timing --skip-extras
 
 exit status: 0 all required scripts passed, 1 a script or the build failed, 2 usage error
 """
@@ -24,17 +24,20 @@ import pathlib
 import signal
 import subprocess
 import time
-from typing import Dict, Iterator, List, Optional, Set, Tuple
+from typing import Dict, Iterator, List, Optional, Set
 
 from . import (arguments, boxes, building, checkout, child, labs, namespace, picture, submission,
                text, tool, verdict)
 from .script import Refused, is_command, parse
-from .side_by_side import SideBySide, one_by_one
+from .settle import START_SECONDS
+from .side_by_side import SideBySide, Verdict, confirmed, one_by_one
 
 TIMEOUT_SECONDS = 120.0
 LAB_TIMEOUT_SECONDS = 130.0
 LOG_LINES = 10
 JOBS_MAX = 256
+_JOBS_PER_CPU = 4  # With fixed delays, masters and nodes mostly sleep.
+_DEFAULT_JOBS_MAX = 24
 _PORT_SECONDS_MAX = 10.0
 _ENDING_SECONDS_MAX = 3.0
 
@@ -79,6 +82,9 @@ class Grader:
         if not self._options.in_place:
             process = submission.fresh_copy(process, folder / "copy")
         command = [*self._command, "--process", str(process), "--log-dir", str(logs)]
+        if (self._options.is_ovid and not self._options.lab_timing
+                and script.parent.resolve() == self._options.lab.scripts):
+            command.append("--short-sleeps")
         daemons = child.descendants() or []  # The build has left these, and nodes may need them.
         with script.open("rb") as stdin, output.open("wb") as out, words.open("wb") as err:
             master = subprocess.Popen(command, stdin=stdin, stdout=out, stderr=err,
@@ -200,6 +206,9 @@ class Progress:
             line += f" ({self.wrong} wrong so far)"
         self._write(f"\r\033[K{line}" if self._terminal else line + "\n")
 
+    def note(self, line: str) -> None:
+        self._write(("\r\033[K" if self._terminal else "") + tool.printable(line) + "\n")
+
     def end(self, name: str, wrong: List[str]) -> None:
         if self._terminal:
             self._write("\r\033[K")
@@ -235,7 +244,9 @@ def add_arguments(parser: arguments.Parser) -> None:
     boxes.add_arguments(parser)
     parser.add_argument("--lab-timing", action="store_true",
                         help="use the fixed delays of the course's master")
-    parser.add_argument("--strict", action="store_true",
+    extras = parser.add_mutually_exclusive_group()
+    extras.add_argument("--skip-extras", action="store_true", help="run only the required scripts")
+    extras.add_argument("--strict", action="store_true",
                         help="require the extra scripts too (the default without --process)")
     parser.add_argument("--in-place", action="store_true",
                         help="do not copy the --process directory; scripts then share its files")
@@ -243,9 +254,10 @@ def add_arguments(parser: arguments.Parser) -> None:
                         help="run the scripts whose NAME matches, such as 'crash*'")
     parser.add_argument("--repeat", metavar="N", type=arguments.integer(1, 1_000_000), default=1,
                         help="run each script N times")
-    parser.add_argument("--jobs", metavar="N", type=arguments.integer(1, JOBS_MAX), default=1,
-                        help="run N scripts in parallel, each in its own network namespace; "
-                             "for Lab 0 with --lab-timing, at most half the CPU count")
+    parser.add_argument("--jobs", metavar="N", type=arguments.integer(1, JOBS_MAX),
+                        help="run N scripts in parallel, each in its own network namespace "
+                             f"(default: 1; with --process and --lab-timing {_JOBS_PER_CPU} for "
+                             "each CPU, and failed scripts are checked again alone)")
     parser.add_argument("--pictures", metavar="OUT", type=pathlib.Path,
                         help="write a message diagram of each failed script to OUT/NAME.html")
     parser.add_argument("--timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
@@ -290,49 +302,60 @@ def parse_arguments() -> argparse.Namespace:
         if fnmatch.fnmatchcase(script.stem, options.only)))
     if not options.scripts:
         parser.error(f"no {options.only}.input in {', '.join(map(str, paths))}")
+    if options.skip_extras:
+        extras = extras_among(options.scripts)
+        options.scripts = [script for script in options.scripts if script.stem not in extras]
+        if not options.scripts:
+            parser.error("--skip-extras: all selected scripts are extras")
     options.config = options.config or config_beside(parser, options.scripts)
     options.strict |= options.process is None
     labs.settle(parser, options, options.scripts)
     boxes.settle(parser, options, builds=True)
+    options.is_ovid = checkout.builds_own_nodes(options.process)
     # Ovid's own nodes write only to OVID_DATA_DIR, which is new for each script.
     options.in_place |= options.process in (options.lab.folder, checkout.BOXES_DIR)
-    processors = len(os.sched_getaffinity(0))
-    # Masters of the later labs mostly sleep, for seconds.
-    if (options.lab_timing and options.lab is labs.LABS["chatroom"]
-            and options.jobs > max(1, processors // 2)):
-        parser.error(f"--jobs {options.jobs}: expected 1..{max(1, processors // 2)} with "
-                     f"--lab-timing (half of {processors} CPUs)")
     if options.timeout is None:
         options.timeout = LAB_TIMEOUT_SECONDS if options.lab_timing else TIMEOUT_SECONDS
     return options
 
 
-def verdicts(options: argparse.Namespace, progress: Progress
-             ) -> Iterator[Tuple[str, List[str]]]:
-    """Name and what is wrong, script after script."""
+def default_jobs(options: argparse.Namespace) -> int:
+    """Scripts that share a directory cannot overlap, and --repeat must show every failure."""
+    if not options.lab_timing or options.in_place or options.repeat > 1:
+        return 1
+    return min(_JOBS_PER_CPU * len(os.sched_getaffinity(0)), _DEFAULT_JOBS_MAX,
+               len(options.scripts))
+
+
+def verdicts(options: argparse.Namespace, progress: Progress, extras: Dict[str, str]
+             ) -> Iterator[Verdict]:
+    """Each script and what is wrong with it, in order."""
     grader = Grader(options)
     runs = itertools.chain.from_iterable(itertools.repeat(options.scripts, options.repeat))
-    refused = namespace.refusal() if options.jobs > 1 else ""
+    count = options.jobs or default_jobs(options)
+    refused = namespace.refusal() if count > 1 else ""
     if refused:
         tool.say("grading", f"network namespaces unavailable ({refused}); running sequentially")
-    if refused or options.jobs == 1:
+    if refused or count == 1:
         yield from one_by_one(grader.grade, runs, progress.begin)
         return
-    jobs = SideBySide(grader.grade, options.jobs)
+    # With fixed delays, scripts that began together would start all their nodes in lockstep.
+    jobs = SideBySide(grader.grade, count, START_SECONDS / count if options.lab_timing else 0.0)
     with contextlib.ExitStack() as stack:
         stack.callback(jobs.end)
-        yield from jobs.run(runs, progress.begin)
+        found = jobs.run(runs, progress.begin)
+        yield from found if options.jobs else confirmed(found, grader.grade, extras, progress.note)
 
 
 def grade_all(options: argparse.Namespace) -> int:
     if not building.build(options.process, options.build_timeout,
                           needs_full_program=options.pictures is not None):
         return 1
-    progress = Progress(len(options.scripts) * options.repeat,
-                        {} if options.strict else extras_among(options.scripts))
-    with contextlib.closing(verdicts(options, progress)) as found:
-        for name, wrong in found:
-            progress.end(name, wrong)
+    extras = {} if options.strict else extras_among(options.scripts)
+    progress = Progress(len(options.scripts) * options.repeat, extras)
+    with contextlib.closing(verdicts(options, progress, extras)) as found:
+        for script, wrong in found:
+            progress.end(script.stem, wrong)
     tool.show(progress.summary())
     return 1 if progress.wrong else 0
 

@@ -25,7 +25,8 @@ lines that begin with # are ignored. An invalid command is not sent; it prints o
 After start and resume, the master waits up to 3 s for the running nodes to agree on membership.
 After crash and pause, it waits up to 1 s for them to detect the failure. Timeouts and unexpected
 node exits are reported on standard error, and the script continues. With --lab-timing it sleeps
-instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s.
+instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s or if a node
+does not listen after those 3 s.
 
 example: master.py test/lab0/message.input
 
@@ -40,6 +41,7 @@ from typing import Iterator, Optional
 
 from . import arguments, boxes, checkout, child, labs, tool
 from .actions import Actions
+from .deliveries import Deliveries
 from .grid import ANSWER_SECONDS, Grid
 from .loop import Loop, OutOfTime, OutputClosed, Stopped
 from .script import Refused, is_command, parse
@@ -86,7 +88,9 @@ def script_lines(loop: Loop, script: Optional[pathlib.Path]) -> Iterator[bytes]:
     yield from lines.end()
 
 
-def run_script(actions: Actions, options: argparse.Namespace, loop: Loop, report: Report) -> None:
+def run_script(actions: Actions, options: argparse.Namespace, grid: Grid, loop: Loop,
+               report: Report) -> None:
+    deliveries = Deliveries(grid, loop)
     for line in filter(is_command, script_lines(loop, options.script)):
         try:
             command = parse(line, options.boxes, options.lab.language)
@@ -94,9 +98,11 @@ def run_script(actions: Actions, options: argparse.Namespace, loop: Loop, report
                 break
             report.debug_line("script:", line)
             if command.verb == b"sleep":
-                loop.sleep(command.sleep_ms / 1000)
+                deliveries.sleep(command.sleep_ms / 1000)
             else:
                 actions.carry_out(command)
+                if options.short_sleeps:
+                    deliveries.note(command)
         except Refused as refusal:
             report.show(refusal.message + b"\n")
             if "\N{NO-BREAK SPACE}".encode() in refusal.message:
@@ -130,6 +136,9 @@ def parse_arguments() -> argparse.Namespace:
                              "error; unchanged replies to polling are omitted")
     parser.add_argument("--lab-timing", action="store_true",
                         help="use the fixed delays and the 120 s limit of the course's master")
+    parser.add_argument("--short-sleeps", action="store_true",
+                        help="end a sleep that follows a broadcast once `count` shows that every "
+                             "node has the message")
     labs.add_arguments(parser)
     boxes.add_arguments(parser)
     parser.add_argument("--answer-seconds", metavar="S", default=ANSWER_SECONDS,
@@ -155,7 +164,7 @@ def run(options: argparse.Namespace, grid: Grid, loop: Loop, report: Report) -> 
     actions = options.lab.actions(grid, loop, report, options.lab.pace_of(options.dialect),
                                   options.lab_timing)
     try:
-        run_script(actions, options, loop, report)
+        run_script(actions, options, grid, loop, report)
     except Stopped as stopped:
         return 128 + stopped.signum
     except OutOfTime:

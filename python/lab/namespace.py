@@ -1,16 +1,19 @@
 """Network namespaces: all ports are free, and they vanish with their last process."""
+import contextlib
 import ctypes
 import fcntl
 import os
 import pathlib
 import socket
 import struct
-from typing import Dict
+from typing import Dict, List
 
 from .tool import reason
 
 _CLONE_NEWUSER, _CLONE_NEWNET = 0x10000000, 0x40000000
 _SIOCGIFFLAGS, _SIOCSIFFLAGS = 0x8913, 0x8914
+_SIOCGIFADDR, _SIOCSIFADDR, _SIOCSIFNETMASK = 0x8915, 0x8916, 0x891c
+_IFREQ_ADDRESS = struct.Struct("16sH2x4s16x")  # It holds an interface, a family and an address.
 _IFF_UP = 1
 _SETTINGS = pathlib.Path("/proc/sys/net/ipv4")
 _PORT_SETTINGS = ("ip_local_port_range", "ip_local_reserved_ports")
@@ -36,6 +39,28 @@ def enter() -> None:
             _write(str(_SETTINGS / name), text)
         except OSError:
             pass  # then the kernel's defaults apply
+
+
+def own_addresses() -> List[bytes]:
+    """Returns the IPv4 address of each interface other than `lo`."""
+    addresses = []
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
+        for name in sorted({name for _, name in socket.if_nameindex()} - {"lo"}):
+            with contextlib.suppress(OSError):  # An interface may have no address.
+                request = _IFREQ_ADDRESS.pack(os.fsencode(name), socket.AF_INET, b"")
+                reply = fcntl.ioctl(control, _SIOCGIFADDR, request)
+                addresses.append(_IFREQ_ADDRESS.unpack(reply)[2])
+    return addresses
+
+
+def add_addresses(addresses: List[bytes]) -> None:
+    """Adds them to `lo`, for nodes that find each other by the name of their host."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
+        for number, address in enumerate(addresses):
+            for call, value in ((_SIOCSIFADDR, address), (_SIOCSIFNETMASK, b"\xff" * 4)):
+                with contextlib.suppress(OSError):
+                    fcntl.ioctl(control, call,
+                                _IFREQ_ADDRESS.pack(b"lo:%d" % number, socket.AF_INET, value))
 
 
 def refusal() -> str:

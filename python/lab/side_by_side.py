@@ -10,14 +10,16 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
-from typing import Callable, Deque, Iterable, Iterator, List, Tuple
+from typing import Callable, Container, Deque, Iterable, Iterator, List, Tuple
 
 from . import child, namespace, submission, tool
 
 # What is wrong with a script, as lines; nothing if it is correct. Everything it writes to goes to
 # the folder.
 Grade = Callable[[pathlib.Path, pathlib.Path], List[str]]
+Verdict = Tuple[pathlib.Path, List[str]]
 _PIECE = 1 << 16
 
 
@@ -45,11 +47,35 @@ def graded(grade: Grade, script: pathlib.Path) -> List[str]:
 
 
 def one_by_one(grade: Grade, scripts: Iterable[pathlib.Path], begin: Callable[[str], None]
-               ) -> Iterator[Tuple[str, List[str]]]:
-    """Name and verdict of each script; begin() is called when it is started."""
+               ) -> Iterator[Verdict]:
+    """The verdict of each script; begin() is called when it is started."""
     for script in scripts:
         begin(script.stem)
-        yield script.stem, graded(grade, script)
+        yield script, graded(grade, script)
+
+
+def confirmed(verdicts: Iterator[Verdict], grade: Grade, extras: Container[str],
+              note: Callable[[str], None]) -> Iterator[Verdict]:
+    """Runs failed required scripts again, alone and outside a namespace, as the course would.
+
+    A correct submission can fail in parallel, for lack of CPU or because its runs share a file or a
+    daemon. Once most of the repeated scripts have failed again, the remaining failures stand.
+    """
+    rest: List[Verdict] = []
+    for script, wrong in verdicts:
+        if wrong and script.stem not in extras:
+            rest = [(script, wrong), *verdicts]  # This waits for all other scripts.
+        else:
+            yield script, wrong
+    passed = failed = 0
+    for script, wrong in rest:
+        if wrong and script.stem not in extras and failed <= passed:
+            note(f"{script.stem} failed beside other scripts; running it again alone")
+            if graded(grade, script):
+                failed += 1
+            else:
+                passed, wrong = passed + 1, []
+        yield script, wrong
 
 
 class SideBySide:
@@ -58,12 +84,12 @@ class SideBySide:
     Verdicts come in the order of the scripts. end() stops what still runs.
     """
 
-    def __init__(self, grade: Grade, jobs: int) -> None:
-        self._grade, self._jobs_max = grade, jobs
+    def __init__(self, grade: Grade, jobs: int, gap_seconds: float) -> None:
+        self._grade, self._jobs_max, self._gap_seconds = grade, jobs, gap_seconds
         self._jobs: "Deque[_Job]" = collections.deque()
 
     def run(self, scripts: Iterable[pathlib.Path], begin: Callable[[str], None]
-            ) -> Iterator[Tuple[str, List[str]]]:
+            ) -> Iterator[Verdict]:
         left = iter(scripts)
         while True:
             while sum(not job.done for job in self._jobs) < self._jobs_max:
@@ -73,12 +99,13 @@ class SideBySide:
                 begin(script.stem)
                 self._jobs.append(_Job(script))
                 self._jobs[-1].start(self._grade)
+                time.sleep(self._gap_seconds)
             if not self._jobs:
                 return
             self._serve()
             while self._jobs and self._jobs[0].done:
                 job = self._jobs.popleft()
-                yield job.script.stem, job.verdict
+                yield job.script, job.verdict
 
     def _serve(self) -> None:
         """Wait until a job reports something, unless the next verdict is there already."""
@@ -159,7 +186,9 @@ def _be_a_job(arrange: Callable[[], None], pipe: int, grade: Grade, script: path
                 signal.signal(signum, lambda _signum, _frame: None)  # what it starts has defaults
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, child.ENDING)
+        addresses = namespace.own_addresses()
         namespace.enter()
+        namespace.add_addresses(addresses)
         arrange()
         child.adopt_orphans()
         verdict = grade(script, folder)
