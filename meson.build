@@ -43,14 +43,41 @@ if cpp.get_id() == 'gcc'
   add_project_arguments('--param=ggc-min-heapsize=524288', language: 'cpp')
 endif
 
-fmt = dependency('fmt', include_type: 'system')
+# One error names all required packages that are missing, by their names in Debian.
+missing = []
+found = {}
+foreach name, package : {'libzmq': 'libzmq3-dev', 'cppzmq': 'cppzmq-dev', 'fmt': 'libfmt-dev',
+    'libxxhash': 'libxxhash-dev', 'CLI11': 'libcli11-dev', 'nlohmann_json': 'nlohmann-json3-dev'}
+  found += {name: dependency(name, include_type: 'system', required: false)}
+  missing += found[name].found() ? [] : [package]
+endforeach
+# Some distributions have only the headers of toml++, which are enough.
+tomlplusplus = dependency('tomlplusplus', method: 'pkg-config', include_type: 'system',
+  required: false)
+missing += tomlplusplus.found() or cpp.has_header('toml++/toml.h') ? [] : ['libtomlplusplus-dev']
+# An optional part that is explicitly enabled makes its packages required.
+foreach option, packages : {'tests': {'gtest_main': 'libgtest-dev', 'expat': 'libexpat1-dev'},
+    'scripts': {'lua5.1': 'liblua5.1-0-dev', 'lua5.1-cjson': 'lua-cjson-dev'},
+    'python': {'pybind11': 'pybind11-dev'}}
+  foreach name, package : get_option(option).enabled() ? packages : {}
+    missing += dependency(name, include_type: 'system', required: false).found() ? [] : [package]
+  endforeach
+endforeach
+if get_option('tests').enabled() and not cpp.find_library('rapidcheck', required: false).found()
+  missing += 'librapidcheck-dev'
+endif
+if missing.length() > 0
+  missing += find_program('pkg-config', required: false).found() ? [] : ['pkg-config']
+  error('required packages are missing. On Debian, run `sudo apt-get install ' + ' '.join(missing)
+    + '`. For other systems, see docs/start/install.md.')
+endif
+
+fmt = found['fmt']
 # Its header alone: the functions are compiled in.
-xxhash = dependency('libxxhash', include_type: 'system').partial_dependency(
-  compile_args: true, includes: true)
-zmq = [
-  dependency('libzmq', include_type: 'system'),
-  dependency('cppzmq', include_type: 'system'),
-]
+xxhash = found['libxxhash'].partial_dependency(compile_args: true, includes: true)
+zmq = [found['libzmq'], found['cppzmq']]
+cli11 = found['CLI11']
+nlohmann_json = found['nlohmann_json']
 includes = include_directories('include', 'src')
 
 subdir('src')

@@ -83,15 +83,7 @@ subdir('app/launch')
 subdir('bench')
 
 threads = dependency('threads')
-nlohmann_json = dependency('nlohmann_json', include_type: 'system')
-cli11 = dependency('CLI11', include_type: 'system')
-# Some distributions have only the headers of toml++ and cpp-httplib, which are enough.
-tomlplusplus = dependency('tomlplusplus', method: 'pkg-config', include_type: 'system',
-  required: false)
-if not tomlplusplus.found()
-  cpp.has_header('toml++/toml.h', required: true)
-endif
-# The web server of `ovid explore --serve` and `ovid status --serve`.
+# The web server of `ovid explore --serve` and `ovid status --serve`. Its header is enough.
 httplib = dependency('cpp-httplib', method: 'pkg-config', include_type: 'system',
   required: false)
 openssl = dependency('openssl', method: 'pkg-config', include_type: 'system',
@@ -120,6 +112,12 @@ prometheus = dependency('prometheus-cpp-pull', include_type: 'system', required:
 warm = get_option('optimization') == '2' ? ['optimization=1'] : []
 cold = get_option('optimization') == '2' ? ['optimization=g'] : []
 
+# The libraries that -Dsplit names are compiled file by file, which shortens the build after an edit.
+split = {}
+foreach name : get_option('split')
+  split += {name: ['unity=off']}
+endforeach
+
 core_sources = [
   core_agent_files,
   core_attributes_files,
@@ -132,13 +130,14 @@ core_sources = [
   core_wire_files,
 ]
 core = static_library('ovid_core', core_sources,
-  include_directories: includes, dependencies: [fmt, xxhash])
+  include_directories: includes, dependencies: [fmt, xxhash],
+  override_options: split.get('core', []))
 core_dep = declare_dependency(link_with: core, include_directories: includes, dependencies: fmt)
 
 analysis_labs = static_library('ovid_analysis_labs', analysis_feed_event_files,
-  override_options: warm, dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json], override_options: warm + split.get('analysis_labs', []))
 history = static_library('ovid_analysis_history', analysis_history_files,
-  dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json], override_options: split.get('analysis_history', []))
 # The page of `ovid draw` is assembled from these files.
 page_files = files(
   'analysis/view/page/arrows.js',
@@ -173,82 +172,99 @@ sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
   command: [join_text, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
 analysis = static_library('ovid_analysis', page, sequence_page,
   analysis_feed_files, analysis_transactions_files, analysis_view_files,
-  override_options: warm, dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json], override_options: warm + split.get('analysis', []))
 view_dep = declare_dependency(link_with: [analysis, analysis_labs, history], dependencies: core_dep)
 
 platform_sources = [platform_disk_files, platform_zeromq_files, platform_os_files]
-platform = static_library('ovid_platform', platform_sources, dependencies: [core_dep, threads, zmq])
+platform = static_library('ovid_platform', platform_sources, dependencies: [core_dep, threads, zmq],
+  override_options: split.get('platform', []))
 platform_dep = declare_dependency(link_with: platform, dependencies: [view_dep, threads, zmq])
 cli = static_library('ovid_platform_cli', platform_cli_files,
   cpp_args: ['-DOVID_VERSION="@0@"'.format(meson.project_version()),
-    libedit.found() ? '-DOVID_HAS_LIBEDIT' : []], override_options: cold,
-  dependencies: [core_dep, cli11, libedit.partial_dependency(links: true, link_args: true)])
+    libedit.found() ? '-DOVID_HAS_LIBEDIT' : []],
+  dependencies: [core_dep, cli11, libedit.partial_dependency(links: true, link_args: true)],
+  override_options: cold + split.get('platform_cli', []))
 web = static_library('ovid_platform_web', 'platform/web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
-  override_options: cold, dependencies: [core_dep, httplib, nlohmann_json, threads])
+  dependencies: [core_dep, httplib, nlohmann_json, threads],
+  override_options: cold + split.get('platform_web', []))
 
 replication_labs_sources = [paxos_files, config_address_files]
 replication_labs = static_library('ovid_replication_labs', replication_labs_sources,
-  dependencies: core_dep)
+  dependencies: core_dep, override_options: split.get('replication_labs', []))
 cluster_sources = [cluster_layout_files, cluster_machine_files, cluster_replica_files,
   cluster_box_files]
-cluster = static_library('ovid_replication_cluster', cluster_sources, dependencies: core_dep)
+cluster = static_library('ovid_replication_cluster', cluster_sources, dependencies: core_dep,
+  override_options: split.get('replication_cluster', []))
 config = static_library('ovid_replication_config', config_files, config_service_files,
-  override_options: cold, dependencies: [core_dep, nlohmann_json, tomlplusplus])
+  dependencies: [core_dep, nlohmann_json, tomlplusplus],
+  override_options: cold + split.get('replication_config', []))
 
 labs_sources = [labs_chatroom_files, labs_paxos_files, labs_three_phase_commit_files]
-labs = static_library('ovid_labs', labs_sources, dependencies: core_dep)
+labs = static_library('ovid_labs', labs_sources, dependencies: core_dep,
+  override_options: split.get('labs', []))
 
 agents_labs = static_library('ovid_agents_labs', kinds_echo_files, kinds_node_files,
-  override_options: warm, dependencies: core_dep)
-kvs = static_library('ovid_agents_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash])
+  dependencies: core_dep, override_options: warm + split.get('agents_labs', []))
+kvs = static_library('ovid_agents_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash],
+  override_options: split.get('agents_kvs', []))
 entities = static_library('ovid_agents_entities', entities_files,
-  dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json], override_options: split.get('agents_entities', []))
 legacy_json_sources = [legacy_json_files, legacy_json_box_files, legacy_json_config_files,
   legacy_json_kvs_files, legacy_json_replication_files]
 legacy_json = static_library('ovid_agents_legacy_json', legacy_json_sources,
-  dependencies: [platform_dep, nlohmann_json])
+  dependencies: [platform_dep, nlohmann_json],
+  override_options: split.get('agents_legacy_json', []))
 kinds = static_library('ovid_agents_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
-  override_options: warm, dependencies: [platform_dep, nlohmann_json])
+  dependencies: [platform_dep, nlohmann_json],
+  override_options: warm + split.get('agents_kinds', []))
 
 runtime_labs = static_library('ovid_runtime_labs', server_log_files, server_node_files,
   server_terminal_files, server_node_options_files, server_node_keys_files,
-  override_options: warm, dependencies: [core_dep, zmq])
+  dependencies: [core_dep, zmq], override_options: warm + split.get('runtime_labs', []))
 gateways = static_library('ovid_runtime_gateways', gateways_files, gateways_protocol_files,
-  cpp_args: openssl.found() ? '-DOVID_HAS_OPENSSL' : [], dependencies: [platform_dep, openssl])
+  cpp_args: openssl.found() ? '-DOVID_HAS_OPENSSL' : [], dependencies: [platform_dep, openssl],
+  override_options: split.get('runtime_gateways', []))
 http = static_library('ovid_runtime_gateways_http', gateways_http_files, cpp_args: http_args,
-  override_options: warm, dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json],
+  override_options: warm + split.get('runtime_gateways_http', []))
 workers = static_library('ovid_runtime_workers', workers_files,
-  dependencies: [platform_dep, nlohmann_json])
+  dependencies: [platform_dep, nlohmann_json], override_options: split.get('runtime_workers', []))
 operator_sources = [operator_files, operator_salvage_files]
 operator = static_library('ovid_runtime_operator', operator_sources,
-  override_options: warm, dependencies: core_dep)
+  dependencies: core_dep, override_options: warm + split.get('runtime_operator', []))
 server = static_library('ovid_runtime_server',
   server_options_files, server_security_files, server_service_files,
-  dependencies: [platform_dep, nlohmann_json, tomlplusplus])
+  dependencies: [platform_dep, nlohmann_json, tomlplusplus],
+  override_options: split.get('runtime_server', []))
 
 sim = static_library('ovid_verify_sim',
-  sim_files, sim_checkers_files, sim_faults_files, sim_network_files, dependencies: core_dep)
+  sim_files, sim_checkers_files, sim_faults_files, sim_network_files, dependencies: core_dep,
+  override_options: split.get('verify_sim', []))
 sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 sim_service = static_library('ovid_verify_sim_service',
   sim_service_files, sim_service_checkers_files, sim_service_clients_files, sim_service_faults_files,
-  override_options: warm, dependencies: [platform_dep, nlohmann_json])
+  dependencies: [platform_dep, nlohmann_json],
+  override_options: warm + split.get('verify_sim_service', []))
 # timer_create is in librt before glibc 2.34.
 exec = static_library('ovid_verify_exec', exec_files,
-  override_options: warm, dependencies: [core_dep, cpp.find_library('rt', required: false)])
+  dependencies: [core_dep, cpp.find_library('rt', required: false)],
+  override_options: warm + split.get('verify_exec', []))
 maelstrom = static_library('ovid_verify_maelstrom', maelstrom_files, maelstrom_workloads_files,
-  override_options: warm, dependencies: [core_dep, nlohmann_json])
+  dependencies: [core_dep, nlohmann_json],
+  override_options: warm + split.get('verify_maelstrom', []))
 stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
   depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
     'verify/explore/stepper/page/stepper.js'],
   command: [join_text, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 explore = static_library('ovid_verify_explore', explore_files,
-  stepper_page, 'verify/explore/stepper/server.cpp', dependencies: [core_dep, nlohmann_json])
+  stepper_page, 'verify/explore/stepper/server.cpp', dependencies: [core_dep, nlohmann_json],
+  override_options: split.get('verify_explore', []))
 
 app_labs = static_library('ovid_app_labs',
   app_commands_chat_files, app_commands_watch_files, app_launch_files,
-  override_options: cold, dependencies: [core_dep, zmq])
+  dependencies: [core_dep, zmq], override_options: cold + split.get('app_labs', []))
 app = static_library('ovid_app',
   app_files,
   app_commands_config_files,
@@ -265,7 +281,8 @@ app = static_library('ovid_app',
     ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
     prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
   ],
-  override_options: cold, dependencies: [platform_dep, ncurses, nlohmann_json, prometheus, zlib])
+  dependencies: [platform_dep, ncurses, nlohmann_json, prometheus, zlib],
+  override_options: cold + split.get('app', []))
 status_page = custom_target(input: 'app/commands/status/page/status.html',
   output: 'status_html.cpp', depend_files: status_page_files,
   command: [join_text, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
@@ -277,10 +294,11 @@ commands = static_library('ovid_app_commands',
   app_commands_operate_files,
   app_commands_status_files,
   status_page,
-  override_options: cold, dependencies: [platform_dep, nlohmann_json, tomlplusplus])
+  dependencies: [platform_dep, nlohmann_json, tomlplusplus],
+  override_options: cold + split.get('app_commands', []))
 # It embeds the examples and the libraries for Go and JavaScript, and so is compiled most often.
 new = static_library('ovid_app_commands_new', app_commands_new_files,
-  override_options: cold, dependencies: core_dep)
+  dependencies: core_dep, override_options: cold + split.get('app_commands_new', []))
 
 labs_libraries = [core, platform, replication_labs, labs, agents_labs, runtime_labs, analysis_labs,
   cli, app_labs]
@@ -298,8 +316,19 @@ grpc = dependency('grpc++', include_type: 'system', required: false)
 bench = static_library('ovid_bench',
   [bench_files], build_by_default: false,
   cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : []],
-  dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite])
+  dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite],
+  override_options: split.get('bench', []))
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)
+
+library_names = []
+foreach each : libraries + bench
+  library_names += each.name().substring(5)
+endforeach
+foreach name : get_option('split')
+  if name not in library_names
+    error('-Dsplit: unknown library @0@; expected one of @1@'.format(name, ', '.join(library_names)))
+  endif
+endforeach
 
 # The manual names build/src/python for PYTHONPATH. In an older build, that is a directory.
 python_link = custom_target(output: 'python.stamp', capture: true, build_by_default: true,

@@ -27,5 +27,7 @@ test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py
   suite: ['rules', 'nightly'], timeout: 300)
 test('check resumes', python, args: ['-B', files('resume_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
+test('setup', python, args: ['-B', files('setup_test.py')],
+  suite: ['rules', 'nightly'], timeout: 300)
 test('checkout', python, args: ['-B', files('checkout_test.py')],
   suite: ['rules', 'nightly'], timeout: 600)
