@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Starts lab/master.py; see --help. Python 2, which the course uses, must be able to parse this."""
+"""Starts lab/master.py; see --help. Python 2, which the course uses, can parse this file."""
 import os
 import sys
 

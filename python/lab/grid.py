@@ -75,7 +75,8 @@ class Grid:
         if any(node.port == port for node in self._nodes.values()):
             raise invalid_port(port)
         if not self.wait(lambda: port_is_free(port), _PORT_SECONDS_MAX):
-            self._report.say(f"port {port} is in use by another program")
+            self._report.say(f"port {port} is in use by another program, or by the closed "
+                             "connections of a node that did not set SO_REUSEADDR")
             raise invalid_port(port)
         node = self._nodes[node_id] = self._started(node_id, n, port)
         self._report.debug(f"node {node_id} started, process group {node.group}")

@@ -286,12 +286,16 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
         output, _ = self.grade(status=1)
         self.assertIn("a wrong\n    not finished: grader process failed, killed by SIGKILL", output)
 
-    def test_lab_timing_allows_half_the_processors(self) -> None:
-        self.add("good", "", "")
-        processors = len(os.sched_getaffinity(0))
-        words = self.grade("--lab-timing", "--jobs", processors // 2 + 1 if processors > 1 else 2,
-                           status=2)[1]
-        self.assertRegex(words, r"^grading.py: --jobs \d+: expected 1\.\.\d+ .*\n$")
+    def test_lab_timing_runs_side_by_side_and_repeats_a_failure_alone(self) -> None:
+        self.needs_namespaces()
+        for name, expected in (("a", "never printed"), ("b", "")):
+            (self.scripts / f"{name}.input").write_text("exit\n")
+            (self.scripts / f"{name}.output").write_text(expected)
+        output, progress = super().grade("--lab-timing", status=1)
+        self.assertIn("1 correct, 1 wrong", output)
+        self.assertEqual(progress, "[1/2] a\n[2/2] b\n"
+                         "a failed beside other scripts; running it again alone\n")
+        self.assertNotIn("again", self.grade("--lab-timing", "--jobs", 200, status=1)[1])
 
     def test_without_namespaces_one_script_runs_after_the_other(self) -> None:
         for name in ("a", "b"):

@@ -1,5 +1,5 @@
 # The Python tools, with fake nodes and with the real one.
-foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'entry', 'environment',
+foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'course', 'demo', 'entry', 'environment',
     'foreign_master', 'grading', 'labs', 'later_labs', 'later_masters', 'master', 'master_end',
     'ownership', 'pictures', 'script', 'stopall', 'submission', 'text', 'verdict']
   test('python ' + part.replace('_', ' '), python, args: ['-B', files(part + '_test.py')],
@@ -7,6 +7,8 @@ foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'demo', 'entry', 'en
     suite: part in ['arguments', 'boxes', 'commands', 'demo', 'entry', 'environment', 'master_end',
       'pictures', 'submission'] ? nightly_system : regular_system)
 endforeach
+test('python handout', python, args: ['-B', files('handout_test.py')],
+  suite: nightly_system, is_parallel: false, timeout: 600)
 test('labs program', python, args: ['-B', files('labs_program_test.py')],
   env: {'OVID': ovid.full_path(), 'OVID_LABS': ovid_labs.full_path()}, depends: [ovid, ovid_labs],
   suite: quick_system, timeout: 120)
