@@ -4,13 +4,14 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-from typing import IO, Optional
+from typing import Optional
 
 from . import checkout, submission, tool
 
 TIMEOUT_SECONDS = 300.0
 _NOTICE_SECONDS = 15.0
 _OUTPUT_BYTES_MAX = 1 << 20
+_LAST_LINES = 10
 
 
 def build(directory: pathlib.Path, timeout: float, needs_full_program: bool) -> bool:
@@ -60,11 +61,18 @@ def _build_submission(script: pathlib.Path, timeout: float) -> bool:
             tool.say("grading", f"{script} is still running after {_NOTICE_SECONDS:g} s; if it "
                                 f"hangs, it is killed after {timeout:g} s (--build-timeout)")
             status = _wait(shell, timeout - _NOTICE_SECONDS)
-        if status is None:
-            _report(f"{script} timed out after {timeout:g} s (--build-timeout)", output)
-        elif status != 0:
-            _report(f"{script} failed with status {status}", output)
-    return status == 0
+        offset = max(0, os.fstat(output.fileno()).st_size - _OUTPUT_BYTES_MAX)
+        lines = [line.decode("utf-8", "backslashreplace")
+                 for line in os.pread(output.fileno(), _OUTPUT_BYTES_MAX, offset).splitlines()]
+    if status == 0:
+        for line in lines[-_LAST_LINES:]:  # A script may succeed although its compiler has failed.
+            tool.say("build", line)
+        return True
+    failure = f"grading: {script} " + (f"timed out after {timeout:g} s (--build-timeout)"
+                                       if status is None else f"failed with status {status}")
+    for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
+        tool.show(tool.printable(line))
+    return False
 
 
 def _wait(process: "subprocess.Popen[bytes]", seconds: float) -> Optional[int]:
@@ -72,12 +80,3 @@ def _wait(process: "subprocess.Popen[bytes]", seconds: float) -> Optional[int]:
         return process.wait(seconds)
     except subprocess.TimeoutExpired:
         return None
-
-
-def _report(failure: str, output: IO[bytes]) -> None:
-    offset = max(0, os.fstat(output.fileno()).st_size - _OUTPUT_BYTES_MAX)
-    lines = [line.decode("utf-8", "backslashreplace")
-             for line in os.pread(output.fileno(), _OUTPUT_BYTES_MAX, offset).splitlines()]
-    failure = f"grading: {failure}"
-    for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
-        tool.show(tool.printable(line))

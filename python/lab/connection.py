@@ -57,6 +57,10 @@ class Connection:
     def unsent(self) -> int:
         return len(self._unsent)
 
+    @property
+    def has_partial_reply(self) -> bool:
+        return any(piece.strip() for piece in self._partial)
+
     def ask(self, line: bytes, shown: bool) -> Request:
         """Send a question. `shown`: a script asks it, and not this program's own polling."""
         raise NotImplementedError

@@ -30,7 +30,7 @@ from . import (arguments, boxes, building, checkout, child, labs, namespace, pic
                text, tool, verdict)
 from .script import Refused, is_command, parse
 from .settle import START_SECONDS
-from .side_by_side import SideBySide, Verdict, confirmed, one_by_one
+from .side_by_side import Outcome, SideBySide, Verdict, confirmed, one_by_one
 
 TIMEOUT_SECONDS = 120.0
 LAB_TIMEOUT_SECONDS = 130.0
@@ -55,24 +55,23 @@ class Grader:
             self._command.append("--lab-timing")
         self._taken: Set[checkout.Address] = set()
 
-    def grade(self, script: pathlib.Path, folder: pathlib.Path) -> List[str]:
-        """What is wrong with the script, as lines to print; nothing if it is correct."""
+    def grade(self, script: pathlib.Path, folder: pathlib.Path) -> Outcome:
         try:
             expected = text.meanings(script.with_suffix(".output").read_bytes())
         except (OSError, text.Unreadable) as error:
-            return [f"no expected output: {tool.reason(error)}"]
+            return Outcome([f"no expected output: {tool.reason(error)}"])
         try:
             taken = self._await_ports(ports_of(script.read_bytes(), self._options))
         except text.Unreadable as found:
-            return [f"not run: {found}"]
+            return Outcome([f"not run: {found}"])
         if taken:
             which = self._options.config or f"--base-port or {arguments.BASE_PORT}"
-            return [f"not run: ports in use: {taken}; stop leftover Ovid nodes with "
-                    f"python/stopall, or change the master ports in {script.name} and the mesh "
-                    f"ports with {which}"]
+            return Outcome([f"not run: ports in use: {taken}; stop leftover Ovid nodes with "
+                            f"python/stopall, or change the master ports in {script.name} and the "
+                            f"mesh ports with {which}"])
         return self._run(script, expected, folder)
 
-    def _run(self, script: pathlib.Path, expected: List[bytes], folder: pathlib.Path) -> List[str]:
+    def _run(self, script: pathlib.Path, expected: List[bytes], folder: pathlib.Path) -> Outcome:
         """One run; everything it writes goes to the folder."""
         output, words, logs = folder / "output", folder / "words", folder / "nodes"
         recordings = folder / "recordings"
@@ -109,7 +108,9 @@ class Grader:
             page = self._pictures / f"{script.stem}.html"
             why_not = picture.draw(recordings, page)
             wrong.append(f"no picture: {why_not}" if why_not else f"picture: {page}")
-        return wrong + (evidence(words, logs) if wrong else [])
+        if not wrong:
+            return Outcome([])
+        return Outcome(wrong + evidence(words, logs), verdict.is_reordered(expected[-1], actual))
 
     def _await_ports(self, ports: Set[checkout.Address]) -> List[int]:
         """Wait until these ports are free; those that are not in time.
@@ -197,6 +198,7 @@ class Progress:
     def __init__(self, total: int, extras: Dict[str, str]) -> None:
         self._total, self._count, self.wrong = total, 0, 0
         self._extras, self._extras_run, self._extras_wrong = extras, 0, 0
+        self._forgiven: List[str] = []
         self._terminal = os.isatty(2)
 
     def begin(self, name: str) -> None:
@@ -209,7 +211,8 @@ class Progress:
     def note(self, line: str) -> None:
         self._write(("\r\033[K" if self._terminal else "") + tool.printable(line) + "\n")
 
-    def end(self, name: str, wrong: List[str]) -> None:
+    def end(self, name: str, outcome: Outcome) -> None:
+        wrong = outcome.wrong
         if self._terminal:
             self._write("\r\033[K")
         line = f"{name} {'wrong' if wrong else 'correct'}"
@@ -219,7 +222,10 @@ class Progress:
             self._extras_wrong += bool(wrong)
         else:
             self.wrong += bool(wrong)
-        tool.show("\n    ".join(map(tool.printable, [line, *wrong])))
+        if outcome.forgiven:
+            line += " (alone; beside other scripts it failed as follows)"
+            self._forgiven.append(tool.printable(name))
+        tool.show("\n    ".join(map(tool.printable, [line, *wrong, *outcome.forgiven])))
 
     def _write(self, words: str) -> None:
         """Ignores errors: standard error may be closed."""
@@ -230,6 +236,9 @@ class Progress:
 
     def summary(self) -> str:
         required = f"{self._count - self._extras_run - self.wrong} correct, {self.wrong} wrong"
+        if self._forgiven:
+            required = (f"correct only at the second attempt: {', '.join(self._forgiven)}; "
+                        f"use --repeat to look for a race\n{required}")
         if not self._extras_run:
             return required
         return (f"extras: {self._extras_run - self._extras_wrong} correct, "
@@ -354,8 +363,8 @@ def grade_all(options: argparse.Namespace) -> int:
     extras = {} if options.strict else extras_among(options.scripts)
     progress = Progress(len(options.scripts) * options.repeat, extras)
     with contextlib.closing(verdicts(options, progress, extras)) as found:
-        for script, wrong in found:
-            progress.end(script.stem, wrong)
+        for script, outcome in found:
+            progress.end(script.stem, outcome)
     tool.show(progress.summary())
     return 1 if progress.wrong else 0
 

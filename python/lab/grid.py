@@ -118,7 +118,9 @@ class Grid:
         self._await_answer(node, request)
         if not request.done:
             verb = line.split(b" ", 1)[0].decode()
-            self._report.say(f"node {node_id} did not reply to `{verb}`; continuing")
+            hint = (" in full (is the line feed missing, or --dialect wrong?)"
+                    if connection.has_partial_reply else "")
+            self._report.say(f"node {node_id} did not reply to `{verb}`{hint}; continuing")
         elif request.answer is None:
             self._lost(node)
         return request

@@ -48,14 +48,15 @@ class Node:
 
         A node ends with the last process of its group. So that a leftover child cannot keep a dead
         server alive, a node that has accepted the master also ends if its leader then fails, or if
-        both its leader and its connection are gone.
+        it was told to crash and both its leader and its connection are gone.
         """
         if self._exit_status is None:
             self._statuses.update(child.reap_group(self.group))
             if self.group in self._statuses:
                 self._is_gone = child.group_is_gone(self.group)
                 has_failed = self._statuses[self.group] != 0 and not self._is_detached
-                if self._is_gone or (self.connection and (has_failed or self.connection.closed)):
+                has_crashed = self.told_to_crash and self.connection and self.connection.closed
+                if self._is_gone or has_crashed or (self.connection and has_failed):
                     self._exit_status = next(filter(None, reversed(self._statuses.values())), 0)
                 self._is_detached = True
         return self._exit_status

@@ -12,14 +12,22 @@ import sys
 import tempfile
 import time
 import traceback
-from typing import Callable, Container, Deque, Iterable, Iterator, List, Tuple
+from typing import Callable, Container, Deque, Iterable, Iterator, List, NamedTuple, Sequence, Tuple
 
 from . import child, namespace, submission, tool
 
-# What is wrong with a script, as lines; nothing if it is correct. Everything it writes to goes to
-# the folder.
-Grade = Callable[[pathlib.Path, pathlib.Path], List[str]]
-Verdict = Tuple[pathlib.Path, List[str]]
+
+class Outcome(NamedTuple):
+    """The result of one script."""
+
+    wrong: List[str]  # These lines say what is wrong; a correct script has none.
+    is_final: bool = False  # A slow machine cannot explain the failure.
+    forgiven: Sequence[str] = ()  # The script has passed alone, after this failure beside others.
+
+
+# Grades a script. Everything it writes to goes to the folder.
+Grade = Callable[[pathlib.Path, pathlib.Path], Outcome]
+Verdict = Tuple[pathlib.Path, Outcome]
 _PIECE = 1 << 16
 
 
@@ -35,7 +43,7 @@ class Folder:
             tool.say("grading", f"cannot remove {self.path}")
 
 
-def graded(grade: Grade, script: pathlib.Path) -> List[str]:
+def graded(grade: Grade, script: pathlib.Path) -> Outcome:
     """Grade in a temporary folder; failures of the machine become a line of the verdict."""
     try:
         with contextlib.ExitStack() as stack:
@@ -43,7 +51,7 @@ def graded(grade: Grade, script: pathlib.Path) -> List[str]:
             stack.callback(folder.remove)
             return grade(script, folder.path)
     except (OSError, subprocess.SubprocessError) as error:
-        return [f"not run: {tool.reason(error)}"]
+        return Outcome([f"not run: {tool.reason(error)}"])
 
 
 def one_by_one(grade: Grade, scripts: Iterable[pathlib.Path], begin: Callable[[str], None]
@@ -61,21 +69,24 @@ def confirmed(verdicts: Iterator[Verdict], grade: Grade, extras: Container[str],
     A correct submission can fail in parallel, for lack of CPU or because its runs share a file or a
     daemon. Once most of the repeated scripts have failed again, the remaining failures stand.
     """
+    def is_doubtful(script: pathlib.Path, outcome: Outcome) -> bool:
+        return bool(outcome.wrong) and not outcome.is_final and script.stem not in extras
+
     rest: List[Verdict] = []
-    for script, wrong in verdicts:
-        if wrong and script.stem not in extras:
-            rest = [(script, wrong), *verdicts]  # This waits for all other scripts.
+    for verdict in verdicts:
+        if is_doubtful(*verdict):
+            rest = [verdict, *verdicts]  # This waits for all other scripts.
         else:
-            yield script, wrong
+            yield verdict
     passed = failed = 0
-    for script, wrong in rest:
-        if wrong and script.stem not in extras and failed <= passed:
+    for script, outcome in rest:
+        if is_doubtful(script, outcome) and failed <= passed:
             note(f"{script.stem} failed beside other scripts; running it again alone")
-            if graded(grade, script):
+            if graded(grade, script).wrong:
                 failed += 1
             else:
-                passed, wrong = passed + 1, []
-        yield script, wrong
+                passed, outcome = passed + 1, Outcome([], forgiven=outcome.wrong)
+        yield script, outcome
 
 
 class SideBySide:
@@ -128,7 +139,7 @@ class _Job:
 
     def __init__(self, script: pathlib.Path) -> None:
         self.script = script
-        self.verdict: List[str] = []
+        self.verdict = Outcome([])
         self.done = False
         self.pipe = -1
         self._pid = 0
@@ -151,7 +162,7 @@ class _Job:
                 os.close(theirs)
                 signal.pthread_sigmask(signal.SIG_UNBLOCK, child.ENDING)
         except OSError as error:
-            self._finish([f"not run: {tool.reason(error)}"])
+            self._finish(Outcome([f"not run: {tool.reason(error)}"]))
 
     def hear(self) -> None:
         data = os.read(self.pipe, _PIECE)
@@ -160,9 +171,10 @@ class _Job:
             return
         ended = os.waitstatus_to_exitcode(os.waitpid(self._pid, 0)[1])
         try:
-            self._finish(json.loads(b"".join(self._heard)))
+            self._finish(Outcome(*json.loads(b"".join(self._heard))))
         except ValueError:
-            self._finish([f"not finished: grader process failed, {child.how_it_ended(ended)}"])
+            self._finish(
+                Outcome([f"not finished: grader process failed, {child.how_it_ended(ended)}"]))
 
     def kill(self) -> None:
         if self._pid and not self.done:
@@ -171,7 +183,7 @@ class _Job:
     def clean(self) -> None:
         self._stack.close()
 
-    def _finish(self, verdict: List[str]) -> None:
+    def _finish(self, verdict: Outcome) -> None:
         self.verdict, self.done = verdict, True
         self.clean()
 
@@ -194,7 +206,7 @@ def _be_a_job(arrange: Callable[[], None], pipe: int, grade: Grade, script: path
         verdict = grade(script, folder)
         status = 0
     except (OSError, subprocess.SubprocessError) as error:
-        verdict, status = [f"not run: {tool.reason(error)}"], 0
+        verdict, status = Outcome([f"not run: {tool.reason(error)}"]), 0
     except BaseException:
         traceback.print_exc()
     if status == 0:

@@ -1,4 +1,5 @@
 """Compares expected and actual output, and shows differences readably."""
+import collections
 import difflib
 import os.path
 from typing import Iterable, Iterator, List
@@ -16,6 +17,14 @@ def same(expected: bytes, actual: bytes) -> bool:
 def differences(expected: bytes, actual: bytes) -> List[str]:
     """What is wrong, as lines to print; nothing if the actual output is correct."""
     return [] if same(expected, actual) else difference(expected, actual)
+
+
+def is_reordered(expected: bytes, actual: bytes) -> bool:
+    """Whether an unexpected line has the same items as another line, but in a different order."""
+    wanted, printed = ({tuple(line.replace(",", " ").split()) for line in _lines(output)}
+                       for output in (expected, actual))
+    orders = collections.Counter(tuple(sorted(items)) for items in wanted | printed)
+    return any(orders[tuple(sorted(items))] > 1 for items in printed - wanted)
 
 
 def difference(expected: bytes, actual: bytes) -> List[str]:

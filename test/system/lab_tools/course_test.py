@@ -9,7 +9,8 @@ import unittest
 
 from lab_case import PYTHON_DIR
 from support import ROOT
-from lab import grading, namespace, side_by_side
+from lab import grading, namespace, side_by_side, verdict
+from lab.side_by_side import Outcome
 import grading_test
 
 
@@ -86,20 +87,27 @@ socket.create_server(({address!r}, 20000))"""], cwd=PYTHON_DIR, check=True)
 
 
 class ConfirmationTest(unittest.TestCase):
-    def confirm(self, failed_together, failed_alone):
+    def confirm(self, failed_together, failed_alone, reordered=""):
         repeated = []
 
         def grade(script, _directory):
             repeated.append(script.stem)
-            return ["wrong"] * (script.stem in failed_alone)
+            return Outcome(["wrong"] * (script.stem in failed_alone))
 
-        verdicts = ((ROOT / name, ["wrong"] * (name in failed_together)) for name in "abcdx")
+        verdicts = ((ROOT / name, Outcome(["wrong"] * (name in failed_together), name in reordered))
+                    for name in "abcdx")
         final = list(side_by_side.confirmed(verdicts, grade, {"x"}, lambda _: None))
         self.assertEqual([script.stem for script, _ in final], list("abcdx"))
-        return "".join(script.stem for script, wrong in final if wrong), "".join(repeated)
+        return "".join(script.stem for script, each in final if each.wrong), "".join(repeated)
 
     def test_a_required_script_that_passes_alone_is_correct(self):
         self.assertEqual(self.confirm("bcdx", "c"), ("cx", "bcd"))
+
+    def test_a_wrong_order_gets_no_second_attempt(self):
+        self.assertEqual(self.confirm("ab", "", reordered="a"), ("a", "b"))
+        self.assertTrue(verdict.is_reordered(b"messages a,b,c", b"messages b,a,c"))
+        self.assertTrue(verdict.is_reordered(b"{'count': 2}", b"a,b\nb,a"))
+        self.assertFalse(verdict.is_reordered(b"messages a,b,c", b"messages a,b"))
 
     def test_a_wrong_submission_costs_one_more_run(self):
         self.assertEqual(self.confirm("abcd", "abcd"), ("abcd", "a"))
