@@ -36,6 +36,8 @@ int descriptor_limit() {
   return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max() / 2));
 }
 
+}  // namespace
+
 bool is_accepted_at(int descriptor, const std::string& endpoint) {
   sockaddr_storage address{};  // its last byte terminates a path
   socklen_t size = sizeof address - 1;
@@ -46,8 +48,6 @@ bool is_accepted_at(int descriptor, const std::string& endpoint) {
   const int port = ntohs(reinterpret_cast<sockaddr_in&>(address).sin_port);
   return endpoint.ends_with(":" + std::to_string(port));
 }
-
-}  // namespace
 
 int ClientLimit::first_reserved(int limit) const {
   return std::min(limit - kReserve, std::max(limit - kReserve - kPerPeer * peers_,

@@ -26,6 +26,8 @@ class ClientLimit {
   int peers_;
 };
 
+/// Whether the descriptor is a socket whose local port or path is that of the ZeroMQ endpoint.
+bool is_accepted_at(int descriptor, const std::string& endpoint);
 /// Makes libzmq close a connection that it has accepted at this endpoint. Does nothing if the
 /// descriptor has since been reused for something else.
 void disconnect_accepted(int descriptor, const std::string& endpoint);

@@ -233,7 +233,7 @@ void Loop::give_lines(node::Node& to) {
     return to.accepts_lines();
   };
   if (to.accepts_lines()) door_.read_held(on_line);
-  if (lines_left_)
+  if (door_.find_closed(turn_began_) || lines_left_)
     lines_left_ = door_.receive_some(on_line, kClientPiecesPerTurn, to.accepts_lines());
   greet();
   for (const base::ClientId client : door_.take_gone()) to.take(node::Left{client});

@@ -28,6 +28,17 @@ constexpr std::size_t kReadPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kHeldBytesMany = 8 * wire::kLineBytesMax;
 /// This many clients are admitted even if those of other listeners have used up the shared limit.
 constexpr std::size_t kMastersMin = 2;
+constexpr std::chrono::seconds kFindClosedInterval{1};
+
+/// The routing ids that libzmq generates end in a big-endian 32-bit counter, which may wrap around.
+bool was_accepted_before(std::string_view id, std::string_view other) {
+  const auto counter = [](std::string_view bytes) {
+    std::uint32_t value = 0;
+    for (const char byte : bytes) value = value << 8 | static_cast<unsigned char>(byte);
+    return value;
+  };
+  return static_cast<std::int32_t>(counter(id) - counter(other)) < 0;
+}
 
 }  // namespace
 
@@ -44,6 +55,7 @@ MasterDoor::MasterDoor(zmq::context_t& context, const DoorConfig& config, observ
   socket_.set(zmq::sockopt::rcvhwm, kPiecesMax);
   keep_alive(socket_);
   if (config.port != 0) bind_or_throw(socket_, {config.host, config.port}, "master");
+  endpoint_ = socket_.get(zmq::sockopt::last_endpoint);
 }
 
 bool MasterDoor::holds_much() const {
@@ -56,7 +68,10 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
   wanted_ = wanted;
   for (; budget > 0 && (wanted_ || !holds_much()); --budget) {
     read_in_turn_ = 0;
-    if (!receive(socket_, id)) return false;
+    if (!receive(socket_, id)) {
+      forget_closed();
+      return false;
+    }
     if (!id.more() || !receive(socket_, piece)) continue;
     const std::string key(view_of(id));
     const auto known = connections_.find(key);
@@ -71,6 +86,25 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
   return true;
 }
 
+bool MasterDoor::find_closed(base::Time now) {
+  if (now < find_closed_due_) return false;
+  find_closed_due_ = now + kFindClosedInterval;
+  closed_.clear();
+  for (const auto& [id, connection] : connections_)
+    if (connection.stream.is_closed()) closed_.push_back(id);
+  return !closed_.empty();
+}
+
+/// The socket must be empty. libzmq queues a connection's input before it closes the descriptor, so
+/// all of that input has then been received.
+void MasterDoor::forget_closed() {
+  for (const std::string& id : closed_) {
+    const auto found = connections_.find(id);
+    if (found != connections_.end() && !is_readable(found->second)) forget(found);
+  }
+  closed_.clear();
+}
+
 /// libzmq has already accepted the connection and may have used a descriptor that peers need. If
 /// there are too many clients, it is closed at once, which frees its descriptor.
 void MasterDoor::accept(const std::string& id, int descriptor) {
@@ -83,7 +117,11 @@ void MasterDoor::accept(const std::string& id, int descriptor) {
   if (too_many && send(id, base::Bytes()) != Sent::NoRoom) return;
   Connection connection{client, wire::LineSplitter(wire::kLineBytesMax)};
   connection.leaving = too_many;
-  connection.stream = ReplyStream(descriptor);
+  connection.stream = ReplyStream(descriptor, endpoint_);
+  // A descriptor may be reused even before the notice of its first connection is received.
+  for (auto& [other_id, other] : connections_)
+    if (other.stream.descriptor() == descriptor)
+      (was_accepted_before(other_id, id) ? other : connection).stream.mark_closed();
   connections_.emplace(id, std::move(connection));
   ids_.emplace(client, id);
   if (!too_many) new_.push_back(client);
@@ -183,6 +221,10 @@ void MasterDoor::reply(base::ClientId client, base::Rope text) {
 
 void MasterDoor::disconnect(Connection& connection, CloseReason why) {
   connection.leaving = true;
+  // libzmq acts on an empty frame only after all earlier frames, and when the socket is writable.
+  // That never happens if the client does not read (zeromq/libzmq#4828).
+  connection.aborted = connection.stream.has_unsent();
+  if (connection.aborted) connection.stream.abort();
   connection.replies = {};
   hold(connection, {});
   std::uint64_t& count = why == CloseReason::RepliesNotRead ? replies_not_read_ : foreign_;
@@ -250,7 +292,7 @@ bool MasterDoor::flush() {
   bool left = false;
   std::vector<std::string> turn;
   for (const auto& [id, connection] : connections_)
-    if (connection.leaving || !connection.replies.empty()) turn.push_back(id);
+    if (connection.leaving ? !connection.aborted : !connection.replies.empty()) turn.push_back(id);
   while (!turn.empty()) {
     std::vector<std::string> next;
     for (const std::string& id : turn) {

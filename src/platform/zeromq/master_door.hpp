@@ -19,6 +19,7 @@
 #include "core/wire/line_splitter.hpp"
 #include "ovid/base/bytes.hpp"
 #include "ovid/base/ids.hpp"
+#include "ovid/base/time.hpp"
 #include "platform/zeromq/replies.hpp"
 #include "platform/zeromq/reply_stream.hpp"
 #include "platform/zeromq/socket_teller.hpp"
@@ -67,6 +68,10 @@ class MasterDoor {
   /// Receives at most `budget` pieces and calls on_line for every line that is now complete, until
   /// it returns false; if not `wanted`, for none. Other input is held. True if more may be there.
   bool receive_some(const OnLine& on_line, int budget, bool wanted);
+  /// libzmq drops the notice of a close if the connection's receive queue is full, so this function
+  /// looks for closed sockets once a second. If it returns true, call receive_some(), which removes
+  /// those clients after their last input.
+  bool find_closed(base::Time now);
   /// So much is held that no more should be received while no lines are wanted. Until then new
   /// clients are noticed, and disconnected if they are too many; afterwards they are not noticed.
   bool holds_much() const;
@@ -112,6 +117,7 @@ class MasterDoor {
     Replies replies{};
     std::string held{};    // received while there were many replies, or no line was wanted
     bool leaving = false;  // to be closed; its input is ignored
+    bool aborted = false;  // The connection was reset, and libzmq has yet to close it.
     ReplyStream stream{};
   };
   using Clock = std::chrono::steady_clock;
@@ -120,6 +126,7 @@ class MasterDoor {
   static bool is_readable(const Connection& connection);
   void accept(const std::string& id, int descriptor);
   Connections::iterator forget(Connections::iterator connection);
+  void forget_closed();
   void take(Connection& connection, std::string_view piece, const OnLine& on_line);
   void read(Connection& connection, std::string_view piece, const OnLine& on_line);
   void hold(Connection& connection, std::string_view held);
@@ -136,7 +143,10 @@ class MasterDoor {
   observe::Stream& stream_;
   zmq::socket_t socket_;  // a STREAM
   SocketWatch watch_;
+  std::string endpoint_;
   Connections connections_;
+  std::vector<std::string> closed_;  // The input of these connections may still be in the socket.
+  base::Time find_closed_due_{};
   std::map<base::ClientId, std::string> ids_;
   std::vector<base::ClientId> new_;   // since take_new
   std::vector<base::ClientId> gone_;  // since take_gone

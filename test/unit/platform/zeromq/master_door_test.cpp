@@ -12,8 +12,10 @@
 #include "tcp.hpp"
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <sys/ioctl.h>
 
 #include "core/wire/master_line.hpp"
+#include "platform/zeromq/descriptors.hpp"
 
 namespace ovid::net_test {
 namespace {
@@ -153,8 +155,6 @@ TEST(MasterDoor, AClientThatSendsOnAndReadsNothingIsDisconnectedOnce) {
   for (int i = 0; i < 3000; ++i) deaf.send(std::string(1023, 'x') + "\n");
   EXPECT_TRUE(eventually([&] { return door.log_lines() > 0; }));
   EXPECT_EQ(door.connect().ask("other"), "5:other");
-  // The stream ends, because the door closes the connection when its queue moves again.
-  deaf.rest();
   EXPECT_TRUE(eventually([&] { return door.connections() == 0; })) << door.connections();
   EXPECT_EQ(door.log_lines(), 1);
 }
@@ -249,6 +249,50 @@ TEST_F(UnwantedLines, AreHeldInTheirOrderAndNewClientsAreNoticed) {
     return heard_.size() == 4;
   }));
   EXPECT_EQ(heard_, (std::vector<std::string>{"a", "b", "c", "d"}));
+}
+
+/// Returns how many bytes libzmq has yet to read from the port's only connection; -1 if it has
+/// none.
+int unread_bytes_at(int port) {
+  for (int descriptor = 0, bytes = 0; descriptor < 256; ++descriptor)
+    if (net::is_accepted_at(descriptor, fmt::format(":{}", port)) &&
+        ioctl(descriptor, FIONREAD, &bytes) == 0)
+      return bytes;
+  return -1;
+}
+
+/// The door reads nothing until all clients have closed, so their descriptors have been reused. The
+/// notice of a connect and 63 pieces fill libzmq's queue, which drops the notice of the close.
+TEST(MasterDoor, ClientsThatCloseWithAFullQueueAreRemovedAfterTheirLastLine) {
+  const Ports ports;
+  LogLines log;
+  zmq::context_t context = net::make_context();
+  net::MasterDoor door(context, {.port = ports.master(0)}, log.stream);
+  std::size_t sent = 0;
+  for (const int pieces : {63, 62, 63}) {
+    Tcp client(ports.master(0));
+    for (int i = 0; i < pieces; ++i, ++sent) {
+      ASSERT_TRUE(client.send("x\n"));
+      ASSERT_TRUE(eventually([&] { return unread_bytes_at(ports.master(0)) == 0; }));
+    }
+    client.half_close();
+    ASSERT_TRUE(eventually([&] { return unread_bytes_at(ports.master(0)) == -1; }));
+  }
+  Tcp staying(ports.master(0));
+  ASSERT_TRUE(staying.send("hello\n"));
+  ASSERT_TRUE(eventually([&] { return unread_bytes_at(ports.master(0)) == 0; }));
+  std::size_t heard = 0;
+  base::Time now{};
+  const auto only_one_is_left = [&] {
+    door.find_closed(now += 1s);
+    door.receive_some([&](base::ClientId, std::string_view) { return ++heard > 0; }, 32, true);
+    return heard == sent + 1 && door.connections() == 1;
+  };
+  EXPECT_TRUE(eventually(only_one_is_left)) << heard << " lines, " << door.connections();
+  EXPECT_EQ(door.take_gone().size() + 1, door.take_new().size());
+  ASSERT_TRUE(staying.send("again\n"));
+  ++sent;
+  EXPECT_TRUE(eventually(only_one_is_left));
 }
 
 TEST_F(UnwantedLines, AreReadFromTheSocketUpToALimitOnly) {

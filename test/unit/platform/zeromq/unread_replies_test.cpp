@@ -12,6 +12,7 @@
 #include "tcp.hpp"
 #include <gtest/gtest.h>
 
+#include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/replies.hpp"
 
 namespace ovid::net_test {
@@ -126,19 +127,30 @@ TEST_F(UnreadReplies, ThatNobodyAskedForEndAtALimit) {
   door_.reply(client_, mebibytes(1));
   EXPECT_EQ(door_.reply_bytes_left(), 0u);
   EXPECT_EQ(log_.count.load(), 1);
-  // The stream ends, because the door closes the connection when its queue moves again.
-  std::atomic<bool> ended{false};
-  std::thread reader([&] {
-    deaf.rest();
-    ended = true;
-  });
   EXPECT_TRUE(eventually([&] {
     turn();
-    return ended && door_.connections() == 0;
+    return door_.connections() == 0;
   }));
-  reader.join();
+  EXPECT_FALSE(door_.flush()) << "nothing is retried";
+  deaf.rest();
+  EXPECT_TRUE(deaf.was_reset());
   EXPECT_EQ(door_.take_new(), std::vector<base::ClientId>{client_});
   EXPECT_EQ(door_.take_gone(), std::vector<base::ClientId>{client_});
+}
+
+/// With some of these sizes, TCP is full while libzmq's queue still has room for an empty frame.
+TEST_F(UnreadReplies, OfAnySizeDoNotKeepADisconnectedClientsDescriptor) {
+  for (std::size_t size = 1; size <= 8; ++size) {
+    answer_ = mebibytes(size);
+    Tcp deaf = connect("ask");
+    const int open = net::open_descriptors(1024);
+    for (int i = 0; i < 1000; ++i) turn();
+    ASSERT_TRUE(deaf.send("GET / HTTP/1.1\n"));
+    ASSERT_TRUE(eventually([&] {
+      turn();
+      return door_.connections() == 0 && net::open_descriptors(1024) < open;
+    })) << size;
+  }
 }
 
 TEST_F(UnreadReplies, ThatAreSmallEndAtTheSameLimit) {
