@@ -54,9 +54,9 @@ bool Console::wait(int input, Clock::time_point end) {
 }
 
 std::optional<std::string> PlainConsole::read_line() {
-  std::string piece(kConsoleReadBytes, '\0');
   while (lines_.empty() && !ended_) {
     if (!wait_for_input()) return std::nullopt;
+    std::string piece(kConsoleReadBytes, '\0');
     const ssize_t count = read(STDIN_FILENO, piece.data(), piece.size());
     if (count < 0 && (errno == EINTR || errno == EAGAIN)) continue;
     ended_ = count <= 0;

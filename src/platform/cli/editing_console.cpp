@@ -7,6 +7,8 @@
 #include <clocale>
 #include <cstdio>
 #include <cwchar>
+#include <initializer_list>
+#include <string>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -21,24 +23,58 @@ namespace {
 
 constexpr int kHistoryMax = 1000;
 constexpr const char* kPrompt = "> ";
+constexpr std::size_t kTabColumns = 8;
 
-/// How many columns the text takes, which consists of characters of the terminal.
-std::size_t width_of(std::string_view text) {
-  std::size_t width = 0;
+std::size_t columns() {
+  winsize size{};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
+}
+
+/// How often the prompt and this text wrap as libedit draws them. A tab ends at the next tab stop
+/// or with its row, and a control character looks like ^A.
+std::size_t wraps_of(std::string_view text) {
+  const std::size_t row = columns();
+  std::size_t width = std::string_view(kPrompt).size();
   std::mbstate_t state{};
   while (!text.empty()) {
     wchar_t character = 0;
     const std::size_t bytes = std::mbrtowc(&character, text.data(), text.size(), &state);
     if (bytes == 0 || bytes > text.size()) break;
-    width += static_cast<std::size_t>(std::max(wcwidth(character), 0));
+    if (const std::size_t column = width % row; character == L'\t')
+      width += std::min(kTabColumns - column % kTabColumns, row - column);
+    else
+      width += character < L' ' ? 2 : static_cast<std::size_t>(std::max(wcwidth(character), 0));
     text.remove_prefix(bytes);
   }
-  return width;
+  return width / row;
 }
 
-std::size_t columns() {
-  winsize size{};
-  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
+/// Adds the keys that libedit's emacs mode lacks, as xterm, tmux, rxvt, PuTTY, the Linux console
+/// and the terminals of macOS encode them.
+void bind_keys(EditLine* editor) {
+  const auto bind = [editor](const char* action, std::initializer_list<std::string> keys) {
+    for (const std::string& key : keys) el_set(editor, EL_BIND, key.c_str(), action, nullptr);
+  };
+  bind("ed-insert", {"^I"});
+  bind("ed-move-to-beg", {"^[[1~", "^[[7~"});
+  bind("ed-move-to-end", {"^[[4~", "^[[8~"});
+  bind("ed-delete-next-char", {"^[[3~"});
+  bind("ed-prev-word", {"^[Od", "^[[5D", "^[^[[D", "^[^[OD"});
+  bind("em-next-word", {"^[Oc", "^[[5C", "^[^[[C", "^[^[OC"});
+  bind("ed-delete-prev-word", {"^[^?", "^[^H"});
+  bind("em-delete-next-word", {"^[[3\\^", "^[^[[3~"});
+  // The parameter stands for Meta, or for a combination of Shift, Alt and Ctrl.
+  for (const char modifiers : std::string_view("23456789")) {
+    bind("ed-prev-word", {fmt::format("^[[1;{}D", modifiers)});
+    bind("em-next-word", {fmt::format("^[[1;{}C", modifiers)});
+    bind("em-delete-next-word", {fmt::format("^[[3;{}~", modifiers)});
+  }
+  // Ctrl-W cuts back to white space, as in a shell. libedit has no such action, so a macro combines
+  // three.
+  bind("em-set-mark", {"^X1"});
+  bind("vi-prev-big-word", {"^X2"});
+  bind("em-kill-region", {"^X3"});
+  el_set(editor, EL_BIND, "-s", "^W", "^X1^X2^X3", nullptr);
 }
 
 /// Moves the cursor up, and clears everything from there on.
@@ -58,6 +94,7 @@ class EditingConsole final : public Console {
     ::history(history_, &event, H_SETUNIQUE, 1);
     el_set(editor_, EL_CLIENTDATA, this);
     el_set(editor_, EL_EDITOR, "emacs");
+    bind_keys(editor_);
     el_set(editor_, EL_HIST, ::history, history_);
     el_set(
         editor_, EL_PROMPT, +[](EditLine*) { return const_cast<char*>(kPrompt); });
@@ -87,7 +124,7 @@ class EditingConsole final : public Console {
     if (text.ends_with('\n')) text.pop_back();
     HistEvent event{};
     if (!text.empty()) ::history(history_, &event, H_ENTER, text.c_str());
-    last_width_ = width_of(kPrompt) + width_of(text);
+    last_rows_ = wraps_of(text) + 1;
     return text;
   }
 
@@ -97,7 +134,7 @@ class EditingConsole final : public Console {
       const LineInfo* typed = el_line(editor_);
       const std::string_view before(typed->buffer,
                                     static_cast<std::size_t>(typed->cursor - typed->buffer));
-      clear_from((width_of(kPrompt) + width_of(before)) / columns());
+      clear_from(wraps_of(before));
     }
     std::fputs(base::printable_lines(text).c_str(), stdout);
     std::fflush(stdout);
@@ -105,7 +142,7 @@ class EditingConsole final : public Console {
   }
 
   void take_back_line() override {
-    clear_from(last_width_ / columns() + 1);
+    clear_from(last_rows_);
     std::fflush(stdout);
   }
 
@@ -130,7 +167,7 @@ class EditingConsole final : public Console {
   History* const history_;
   bool editing_ = false;
   bool ended_ = false;
-  std::size_t last_width_ = 0;  // of the last line, with its prompt
+  std::size_t last_rows_ = 0;  // of the last line, with its prompt
 };
 
 }  // namespace
