@@ -39,8 +39,12 @@ int run_labs(int argc, char** argv) {
   if (const auto* watch = std::any_cast<WatchOptions>(&options))
     return with_results_written(run_watch(*watch));
   auto answer = std::any_cast<Answer>(options);
-  if (answer.exit_code != 0 && !words.empty() &&
-      std::ranges::count(commands, words.front(), &Command::name) == 0)
+  const bool is_known =
+      !words.empty() && std::ranges::count(commands, words.front(), &Command::name) > 0;
+  // The help of a command mentions others, such as `ovid keys`.
+  const bool is_command_help =
+      is_known && answer.exit_code == 0 && std::ranges::count(words, "--version") == 0;
+  if (is_command_help || (answer.exit_code != 0 && !words.empty() && !is_known))
     answer.text += "note: all other commands are in build/ovid, which python/build compiles\n";
   return configuration_status(give(answer));
 }

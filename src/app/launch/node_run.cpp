@@ -34,7 +34,7 @@ int lab_node(NodeOptions& options, NodeProcess& process) {
   const auto begin_chat = [&] {
     if (chat) chat->begin(options);
   };
-  return node.run({.on_start = begin_chat}) ? 0 : 1;
+  return node.run({.terminal = chat ? &chat->node_end() : nullptr, .on_start = begin_chat}) ? 0 : 1;
 }
 
 }  // namespace

@@ -75,8 +75,9 @@ bool hangup_ends_node() {
 const char* meaning_of(int signal) {
   switch (signal) {
     case SIGHUP:
-      return hangup_ends_node() ? "its terminal was closed; nohup prevents this"
-                                : "use `ovid apply` to change a running service";
+      return hangup_ends_node()
+                 ? "its terminal was closed; nohup prevents this"
+                 : "nothing is reloaded; only a service can be changed, by `ovid apply`";
     case SIGXCPU:
       return "the soft limit of CPU time is reached; the hard limit kills the process";
     default:

@@ -8,6 +8,7 @@ from support import OVID, ROOT, TIMEOUT, isolate, wait_until
 from support.processes import Process
 
 LABS = os.environ["OVID_LABS"]
+NOTE = "note: all other commands are in build/ovid, which python/build compiles\n"
 
 
 def run(*command):
@@ -25,7 +26,8 @@ class LabsProgramTest(unittest.TestCase):
                       ["watch", "--help-all"], ["node", "3", "3", "10000"], ["chat", "--bogus"]):
             labs, whole = run(LABS, *words), run(OVID, *words)
             self.assertEqual(
-                (labs.returncode, (labs.stdout + labs.stderr).replace("ovid-labs", "ovid")),
+                (labs.returncode,
+                 (labs.stdout.removesuffix(NOTE) + labs.stderr).replace("ovid-labs", "ovid")),
                 (whole.returncode, whole.stdout + whole.stderr))
 
     def test_it_says_where_the_other_commands_are(self):
@@ -33,6 +35,12 @@ class LabsProgramTest(unittest.TestCase):
             result = run(LABS, *words)
             self.assertEqual(result.returncode, 2)
             self.assertIn("python/build", result.stderr)
+        self.assertIn(NOTE, run(LABS, "node", "--help").stdout)
+
+    def test_its_chat_advises_no_command_of_ovid(self):
+        chat = self.start(LABS, "chat", "0", "2", "--bind", "0.0.0.0", stdin=subprocess.PIPE)
+        wait_until(lambda: "not here yet" in chat.output(), "the missing peer")
+        self.assertNotRegex(chat.output() + chat.error_output(), r"ovid \w")
 
     def test_its_chat_and_its_watch_work_with_a_node_of_ovid(self):
         watch = self.start(LABS, "watch", "--nodes", "2", "--messages")

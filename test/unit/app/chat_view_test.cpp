@@ -7,6 +7,12 @@ namespace {
 
 constexpr base::NodeId kMe{1};
 
+std::vector<std::string> chat_addresses(int nodes) {
+  std::vector<std::string> addresses;
+  for (int id = 0; id < nodes; ++id) addresses.push_back("host:" + std::to_string(3000 + id));
+  return addresses;
+}
+
 /// Without the time, which depends on the time zone.
 std::string shown(ChatView& view, const News& news) {
   const std::string text = view.show({std::chrono::system_clock::time_point{}, news});
@@ -14,7 +20,7 @@ std::string shown(ChatView& view, const News& news) {
 }
 
 TEST(ChatView, ShowsWhoSaidWhat) {
-  ChatView view(kMe, 3);
+  ChatView view(kMe, chat_addresses(3));
   EXPECT_EQ(view.answer("/log"), "no messages yet\n");
   EXPECT_EQ(shown(view, Said{base::NodeId{2}, "hello"}), "2: hello\n");
   EXPECT_EQ(shown(view, Said{kMe, "hi"}), "1 (you): hi\n");
@@ -24,13 +30,13 @@ TEST(ChatView, ShowsWhoSaidWhat) {
 }
 
 TEST(ChatView, WhatOthersSayCannotControlTheTerminal) {
-  ChatView view(kMe, 3);
+  ChatView view(kMe, chat_addresses(3));
   EXPECT_EQ(shown(view, Said{base::NodeId{2}, "a\x1b[2Jb\n12:00:00 0: forged\xff"}),
             "2: a\\x1b[2Jb\\n12:00:00 0: forged\\xff\n");
 }
 
 TEST(ChatView, SaysWhoHasNotGotAText) {
-  ChatView view(kMe, 4);
+  ChatView view(kMe, chat_addresses(4));
   const base::NodeId a{0}, b{2}, c{3};
   EXPECT_EQ(shown(view, Settled{"hi"}), "");
   EXPECT_EQ(shown(view, Settled{"hi", {a, b}, {}}), "not delivered to 0, 2: hi\n");
@@ -39,7 +45,7 @@ TEST(ChatView, SaysWhoHasNotGotAText) {
 }
 
 TEST(ChatView, ShortensLongListsOfNodes) {
-  ChatView view(kMe, 9);
+  ChatView view(kMe, chat_addresses(9));
   Settled text{"hi"};
   for (const int id : {0, 2, 3, 5, 6, 7, 8})
     text.absent.push_back(base::NodeId{static_cast<std::uint16_t>(id)});
@@ -47,22 +53,22 @@ TEST(ChatView, ShortensLongListsOfNodes) {
 }
 
 TEST(ChatView, SaysWhomItMissesAndWhatExplainsIt) {
-  ChatView view(kMe, 3);
-  EXPECT_EQ(shown(view, Missed{}),
-            "not here yet: 0, 2. If they are running, \"ovid doctor\" explains why you cannot see "
-            "them\n");
-  shown(view, Came{base::NodeId{0}});
-  EXPECT_EQ(shown(view, Missed{}),
-            "not here yet: 2. If it is running, \"ovid doctor\" explains why you cannot see it\n");
+  ChatView view(kMe, chat_addresses(3));
+  EXPECT_EQ(shown(view, Missed{}), "not here yet: 0, 2 (host:3000, ...): still connecting\n");
+  EXPECT_EQ(shown(view, Missed{}), "") << "no reason is new";
+  EXPECT_EQ(shown(view, Dialed{base::NodeId{2}, Dialed::Outcome::Unreachable}), "");
+  EXPECT_TRUE(shown(view, Missed{}).starts_with("not here yet: 2 (host:3002): unreachable"));
   shown(view, Came{base::NodeId{2}});
   shown(view, Left{base::NodeId{2}, base::EndCause::Refused});
   EXPECT_EQ(shown(view, Missed{}), "") << "that it left has been said";
 }
 
 TEST(ChatView, KnowsWhoIsHere) {
-  ChatView view(kMe, 3);
+  ChatView view(kMe, chat_addresses(3));
   EXPECT_EQ(view.answer("/alive"), "alive 1\n");
-  EXPECT_EQ(view.answer("/who"), "0 has not joined yet\n1 (you)\n2 has not joined yet\n");
+  EXPECT_EQ(view.answer("/who"),
+            "0 has not joined yet (host:3000): still connecting\n1 (you)\n"
+            "2 has not joined yet (host:3002): still connecting\n");
   EXPECT_EQ(shown(view, Came{base::NodeId{0}}), "node 0 joined\n");
   EXPECT_FALSE(view.everybody_is_here());
   shown(view, Came{base::NodeId{2}});
@@ -74,7 +80,7 @@ TEST(ChatView, KnowsWhoIsHere) {
 }
 
 TEST(ChatView, AnUnknownCommandIsAnsweredWithThoseThatThereAre) {
-  const std::string text = ChatView(kMe, 3).answer("/wh\x1bo");
+  const std::string text = ChatView(kMe, chat_addresses(3)).answer("/wh\x1bo");
   EXPECT_TRUE(text.starts_with("unknown command: /wh o\n")) << text;
   for (const char* command : {"/who", "/alive", "/log", "/quit"})
     EXPECT_NE(text.find(command), std::string::npos) << command;

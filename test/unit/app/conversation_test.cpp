@@ -26,7 +26,7 @@ class ConversationTest : public testing::Test {
   void hear(base::NodeId from, std::string_view text) {
     conversation_.hear(agent::Message{from, text});
   }
-  void ask(std::string_view line) { conversation_.hear(agent::Line{{}, line}); }
+  void ask(std::string_view line) { conversation_.hear(agent::Line{{1}, line}); }
   void say(const std::string& text) { ask("broadcast " + text); }
   void acknowledge(base::NodeId who, std::uint64_t messages) {
     conversation_.read(observe::RecordsAcknowledged{who, messages, messages});
@@ -87,9 +87,17 @@ TEST_F(ConversationTest, CountsMessagesAnewInEachSession) {
   EXPECT_EQ(told(), (std::vector<News>{Settled{"second", {kBen}}}));
 }
 
-TEST_F(ConversationTest, TellsOnceThatSomebodyIsNotReached) {
-  for (int i = 0; i < 2; ++i) conversation_.read(observe::NotReached{});
-  EXPECT_EQ(told(), (std::vector<News>{Missed{}}));
+TEST_F(ConversationTest, ReportsEachReasonForAMissingPeerOnce) {
+  for (int i = 0; i < 2; ++i) {
+    conversation_.read(observe::ConnectionRefused{kAnna});
+    conversation_.read(observe::SecondProcess{kBen, {}, {}, 1});
+    conversation_.read(observe::OptionRemark{"peer 1 requires a key"});
+    conversation_.read(observe::Dropped{kBen, observe::DropReason::Stranger, "a late message", 1});
+  }
+  conversation_.read(observe::NotReached{});
+  EXPECT_EQ(told(), (std::vector<News>{Dialed{kAnna, Dialed::Outcome::Refused},
+                                       Warned{"a second process uses the id 2"},
+                                       Warned{"peer 1 requires a key"}, Missed{}}));
 }
 
 TEST_F(ConversationTest, OtherLinesOfClientsSayNothing) {

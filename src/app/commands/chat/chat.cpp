@@ -3,11 +3,14 @@
 #include <chrono>
 #include <csignal>
 #include <functional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <unistd.h>
 
 #include "app/commands/chat/person.hpp"
+#include "runtime/server/terminal/terminal_thread.hpp"
 
 namespace ovid::app {
 namespace {
@@ -37,20 +40,26 @@ class Overheard final : public agent::Agent {
 
 Chat::Chat(std::unique_ptr<agent::Agent>& room, observe::Stream& stream)
     : conversation_([this](News news) { post(news_, std::move(news)); }) {
+  const auto [input, output] = terminal_socket_pair();
+  node_end_.emplace(input, agent::AgentId{}, [](const std::string& /*reply*/) {});
+  person_end_ = disk::Descriptor(output);
   room = std::make_unique<Overheard>(
       std::move(room), [this](const agent::Event& event) { conversation_.hear(event); });
   stream.give(conversation_, Conversation::kinds());
 }
 
 Chat::~Chat() {
+  node_end_.reset();
   news_.close();
   person_.end(kLeavingMax);
 }
 
 void Chat::begin(const NodeOptions& options) {
-  person_.begin([this, self = options.mesh.self, nodes = options.mesh.nodes,
-                 door = net::Address{options.door.host, options.door.port}] {
-    Person(self, nodes, door, news_).talk();
+  std::vector<std::string> addresses;
+  for (base::NodeId id{0}; id.value < options.mesh.nodes; ++id.value)
+    addresses.push_back(net::text_of(net::address_of(options.mesh, id)));
+  person_.begin([this, view = ChatView(options.mesh.self, std::move(addresses))] {
+    Person(view, person_end_.number(), news_).talk();
     kill(getpid(), SIGTERM);
   });
 }

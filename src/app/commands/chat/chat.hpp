@@ -2,11 +2,14 @@
 // `ovid chat`: puts a person at the terminal of a node whose agent is the chatroom.
 
 #include <memory>
+#include <optional>
 
 #include "app/commands/chat/chat_news.hpp"
 #include "app/commands/chat/conversation.hpp"
 #include "core/observe/stream.hpp"
 #include "ovid/agent/agent.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/zeromq/terminal.hpp"
 #include "runtime/server/options/node_options.hpp"
 #include "runtime/server/terminal/person_thread.hpp"
 
@@ -25,10 +28,14 @@ class Chat {
 
   /// Once the node's ports are open. When the person leaves, the process gets a SIGTERM.
   void begin(const NodeOptions& options);
+  /// The node's loop reads the typed lines from this terminal.
+  net::Terminal& node_end() { return *node_end_; }
 
  private:
   NewsQueue news_;
   Conversation conversation_;
+  std::optional<net::Terminal> node_end_;
+  disk::Descriptor person_end_;
   PersonThread person_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <ctime>
+#include <map>
+#include <utility>
 #include <variant>
 
 #include <fmt/chrono.h>
@@ -16,7 +18,7 @@ namespace {
 
 constexpr const char* kCommands =
     "What you type is sent to all nodes, except:\n"
-    "/who    list the nodes and when they joined\n"
+    "/who    list the nodes and when they joined, or why they are missing\n"
     "/alive  list the ids of connected nodes\n"
     "/log    show the messages since you joined\n"
     "/quit   leave (also Ctrl-D or Ctrl-C)\n"
@@ -48,6 +50,25 @@ const char* reason_of(base::EndCause cause) {
   return "?";
 }
 
+const char* reason_of(Dialed::Outcome outcome) {
+  switch (outcome) {
+    case Dialed::Outcome::Pending:
+      return "still connecting";
+    case Dialed::Outcome::Refused:
+      return "connection refused, nothing listens there; start the node, or check its id, "
+             "--base-port, --host and --peer";
+    case Dialed::Outcome::Unreachable:
+      return "unreachable; check --peer, the network and firewalls";
+    case Dialed::Outcome::Lost:
+      return "no handshake; the node is suspended or has other keys, or another program has the "
+             "port";
+    case Dialed::Outcome::Connected:
+      return "connected, but no answer; compare the ids, the number of nodes and --grid, and check "
+             "that it can connect to this node";
+  }
+  return "?";
+}
+
 /// "0, 2, 5..9"
 std::string list_of(const std::vector<base::NodeId>& ascending) {
   std::string text;
@@ -72,8 +93,8 @@ std::string complaint(const Settled& text) {
 
 }  // namespace
 
-ChatView::ChatView(base::NodeId self, int nodes)
-    : self_(self), nodes_(static_cast<std::size_t>(nodes)) {
+ChatView::ChatView(base::NodeId self, std::vector<std::string> addresses)
+    : self_(self), addresses_(std::move(addresses)), nodes_(addresses_.size()) {
   nodes_[self.value].here = true;
 }
 
@@ -112,9 +133,14 @@ std::string ChatView::show(const TimedNews& timed) {
                           const std::string what = complaint(text);
                           return what.empty() ? what : fmt::format("{} {}\n", time_of(at), what);
                         },
-                        [&](const Missed&) {
-                          const std::string what = missing();
-                          return what.empty() ? what : fmt::format("{} {}\n", time_of(at), what);
+                        [&](const Missed&) { return missing(at); },
+                        [&](const Dialed& dialed) {
+                          nodes_[dialed.who.value].outcome = dialed.outcome;
+                          return std::string();
+                        },
+                        [&](const Warned& warned) {
+                          return fmt::format("{} warning: {}\n", time_of(at),
+                                             base::on_one_line(warned.text));
                         },
                     },
                     timed.news);
@@ -141,16 +167,20 @@ bool ChatView::everybody_is_here() const {
   return std::all_of(nodes_.begin(), nodes_.end(), [](const Presence& each) { return each.here; });
 }
 
-/// About those who have never been here.
-std::string ChatView::missing() const {
-  std::vector<base::NodeId> ids;
-  for (std::size_t id = 0; id < nodes_.size(); ++id)
-    if (!nodes_[id].here && !nodes_[id].since)
-      ids.push_back(base::NodeId{static_cast<std::uint16_t>(id)});
-  if (ids.empty()) return "";
-  return fmt::format("not here yet: {}. If {}, \"ovid doctor\" explains why you cannot see {}",
-                     list_of(ids), ids.size() == 1 ? "it is running" : "they are running",
-                     ids.size() == 1 ? "it" : "them");
+/// Explains why nodes have never joined, in one line for each reason that is new.
+std::string ChatView::missing(Time at) {
+  std::map<Dialed::Outcome, std::vector<base::NodeId>> groups;
+  for (base::NodeId id{0}; id.value < nodes_.size(); ++id.value) {
+    Presence& node = nodes_[id.value];
+    if (!node.here && !node.since && std::exchange(node.explained, node.outcome) != node.outcome)
+      groups[node.outcome].push_back(id);
+  }
+  std::string text;
+  for (const auto& [outcome, ids] : groups)
+    text += fmt::format("{} not here yet: {} ({}{}): {}\n", time_of(at), list_of(ids),
+                        addresses_[ids.front().value], ids.size() > 1 ? ", ..." : "",
+                        reason_of(outcome));
+  return text;
 }
 
 std::string ChatView::who() const {
@@ -161,7 +191,8 @@ std::string ChatView::who() const {
     if (who == self_)
       text += fmt::format("{}\n", name_of(who));
     else if (!node.since)
-      text += fmt::format("{} has not joined yet\n", id);
+      text += fmt::format("{} has not joined yet ({}): {}\n", id, addresses_[id],
+                          reason_of(node.outcome));
     else if (node.here)
       text += fmt::format("{} joined at {}\n", id, time_of(*node.since));
     else

@@ -19,7 +19,8 @@ class ChatView {
   /// So many messages /log remembers.
   static constexpr std::size_t kLogMax = 10'000;
 
-  ChatView(base::NodeId self, int nodes);
+  /// `addresses` has the mesh address of each node, by id.
+  ChatView(base::NodeId self, std::vector<std::string> addresses);
 
   /// The first line for somebody who has never been here.
   std::string welcome() const;
@@ -35,14 +36,17 @@ class ChatView {
     bool here = false;
     std::optional<Time> since{};  // nullopt: never seen
     base::EndCause cause{};       // why it left
+    Dialed::Outcome outcome{};
+    std::optional<Dialed::Outcome> explained{};  // missing() has last shown this outcome.
   };
 
   std::string name_of(base::NodeId who) const;
   std::string line_of(Time at, const Said& said) const;
   std::string who() const;
-  std::string missing() const;
+  std::string missing(Time at);
 
   const base::NodeId self_;
+  const std::vector<std::string> addresses_;
   std::vector<Presence> nodes_;
   std::deque<std::string> log_;
 };

@@ -4,10 +4,17 @@
 #include <utility>
 #include <variant>
 
+#include <fmt/format.h>
+
 #include "core/base/match.hpp"
 #include "labs/chatroom/chat_command.hpp"
 
 namespace ovid::app {
+namespace {
+
+constexpr std::size_t kRememberedWarningsMax = 1000;
+
+}  // namespace
 
 void Conversation::hear(const agent::Event& event) {
   std::visit(base::Match{
@@ -29,16 +36,17 @@ void Conversation::hear(const agent::Event& event) {
                  [this](const agent::Line& line) {
                    const agents::ChatCommand command = agents::parse_chat_command(line.text);
                    if (const auto* broadcast = std::get_if<agents::Broadcast>(&command))
-                     say(broadcast->text);
+                     say(broadcast->text, line.client == agent::kTerminal);
                  },
                  [](const auto&) {},
              },
              event);
 }
 
-void Conversation::say(std::string_view text) {
-  tell_(Said{self_, std::string(text)});
-  const auto sent = std::make_shared<Text>(Text{{std::string(text)}, here_.size() + 1});
+void Conversation::say(std::string_view text, bool typed) {
+  tell_(Said{self_, std::string(text), typed});
+  const auto sent =
+      std::make_shared<Text>(Text{{.text = std::string(text), .typed = typed}, here_.size() + 1});
   for (int id = 0; id < nodes_; ++id) {
     const base::NodeId who{static_cast<std::uint16_t>(id)};
     if (who == self_) continue;
@@ -54,10 +62,40 @@ void Conversation::say(std::string_view text) {
 }
 
 void Conversation::read(const observe::Event& event) {
-  if (const auto* acknowledged = std::get_if<observe::RecordsAcknowledged>(&event))
-    settle(*acknowledged);
-  if (std::holds_alternative<observe::NotReached>(event) && !std::exchange(missed_, true))
-    tell_(Missed{});
+  using enum Dialed::Outcome;
+  std::visit(base::Match{
+                 [this](const observe::RecordsAcknowledged& e) { settle(e); },
+                 [this](const observe::NotReached&) { tell_(Missed{}); },
+                 [this](const observe::ConnectionRefused& e) { dialed(e.peer, Refused); },
+                 [this](const observe::ConnectionTimedOut& e) { dialed(e.peer, Unreachable); },
+                 [this](const observe::ConnectionLost& e) { dialed(e.peer, Lost); },
+                 [this](const observe::ConnectionMade& e) { dialed(e.peer, Connected); },
+                 [this](const observe::Dropped& e) { explain(e); },
+                 [this](const observe::SecondProcess& e) {
+                   warn(fmt::format("a second process uses the id {}", e.peer.value));
+                 },
+                 [this](const observe::OptionRemark& e) { warn(e.text); },
+                 [](const auto&) {},
+             },
+             event);
+}
+
+void Conversation::dialed(base::NodeId who, Dialed::Outcome outcome) {
+  if (std::exchange(outcomes_[who], outcome) != outcome) tell_(Dialed{who, outcome});
+}
+
+/// A drop that names a peer is left out, because late messages are normal after a restart.
+void Conversation::explain(const observe::Dropped& dropped) {
+  if (dropped.peer || dropped.what.empty()) return;
+  const bool misdirected = dropped.reason == observe::DropReason::Stranger;
+  warn("dropped " + dropped.what +
+       (misdirected ? "; two nodes have the same id, or one has a wrong --peer or --base-port"
+                    : ""));
+}
+
+void Conversation::warn(const std::string& text) {
+  if (warnings_.size() >= kRememberedWarningsMax) warnings_.clear();
+  if (warnings_.insert(text).second) tell_(Warned{text});
 }
 
 void Conversation::settle(const observe::RecordsAcknowledged& acknowledged) {
@@ -76,6 +114,7 @@ void Conversation::lose(base::NodeId who) {
     close_one(*text);
   }
   here_.erase(who);
+  warnings_.clear();
 }
 
 void Conversation::close_one(Text& text) {

@@ -8,6 +8,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -26,9 +28,12 @@ class Conversation final : public observe::Reader {
   /// Each event of the chatroom, before the chatroom gets it.
   void hear(const agent::Event& event);
 
-  /// What the chatroom is not told: which records have arrived, and who is not reached.
+  /// What the chatroom is not told: which records have arrived, and why peers are missing.
   static constexpr observe::Kinds kinds() {
-    return observe::Kinds::of<observe::RecordsAcknowledged, observe::NotReached>();
+    return observe::Kinds::of<observe::RecordsAcknowledged, observe::NotReached,
+                              observe::ConnectionRefused, observe::ConnectionTimedOut,
+                              observe::ConnectionLost, observe::ConnectionMade, observe::Dropped,
+                              observe::SecondProcess, observe::OptionRemark>();
   }
   void read(const observe::Event& event) override;
 
@@ -42,7 +47,10 @@ class Conversation final : public observe::Reader {
     std::deque<std::shared_ptr<Text>> waiting;  // the last ones, not acknowledged yet
   };
 
-  void say(std::string_view text);
+  void say(std::string_view text, bool typed);
+  void dialed(base::NodeId who, Dialed::Outcome outcome);
+  void explain(const observe::Dropped& dropped);
+  void warn(const std::string& text);
   void settle(const observe::RecordsAcknowledged& acknowledged);
   void lose(base::NodeId who);
   void close_one(Text& text);
@@ -51,7 +59,8 @@ class Conversation final : public observe::Reader {
   base::NodeId self_;
   int nodes_ = 1;
   std::map<base::NodeId, Peer> here_;  // without this node
-  bool missed_ = false;                // somebody, which has been told
+  std::map<base::NodeId, Dialed::Outcome> outcomes_;
+  std::set<std::string> warnings_;  // These warnings have been shown since a peer last left.
 };
 
 }  // namespace ovid::app

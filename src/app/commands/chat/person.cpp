@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <variant>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "platform/cli/editing_console.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::app {
 namespace {
@@ -18,11 +20,15 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds kGatheringMax{3};
 /// So long a text may take to its own chatroom.
 constexpr std::chrono::seconds kHeardMax{1};
+/// Input pauses while more than this is unsettled, which bounds the reserved news in the queue.
+constexpr std::size_t kUnsettledBytesMax = std::size_t{32} << 20;
+/// A text takes about this much memory besides its characters.
+constexpr std::size_t kTextOverheadBytes = 512;
 
 }  // namespace
 
-Person::Person(base::NodeId self, int nodes, const net::Address& door, NewsQueue& news)
-    : self_(self), news_(news), view_(self, nodes), door_(net::begin_connection(door)) {
+Person::Person(ChatView view, int node, NewsQueue& news)
+    : news_(news), view_(std::move(view)), node_(node) {
   const auto on_news = [this] { return show_news(); };
   console_ = make_editing_console(news.descriptor(), on_news);
   is_terminal_ = console_ || isatty(STDIN_FILENO) != 0;
@@ -34,9 +40,16 @@ void Person::talk() {
   const Clock::time_point gathered = Clock::now() + kGatheringMax;
   while (!is_terminal_ && !view_.everybody_is_here() && console_->wait_for_news(gathered)) {
   }
+  if (!is_terminal_) console_->print(view_.show({std::chrono::system_clock::now(), Missed{}}));
   for (auto line = console_->read_line(); line && obey(*line);) line = console_->read_line();
-  while (!unsettled_.empty() && console_->wait_for_news(Clock::time_point::max())) {
-  }
+  wait_until_unsettled(0);
+}
+
+/// Returns false if the node ends first.
+bool Person::wait_until_unsettled(std::size_t bytes_max) {
+  while (unsettled_bytes_ > bytes_max)
+    if (!console_->wait_for_news(Clock::time_point::max())) return false;
+  return true;
 }
 
 /// False if the node ends.
@@ -45,17 +58,12 @@ bool Person::show_news() {
   std::string text;
   for (const TimedNews& each : taken.letters) {
     text += view_.show(each);
-    if (const auto* said = std::get_if<Said>(&each.news); said && said->who == self_) --unheard_;
-    if (const auto* settled = std::get_if<Settled>(&each.news)) {
-      const auto mine = std::find(unsettled_.begin(), unsettled_.end(), settled->text);
-      if (mine != unsettled_.end()) unsettled_.erase(mine);
-    }
+    if (const auto* said = std::get_if<Said>(&each.news); said && said->typed) --unheard_;
+    if (const auto* settled = std::get_if<Settled>(&each.news); settled && settled->typed)
+      unsettled_bytes_ -= settled->text.size() + kTextOverheadBytes;
   }
-  if (taken.lost > 0) {
+  if (taken.lost > 0)
     text += fmt::format("{} notifications dropped: the output was not read in time\n", taken.lost);
-    unsettled_.clear();  // it may have been about them
-    unheard_ = 0;
-  }
   if (!text.empty()) console_->print(text);
   return !taken.closed;
 }
@@ -73,13 +81,21 @@ bool Person::obey(const std::string& line) {
     return true;
   }
   console_->take_back_line();  // it comes back as news
-  return say(std::string_view(line).substr(line.starts_with('/') ? 1 : 0));
+  return say(line.substr(line.starts_with('/') ? 1 : 0));
 }
 
-bool Person::say(std::string_view text) {
-  unsettled_.emplace_back(text);
+/// The node must read each text as one broadcast of the same length, or it would never be settled.
+/// The command therefore ends in CRLF, which preserves a CR at the end of the text.
+bool Person::say(std::string text) {
+  if (text.size() > kTypedBytesMax) {
+    console_->discard("skipped a line longer than 1 MiB\n");
+    return true;
+  }
+  std::ranges::replace(text, '\n', ' ');  // Ctrl-V can insert a line feed.
+  unsettled_bytes_ += text.size() + kTextOverheadBytes;
   ++unheard_;
-  return net::send_all(door_.number(), fmt::format("broadcast {}\n", text));
+  return net::send_all(node_, fmt::format("broadcast {}\r\n", text)) &&
+         wait_until_unsettled(kUnsettledBytesMax);
 }
 
 }  // namespace ovid::app

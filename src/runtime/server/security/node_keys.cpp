@@ -60,7 +60,7 @@ NodeOptions with_node_keys(NodeOptions options) {
   if (directory.empty()) {
     if (exposed)
       options.remarks.push_back(fmt::format(
-          "the mesh port on {} is neither authenticated nor encrypted; see `ovid keys --help`",
+          "the mesh port on {} is neither authenticated nor encrypted; see --key in --help-all",
           listener.host));
     return options;
   }

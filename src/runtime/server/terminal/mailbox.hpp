@@ -27,15 +27,17 @@ class Mailbox {
     if (!descriptor_) throw base::CannotStart("cannot create an eventfd for the terminal");
   }
 
-  /// `bytes`: of the texts in it.
-  void push(Letter letter, std::size_t bytes) {
+  /// `bytes`: of the texts in it. A `reserved` letter is never lost and does not count towards the
+  /// limits, so the caller must bound the number of such letters.
+  void push(Letter letter, std::size_t bytes, bool reserved = false) {
     {
       const std::lock_guard lock(mutex_);
-      bytes_ += bytes;
-      if (waiting_.lost > 0 || waiting_.letters.size() >= kCountMax || bytes_ > kBytesMax)
+      const bool signalled = !waiting_.letters.empty();
+      if (!reserved && (++count_ > kCountMax || (bytes_ += bytes) > kBytesMax))
         ++waiting_.lost;
       else
         waiting_.letters.push_back(std::move(letter));
+      if (signalled) return;
     }
     eventfd_write(descriptor(), 1);
   }
@@ -59,7 +61,7 @@ class Mailbox {
     const bool closed = waiting_.closed;
     eventfd_t count = 0;
     if (!closed) eventfd_read(descriptor(), &count);
-    bytes_ = 0;
+    count_ = bytes_ = 0;
     return std::exchange(waiting_, Taken{.closed = closed});
   }
   /// Readable (POLLIN) when there is something to take, and for good once closed.
@@ -69,6 +71,7 @@ class Mailbox {
   const disk::Descriptor descriptor_;
   std::mutex mutex_;  // for all that follows
   Taken waiting_;
+  std::size_t count_ = 0;
   std::size_t bytes_ = 0;
 };
 

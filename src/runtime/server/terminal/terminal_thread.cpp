@@ -19,18 +19,17 @@ namespace {
 /// How long the last lines may take to be printed.
 constexpr std::chrono::seconds kLeavingMax{1};
 
-/// What is written to the second one can be read from the first, which does not block.
-std::array<int, 2> line() {
+}  // namespace
+
+std::array<int, 2> terminal_socket_pair() {
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0)
     throw base::CannotStart("no file descriptor for the terminal");
   return ends;
 }
 
-}  // namespace
-
 TerminalThread::TerminalThread(std::optional<agent::AgentId> reader) {
-  const std::array<int, 2> ends = reader ? line() : std::array<int, 2>{-1, -1};
+  const std::array<int, 2> ends = reader ? terminal_socket_pair() : std::array<int, 2>{-1, -1};
   node_end_.emplace(ends[0], reader.value_or(agent::AgentId{}), [this](std::string text) {
     const std::size_t bytes = text.size();
     printed_.push(std::move(text), bytes);

@@ -1,6 +1,7 @@
 #pragma once
 // The terminal of a node, on a thread of its own, because it may make a reader or a writer wait.
 
+#include <array>
 #include <atomic>
 #include <optional>
 #include <string>
@@ -12,6 +13,10 @@
 #include "runtime/server/terminal/person_thread.hpp"
 
 namespace ovid::app {
+
+/// Returns two connected sockets that do not block, for typed lines. The caller owns both. Throws
+/// CannotStart if there is no descriptor left.
+std::array<int, 2> terminal_socket_pair();
 
 /// Used on the node's thread. It outlives the node.
 class TerminalThread {
