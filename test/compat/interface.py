@@ -20,7 +20,7 @@ from support.service import Service
 
 CONSTRUCTED_BY_OVID = {"ApplicationClient", "AsyncApplicationClient", "AsyncStream", "Caller",
                        "Cluster", "Entity", "Handle", "Invocation", "Keys", "Message", "Started",
-                       "Stream", "Table", "Workflow", "World"}
+                       "Stream", "Table", "Workflow", "WorkflowStatus", "World"}
 OPAQUE = {"TaskFunction"}  # Only Ovid uses their members.
 MAELSTROM_NODE = pathlib.Path(__file__).resolve().with_name("25aac058") / "examples/node.py"
 
@@ -36,6 +36,8 @@ def help_of(*command):
 def options():
     names = re.findall(r"^  ([a-z-]+)  ", help_of(support.OVID), re.MULTILINE)
     commands = {name: [support.OVID, name] for name in names if not name.startswith("-")}
+    commands |= {f"ovid-labs {name}": [support.OVID + "-labs", name]
+                 for name in ("node", "chat", "watch")}
     for name, command in {**commands, "ovid-bench": [support.OVID + "-bench"]}.items():
         for flags, choices in re.findall(r"^  ((?:-[\w-]+, ?)*--[\w-]+)(?: ([\w-]+\|[\w|-]+))?",
                                          help_of(*command), re.MULTILINE):

@@ -2,20 +2,24 @@
 compat_suites = regular_system + 'compat'
 # The slow tests have a priority, because they would otherwise start last, and run alone at the end.
 foreach name, programs : {
-  'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid], 'interface': [ovid, ovid_bench],
+  'fixtures': [ovid], 'service': [ovid], 'service_data': [ovid],
+  'interface': [ovid, ovid_bench, ovid_labs],
 }
   test('compat ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: programs, suite: compat_suites, timeout: 300, priority: 1)
 endforeach
 
 application_env = {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()}
+workflow_tests = {'workflows': files('workflow_test.py'), 'races': files('race_test.py')}
 foreach case : ['Go', 'JavaScript']
   test('compat application ' + case.to_lower(), python,
     args: ['-B', files('application_test.py'), case], env: application_env,
     depends: [ovid, wrong_date], suite: compat_suites, timeout: 300, priority: 1)
-  test('compat workflows ' + case.to_lower(), python,
-    args: ['-B', files('workflow_test.py'), case], env: application_env,
-    depends: [ovid, wrong_date], suite: compat_suites, timeout: 300, priority: 1)
+  foreach name, script : workflow_tests
+    test(f'compat @name@ ' + case.to_lower(), python,
+      args: ['-B', script, case], env: application_env,
+      depends: [ovid, wrong_date], suite: compat_suites, timeout: 300, priority: 1)
+  endforeach
 endforeach
 
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
@@ -46,9 +50,11 @@ if python_package.length() > 0
       'PythonApplication'],
     env: {'PYTHONPATH': meson.project_build_root() / 'src/python'}, depends: python_package,
     suite: compat_suites, timeout: 300, priority: 1)
-  test('compat workflows python', package_python, args: ['-B', files('workflow_test.py'), 'Python'],
-    env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
-    depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
+  foreach name, script : workflow_tests
+    test(f'compat @name@ python', package_python, args: ['-B', script, 'Python'],
+      env: application_env + {'PYTHONPATH': meson.project_build_root() / 'src/python'},
+      depends: [ovid, wrong_date, python_package], suite: compat_suites, timeout: 300, priority: 1)
+  endforeach
   test('compat application python', package_python,
     args: ['-B', files('application_test.py'), 'Python', 'KeysOfLevel5', 'TasksOfLevel5',
       'StateOfLevels'],

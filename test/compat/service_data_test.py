@@ -9,7 +9,7 @@ import unittest
 
 from fixtures import frozen
 from interface import features
-from services import (LEVEL_4, V0_2, V0_3, V0_4, V0_5, V0_6, contents, secure_redis,
+from services import (LEVEL_4, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, contents, secure_redis,
                       status_fields, unpacked)
 from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
@@ -231,6 +231,9 @@ class Monitoring(unittest.TestCase):
 
     def test_recordings_of_workflows_keep_every_event(self):
         self.check_recordings(V0_6)
+
+    def test_recordings_of_races_and_preemptions_keep_every_event(self):
+        self.check_recordings(V0_7)
 
     def check_recordings(self, release):
         with unpacked("service-recording", release) as (service, expected):

@@ -16,7 +16,7 @@ from support import TIMEOUT, configurations, wait_until
 from support.service import Service
 
 V0_2, V0_3, V0_4, V0_5 = (HERE / name for name in ("4413bac", "04cb7be6", "25aac058", "82039310"))
-V0_6 = HERE / "e00cf7eb"
+V0_6, V0_7 = HERE / "e00cf7eb", HERE / "92bb4c98"
 LEVEL_4, LEVEL_5, LEVEL_6 = (HERE / f"services-{level}" for level in (4, 5, 6))
 DAY = 86400  # seconds
 CENTURY = 100 * 365 * DAY
@@ -162,7 +162,7 @@ def application_fields(service):
 
 
 def workflow_fields(service):
-    """The JSON fields that `ovid entities` has for the workflows, tables and tasks of 0.6.0."""
+    """The JSON fields that `ovid entities` has for workflows, tables and tasks."""
     listed = entities(service, "keys")
     shown = [entities(service, "show", f"{each['type']}/{each['key']}") for each in listed
              if each["key"].startswith("log")]
