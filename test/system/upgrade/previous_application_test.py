@@ -29,6 +29,7 @@ ADDRESSES = {agent: {box: f"127.0.0.1:{port + index}" for index, box in enumerat
              for agent, port in zip(CODE, (8081, 8091, 8101))}
 CLIENTS = 4
 APPLICATION = pathlib.Path(__file__).resolve().parent / "application"
+GO_LIBRARY, JS_LIBRARY = "go/third_party/ovid/app.go", "js/node_modules/ovid-agents/ovid.mjs"
 
 
 def settings(shards):
@@ -51,6 +52,10 @@ class DeployedService(MixedService):
             self.check("new", "bank", f"--{language}")
             project = (self.directory / "bank").rename(self.directory / language)
             shutil.copy(APPLICATION / source, project)
+        # A renewal must give new code, even if a library has not changed since the release.
+        for name in GO_LIBRARY, JS_LIBRARY:
+            file = self.directory / name
+            file.write_text("// This is the previous release.\n\n" + file.read_text())
         self.build()
 
     def build(self):
@@ -58,7 +63,7 @@ class DeployedService(MixedService):
                        cwd=self.directory / "go", env=os.environ | {"CGO_ENABLED": "0"})
 
     def renew_libraries(self):
-        files = [self.directory / name for name in ("go/bank", "js/.ovid-library")]
+        files = [self.directory / name for name in ("go/bank", JS_LIBRARY)]
         before = [each.read_bytes() for each in files]
         for language in ("go", "js"):
             self.check("new", "--update", language)

@@ -9,8 +9,8 @@ from support import OVID, ROOT, require_programs, skip
 from support.cluster import OPERATOR
 from support.service import Service
 
-PREVIOUS = "e00cf7ebcf966f62fb429404314661a6ce7fc811"  # 0.6.0
-LEVELS = {"old": 5, "new": 6}
+PREVIOUS = "92bb4c98a5e8338f476a5e95acfcfa60841d9546"  # 0.7.0
+LEVELS = {"old": 6, "new": 6}
 
 
 class MixedService(Service):

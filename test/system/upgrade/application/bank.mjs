@@ -1,6 +1,6 @@
 // These are the orders of bank.py, for a project that the previous release has created.
 import { existsSync } from "node:fs";
-import * as ovid from "./ovid.mjs";
+import * as ovid from "ovid-agents";
 
 const DAY = 86400;
 

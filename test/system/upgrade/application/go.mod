@@ -3,6 +3,6 @@ module example.com/bank
 
 go 1.19
 
-require example.com/bank/ovid v0.0.0
+require ovid v0.0.0
 
-replace example.com/bank/ovid => ../../../../src/sdk/go/ovid
+replace ovid => ../../../../src/sdk/go/ovid

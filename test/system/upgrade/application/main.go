@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"example.com/bank/ovid"
+	"ovid"
 )
 
 var poll = &ovid.Task[string, int]{
