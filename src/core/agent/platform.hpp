@@ -1,7 +1,8 @@
 #pragma once
 
-// What a node offers, beyond the contract, to an agent that hosts other agents: the time, a step at
-// the end of each turn, and independent streams in the store that hold back no message.
+// What a node offers, beyond the contract, to an agent that hosts other agents or serves a program:
+// the time, a step at the end of each turn, independent streams in the store that hold back no
+// message, and control of the links' acknowledgements.
 
 #include <cstdint>
 #include <optional>
@@ -39,6 +40,16 @@ class Platform {
   /// All writes so far are durable once durable() has reached this mark.
   virtual std::uint64_t written() const = 0;
   virtual std::uint64_t durable() const = 0;
+
+  // A platform without links keeps these defaults.
+
+  /// Returns how many messages the peer has acknowledged, in all sessions together.
+  virtual std::uint64_t acknowledged(base::NodeId /*peer*/) const { return 0; }
+  /// While this is set, messages of later turns arrive but are not acknowledged, so their senders
+  /// stop at their own limits.
+  virtual void withhold_acknowledgements(bool /*withholds*/) {}
+  /// While this is set, peers are asked to acknowledge without their usual delay.
+  virtual void request_acknowledgements(bool /*requests*/) {}
 };
 
 }  // namespace ovid::agent

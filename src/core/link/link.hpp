@@ -58,7 +58,7 @@ struct Shared {
   std::vector<base::NodeId> to_flush{};  ///< links that may have something to send, each once
   int congested = 0;                     ///< links at or over the limit of unacknowledged bytes
   bool withholds = false;                ///< acknowledgements of records
-  bool hurries = false;                  ///< the node ends as soon as its records have arrived
+  bool hurries = false;                  ///< The node waits for acknowledgements.
   std::uint64_t rivals = 0;              ///< ids that two processes claim at the same time
   observe::Drops drops{stream};
 

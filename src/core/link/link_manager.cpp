@@ -134,8 +134,8 @@ void LinkManager::release(std::optional<base::NodeId> to, Moment moment,
   fan_out_.send(receivers_, contents);
 }
 
-void LinkManager::hurry() {
-  shared_.hurries = true;
+void LinkManager::hurry(bool hurries) {
+  if (std::exchange(shared_.hurries, hurries) || !hurries) return;
   for (const base::NodeId peer : fan_out_.peers()) link(peer).hurry();
 }
 

@@ -83,8 +83,8 @@ class LinkManager final : private SessionKeeper {
   /// While acknowledgements of records are withheld, peers stop at their own limits of
   /// unacknowledged bytes. Pings go on.
   void withhold_acknowledgements(bool withholds);
-  /// The node waits for acknowledgements, to end: peers are asked for them.
-  void hurry();
+  /// While the node waits for acknowledgements, to flush or to end, peers are asked for them.
+  void hurry(bool hurries = true);
 
  private:
   void peer_up(base::NodeId peer) override;
