@@ -61,6 +61,9 @@ void BodyWriter::add(const Record& record) {
 base::Bytes BodyWriter::take() {
   count_ = 0;
   messages_ = 0;
+  // A short body after a long one would keep the long one's capacity until it is acknowledged, and
+  // the limits of the links count only sizes.
+  if (bytes_.size() < last_size_ / 2) bytes_.shrink_to_fit();
   last_size_ = bytes_.size();
   return base::Bytes::of(std::exchange(bytes_, {}));
 }
