@@ -10,7 +10,6 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
 
@@ -35,13 +34,32 @@ bool is_plain(std::string_view text) {
                      [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
 }
 
+/// Appends the first character, and returns how many bytes it had. The longest prefix of a
+/// character that is not completed becomes one U+FFFD. A JSON library would do this too, but would
+/// become a dependency of libovid-mesh.
+std::size_t append_character(std::string& to, std::string_view text) {
+  constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
+  constexpr std::string_view kEscapes = "\"\\bfnrt";
+  const auto [size, is_whole] = base::first_character(text);
+  if (!is_whole)
+    to += "\xef\xbf\xbd";
+  else if (const std::size_t at = kEscaped.find(text.front()); at != std::string_view::npos)
+    to.append({'\\', kEscapes[at]});
+  else if (size == 1 && text.front() < ' ')
+    to += fmt::format("\\u{:04x}", int{text.front()});
+  else
+    to += text.substr(0, size);
+  return size;
+}
+
 void append_text(std::string& to, std::string_view text) {
   if (is_plain(text)) {
     to.append(1, '"').append(text).append(1, '"');
     return;
   }
-  using nlohmann::json;
-  to += json(text).dump(-1, ' ', false, json::error_handler_t::replace);
+  to += '"';
+  while (!text.empty()) text.remove_prefix(append_character(to, text));
+  to += '"';
 }
 
 /// Appends the fields of an event as they are told, because a tree of them would take most of the

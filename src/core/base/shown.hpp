@@ -24,23 +24,37 @@ inline std::string truncated(std::string_view text, std::size_t bytes_max) {
   return prefix;
 }
 
-/// How many bytes the character has with which the text begins: 1..4, or 0 if it is none of UTF-8
-/// (RFC 3629, section 4) or one that controls something (also U+0080..U+009F, and the separators
-/// U+2028 and U+2029) or that XML forbids (U+FFFE and U+FFFF).
-inline std::size_t printable_bytes(std::string_view text) {
+struct Character {
+  std::size_t size = 1;  ///< This is the longest prefix of a valid character, and at least 1.
+  bool is_whole = false;
+};
+
+/// Measures the UTF-8 character (RFC 3629, section 4) with which a nonempty text begins.
+inline Character first_character(std::string_view text) {
   const auto byte = [text](std::size_t at) -> unsigned {
     return at < text.size() ? static_cast<unsigned char>(text[at]) : 0;
   };
   const unsigned first = byte(0);
-  if (first < 0x80) return first < 0x20 || first == 0x7f ? 0 : 1;
-  if (first < 0xc2 || first > 0xf4) return 0;
+  if (first < 0xc2 || first > 0xf4) return {1, first < 0x80};
   // The second byte's range excludes long forms, surrogates and what lies beyond U+10FFFF.
-  const unsigned min = first == 0xc2 || first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+  const unsigned min = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
   const unsigned max = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-  if (byte(1) < min || byte(1) > max) return 0;
+  if (byte(1) < min || byte(1) > max) return {1, false};
   const std::size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
   for (std::size_t at = 2; at < size; ++at)
-    if (byte(at) < 0x80 || byte(at) > 0xbf) return 0;
+    if (byte(at) < 0x80 || byte(at) > 0xbf) return {at, false};
+  return {size, true};
+}
+
+/// How many bytes the character has with which the text begins: 1..4, or 0 if it is none of UTF-8
+/// or one that controls something (also U+0080..U+009F, and the separators U+2028 and U+2029) or
+/// that XML forbids (U+FFFE and U+FFFF).
+inline std::size_t printable_bytes(std::string_view text) {
+  if (text.empty()) return 0;
+  const auto [size, is_whole] = first_character(text);
+  if (!is_whole) return 0;
+  if (size == 1) return text[0] < 0x20 || text[0] == 0x7f ? 0 : 1;
+  if (text[0] == '\xc2' && static_cast<unsigned char>(text[1]) < 0xa0) return 0;
   if (text.starts_with("\xe2\x80\xa8") || text.starts_with("\xe2\x80\xa9")) return 0;
   if (text.starts_with("\xef\xbf\xbe") || text.starts_with("\xef\xbf\xbf")) return 0;
   return size;
