@@ -126,10 +126,6 @@ void try_memory(int nodes) {
 
 /// Per peer: a socket and its connection, two for its monitor, and the connection from the peer.
 /// The others are the node's own and those of a few clients.
-int descriptors_needed(int nodes) {
-  return 61 + 6 * nodes;
-}
-
 std::uint64_t raise_descriptor_limit() {
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);

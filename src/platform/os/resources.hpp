@@ -17,7 +17,9 @@ void open_standard_streams();
 void log_into(const std::string& path);
 
 /// How many file descriptors a node of a grid of this size needs.
-int descriptors_needed(int nodes);
+constexpr int descriptors_needed(int nodes) {
+  return 61 + 6 * nodes;
+}
 
 /// Raises the soft limit on open files to the hard one, and returns it.
 std::uint64_t raise_descriptor_limit();

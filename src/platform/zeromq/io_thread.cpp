@@ -16,11 +16,14 @@ constexpr base::Duration kLate = 75ms;
 /// An older first look belongs to another silence.
 constexpr base::Duration kForgotten = 200ms;
 
-std::string find_thread() {
+std::string find_thread(int prefix) {
+  constexpr std::size_t kNameBytesMax = 15;
+  const std::string wanted =
+      ((prefix == 0 ? "" : std::to_string(prefix) + "/") + kName).substr(0, kNameBytesMax);
   std::error_code error;
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", error)) {
     std::string name;
-    if (std::getline(std::ifstream(thread.path() / "comm"), name) && name == kName)
+    if (std::getline(std::ifstream(thread.path() / "comm"), name) && name == wanted)
       return thread.path().string();
   }
   return {};
@@ -45,7 +48,7 @@ IoThread::Verdict IoThread::judge(const Look& first, const Look& then) {
 }
 
 std::optional<IoThread::Look> IoThread::look(base::Time now) {
-  if (folder_.empty()) folder_ = find_thread();
+  if (folder_.empty()) folder_ = find_thread(name_prefix_);
   if (folder_.empty()) return std::nullopt;
   Look look{.at = now};
   std::ifstream counted(folder_ + "/schedstat");

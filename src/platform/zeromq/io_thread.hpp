@@ -14,6 +14,9 @@ namespace ovid::net {
 /// thread.
 class IoThread {
  public:
+  /// `name_prefix` is the ZMQ_THREAD_NAME_PREFIX of the thread's context, or 0 if it has none.
+  explicit IoThread(int name_prefix = 0) : name_prefix_(name_prefix) {}
+
   enum class Verdict : std::uint8_t {
     OnTime,
     Unclear,  ///< it waits for a processor now: ask again soon
@@ -35,6 +38,7 @@ class IoThread {
  private:
   std::optional<Look> look(base::Time now);
 
+  int name_prefix_;
   std::string folder_;  // of the thread in /proc; empty: not found yet
   std::optional<Look> first_;
 };

@@ -44,7 +44,8 @@ Mesh::Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& s
       tells_all_(teller_.listens()),
       adjusted_(static_cast<std::size_t>(config.nodes)),
       listener_(context, config, stream, teller_),
-      peers_(static_cast<std::size_t>(config.nodes)) {
+      peers_(static_cast<std::size_t>(config.nodes)),
+      io_thread_(context.get(zmq::ctxopt::thread_name_prefix)) {
   epoll_.watch(listener_.monitor_descriptor(), kRouterMonitor);
   if (config.key) epoll_.watch(listener_.authenticator().descriptor(), kZap);
   if (config.dynamic) return;

@@ -11,6 +11,9 @@
 
 namespace ovid::net {
 
+/// From a node's mesh port to the default port of its feed.
+inline constexpr int kFeedAbove = 1000;
+
 struct ResolvedAddress {
   Address address;        ///< numeric
   std::string warning{};  ///< set if the name was of no use, so that this is a wildcard

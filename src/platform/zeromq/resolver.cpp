@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cerrno>
 #include <chrono>
-#include <csignal>
 #include <cstring>
 #include <mutex>
 #include <set>
@@ -19,7 +19,9 @@
 
 #include "core/base/cannot_start.hpp"
 #include "core/base/ip_address.hpp"
+#include "core/base/numbers.hpp"
 #include "platform/disk/descriptor.hpp"
+#include "platform/zeromq/blocked_signals.hpp"
 #include "platform/zeromq/now.hpp"
 
 namespace ovid::net {
@@ -64,6 +66,34 @@ bool is_loopback_host(const std::string& host) {
          (host.starts_with("127.") && is_numeric_host(host));
 }
 
+std::optional<std::string> read_host(std::string_view text) {
+  constexpr std::size_t kHostBytesMax = 253;  // RFC 1035, section 2.3.4
+  const bool bracketed = text.starts_with('[') && text.ends_with(']');
+  const std::string host(bracketed ? text.substr(1, text.size() - 2) : text);
+  if (is_numeric_host(host)) {
+    const std::vector<std::string> canonical = resolve_blocking(host).addresses;
+    return canonical.empty() ? std::nullopt : std::optional(canonical.front());
+  }
+  const auto in_name = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
+  };
+  if (bracketed || host.size() > kHostBytesMax || !std::ranges::all_of(host, in_name) ||
+      host.starts_with('-') || host.find_first_not_of("0123456789.") == std::string::npos ||
+      base::is_ambiguous_ipv4(host))
+    return std::nullopt;
+  return host;
+}
+
+std::optional<Address> read_host_and_port(std::string_view text) {
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos || (!text.starts_with('[') && text.find(':') != colon))
+    return std::nullopt;
+  const auto host = read_host(text.substr(0, colon));
+  const auto port = base::read_integer(text.substr(colon + 1), 1, 65535);
+  if (!host || !port) return std::nullopt;
+  return Address{*host, *port};
+}
+
 Resolution resolve(const std::string& host, base::Duration timeout) {
   if (is_numeric_host(host)) return resolve_blocking(host);
   Resolver resolver;
@@ -96,16 +126,12 @@ Resolver::Resolver() : state_(std::make_shared<State>()) {
 void Resolver::look_up(const std::string& host) {
   if (!state_->pending.insert(host).second) return;
   // The thread may start before the program blocks the signals that it reads from a descriptor.
-  sigset_t all;
-  sigset_t previous;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &previous);
+  const BlockedSignals blocked;
   try {
     std::thread([state = state_, host] { state->finish(host, resolve_blocking(host)); }).detach();
   } catch (const std::system_error&) {
     state_->finish(host, {});
   }
-  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
 }
 
 int Resolver::descriptor() const {

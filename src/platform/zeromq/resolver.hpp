@@ -5,16 +5,23 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ovid/base/time.hpp"
+#include "platform/zeromq/connection.hpp"
 
 namespace ovid::net {
 
 bool is_numeric_host(const std::string& host);
 /// Decided without a lookup: 127.0.0.0/8, ::1 and "localhost".
 bool is_loopback_host(const std::string& host);
+/// Parses a name or a numeric address, without a lookup.
+std::optional<std::string> read_host(std::string_view text);
+/// Parses "name:3000", "10.0.0.1:3000" or "[::1]:3000".
+std::optional<Address> read_host_and_port(std::string_view text);
 
 struct Resolution {
   std::vector<std::string> addresses{};  ///< numeric, IPv4 first

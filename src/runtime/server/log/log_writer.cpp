@@ -18,6 +18,7 @@
 #include "core/base/cannot_start.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/os/journal.hpp"
+#include "platform/zeromq/blocked_signals.hpp"
 
 namespace ovid::app {
 namespace {
@@ -149,17 +150,13 @@ LogWriter::LogWriter(int descriptor, LogFormat format, base::NodeId self)
     : queue_(std::make_shared<Queue>(descriptor, format, self)) {
   // This thread handles no signals. With SIGTTOU blocked, it can write to the terminal of a node in
   // the background (`stty tostop`) without stopping the node.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
+  const net::BlockedSignals blocked;
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, kWriterStackBytes);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
   auto share = std::make_unique<std::shared_ptr<Queue>>(queue_);  // for the thread
   const int error = pthread_create(&thread_, &attributes, write_all, share.get());
   if (error == 0) static_cast<void>(share.release());
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
   pthread_attr_destroy(&attributes);
   if (error != 0)
     throw base::CannotStart(fmt::format("cannot start the log thread: {}", std::strerror(error)));

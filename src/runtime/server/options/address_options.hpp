@@ -11,9 +11,6 @@
 
 namespace ovid::app {
 
-/// "name:3000", "10.0.0.1:3000" or "[::1]:3000".
-std::optional<net::Address> read_host_and_port(std::string_view text);
-
 /// Refuses a text such as "tcp://*:3000", and says how to write it. Ignores any other text.
 void refuse_url(const std::string& option, const std::string& text, bool takes_port);
 

@@ -6,11 +6,11 @@
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/surroundings.hpp"
 #include "platform/disk/descriptor.hpp"
+#include "platform/zeromq/mesh_config.hpp"
 
 namespace ovid::app {
 
-/// From a node's mesh port to the default port of its feed.
-inline constexpr int kFeedAbove = 1000;
+using net::kFeedAbove;
 
 /// What names a grid on one machine.
 struct GridName {

@@ -122,7 +122,7 @@ std::optional<std::pair<base::NodeId, net::Address>> read_peer(std::string_view 
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) return std::nullopt;
   const auto id = base::read_integer(text.substr(0, equals), 0, raw.nodes - 1);
-  const auto address = read_host_and_port(text.substr(equals + 1));
+  const auto address = net::read_host_and_port(text.substr(equals + 1));
   if (!id || *id == raw.id || !address) return std::nullopt;
   return std::pair(base::NodeId{static_cast<std::uint16_t>(*id)}, *address);
 }
