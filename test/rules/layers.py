@@ -24,7 +24,7 @@ ORDER: Dict[str, List[str]] = {
     "runtime": ["gateways", "workers", "operator", "server"],
     "verify": ["sim", "exec", "maelstrom", "explore"],
     "app": ["commands", "launch"],
-    "sdk": ["go", "js", "python"],
+    "sdk": ["go", "js", "mesh", "python"],
     "bench": [],
 }
 
@@ -88,12 +88,13 @@ _PURE: Dict[str, Set[str]] = {
     "runtime/operator": {*_CLUSTER, "core/store", _LAYOUT, _BOX, _CONFIG, _ENTITIES, _KVS},
     "runtime/operator/salvage": {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA, _BOX, _KVS,
                                  "runtime/operator"},
+    "sdk/mesh/queues": {"core/agent", "core/node"},
 }
 _DRIVERS = {"platform/disk", "platform/zeromq"}
 _SIM = {"verify/sim", "verify/sim/network"}
 _EXPLORE = {"verify/explore", "verify/maelstrom"}
 _LEGACY = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
-_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY
+_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY - {"sdk/mesh/queues"}
 _BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "platform/os", "runtime/gateways",
                  "runtime/workers"}
 _SERVER = dict.fromkeys(_within("runtime/server", "log", "terminal"), _BELOW_SERVER)
@@ -141,8 +142,9 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/launch": {*_BELOW_COMMANDS, "app/commands/chat", "app/commands/monitor"},
     "app": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, *_COMMANDS, "platform/web",
             "verify/explore/stepper", "app/launch"},
+    "sdk/mesh": {*_NODE, *_DRIVERS, "platform/os", "sdk/mesh/queues"},
     "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim"},
-    "bench": {*_BELOW_COMMANDS, "app"},
+    "bench": {*_BELOW_COMMANDS, "app", "sdk/mesh"},
 }
 
 # The only way into legacy_json, open to the layers above it.
@@ -150,13 +152,14 @@ SEAM = "agents/legacy_json/interface.hpp"
 _ABOVE_LEGACY = ("agents/kinds", "runtime/server", "verify/sim/service", "app")
 
 # Installed headers keep their paths. This is where they belong under src.
-_PUBLIC = {"ovid/agent/peers": "core/attributes/peers",
+_PUBLIC = {"ovid/agent/peers": "core/attributes/peers", "ovid/mesh": "sdk/mesh/mesh",
            "ovid/agent/": "core/agent/", "ovid/base/": "core/base/",
            "ovid/config/": "core/attributes/", "ovid/app/program": "app/program",
            "ovid/app/agent_kinds": "core/attributes/agent_kinds"}
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
+    ("sdk/mesh/queues", "ovid/mesh.hpp"),  # It has the events and the options.
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     *((layer, SEAM) for layer in MAY_INCLUDE
       if layer not in _PURE and layer.startswith(_ABOVE_LEGACY)),

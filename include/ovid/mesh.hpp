@@ -1,0 +1,153 @@
+#pragma once
+
+// libovid-mesh: reliable, ordered messages among a fixed set of nodes, over ZeroMQ.
+//
+// A session with a peer lasts from its PeerUp to its PeerDown. Within a session, messages arrive
+// once and in order, also across TCP resets. docs/reference/mesh.md is the manual.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+namespace ovid::mesh {
+
+inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;
+
+/// Every std::chrono duration converts to this. Zero or less means that the call does not wait.
+using Timeout = std::chrono::duration<double>;
+
+struct Message {
+  int from = 0;
+  std::string bytes{};
+};
+
+struct PeerUp {
+  int peer = 0;
+};
+
+struct PeerDown {
+  int peer = 0;
+  std::string reason{};  ///< This text is for people, such as "refused" or "silent".
+  /// So many of the last messages that were queued for the peer may or may not have arrived. All
+  /// earlier ones have reached its node.
+  std::uint64_t unconfirmed = 0;
+};
+
+using Event = std::variant<Message, PeerUp, PeerDown>;
+
+enum class Sent : std::uint8_t {
+  Queued,      ///< The message will be confirmed, or counted in PeerDown::unconfirmed.
+  PeerDown,    ///< Nothing was queued, because the peer is down or its PeerDown is unread.
+  WouldBlock,  ///< Nothing was queued, because there was no room within the timeout.
+};
+
+/// Each CURVE key has 40 characters of Z85.
+struct KeyPair {
+  std::string public_key;
+  std::string secret_key;
+};
+KeyPair generate_key_pair();
+
+struct Options {
+  int id = 0;     ///< The ids are 0 to nodes - 1.
+  int nodes = 1;  ///< All nodes need the same number, which is at most 1000.
+
+  /// Node i is at host:base_port + i, unless `peers` has another address for it.
+  std::string host = "127.0.0.1";
+  int base_port = 3000;
+  /// An address is "name:3001", "10.0.0.2:3001" or "[::1]:3001". The map may include this node.
+  std::map<int, std::string> peers{};
+  /// The node listens at this "host" or "host:port" instead of its address, such as "0.0.0.0".
+  std::string bind{};
+  /// Nodes with different grid names ignore each other. A name has up to 64 of A-Z a-z 0-9 . _ -
+  std::string grid{};
+
+  /// A peer is down after this much silence, 20 ms to 60 s. All nodes need the same value. Zero
+  /// selects 600 ms, or more for over 65 nodes.
+  std::chrono::milliseconds silence{0};
+  /// That timeout grows up to this on a slow or lossy network. Zero selects 3 s, and no growth if
+  /// all nodes are on loopback without `peers`.
+  std::chrono::milliseconds silence_max{0};
+  /// The destructor flushes for at most this long.
+  std::chrono::milliseconds linger{2000};
+
+  /// A send waits while so much is unconfirmed for its peer. Each limit is 1 MiB to 64 GiB, and a
+  /// message counts with about 100 bytes more than its size.
+  std::size_t outbox_bytes_max = std::size_t{8} << 20;
+  /// The node confirms nothing while so much is unread.
+  std::size_t inbox_bytes_max = std::size_t{16} << 20;
+
+  /// With this node's secret key and the public keys of all nodes by id, every connection is
+  /// authenticated and encrypted.
+  std::string secret_key{};
+  std::vector<std::string> public_keys{};
+
+  /// The node publishes events for `ovid-labs watch` on 127.0.0.1, at its own port + 1000, if that
+  /// is free. Every local user can read the messages there.
+  bool feed = true;
+  /// This function gets each line of the log, without a line feed. Calls never overlap, and most
+  /// are on the node's thread, so it must not block or call the node. Its exceptions are ignored.
+  std::function<void(std::string_view line)> log{};
+};
+
+/// A send without a timeout throws this, and queues nothing, once it has waited for 10 s while its
+/// own node's inbox was full and unread. The peer is probably waiting for this node in turn.
+class Deadlock : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+/// A node has a thread and a ZeroMQ context of its own. Any thread may call any member, but all
+/// calls must have returned before the node is destroyed or moved. A forked child must not use it.
+class Node {
+ public:
+  /// Binds the port, and connects in the background. Throws std::invalid_argument for a bad option,
+  /// and std::runtime_error if the node cannot start, for example because its port is taken.
+  explicit Node(const Options& options);
+  /// Confirms what has arrived, flushes for at most Options::linger, and logs what remains.
+  ~Node();
+  /// A node that was moved from can only be destroyed or assigned to.
+  Node(Node&& other) noexcept;
+  Node& operator=(Node&& other) noexcept;
+
+  /// Copies the message, after waiting for room in this peer's outbox. Throws std::invalid_argument
+  /// if the id is not that of a peer, or if the message exceeds kMessageBytesMax.
+  Sent send(int peer, std::string_view bytes);
+  [[nodiscard]] Sent send(int peer, std::string_view bytes, Timeout timeout);
+  /// Queues the message for all peers that are up, or for none. Skips a peer whose PeerDown is
+  /// unread, and returns Sent::PeerDown if no peer is left. This node does not receive it.
+  Sent broadcast(std::string_view bytes);
+  [[nodiscard]] Sent broadcast(std::string_view bytes, Timeout timeout);
+
+  /// Returns the next event. The messages of a peer lie between its PeerUp and its PeerDown.
+  Event receive();
+  std::optional<Event> receive(Timeout timeout);
+
+  /// Waits until each message that was queued before the call is confirmed, or its session has
+  /// ended. Returns false after the timeout, or if a session has ended with unconfirmed messages
+  /// since the last flush that did not time out.
+  bool flush(Timeout timeout);
+
+  /// Returns the peers that are up now, in ascending order. Their events may still be unread.
+  std::vector<int> alive() const;
+
+  /// This descriptor is readable while an event waits. After Sent::WouldBlock it also becomes
+  /// readable when there is room, until the next receive or the next send to that destination.
+  /// Poll it, but neither read nor close it.
+  int descriptor() const;
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace ovid::mesh
