@@ -1,0 +1,90 @@
+#include "sdk/mesh/node_thread.hpp"
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <fmt/format.h>
+#include <sys/eventfd.h>
+
+#include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
+#include "core/observe/text.hpp"
+#include "platform/os/clocks.hpp"
+#include "platform/zeromq/blocked_signals.hpp"
+
+namespace ovid::mesh {
+
+disk::Descriptor make_eventfd() {
+  disk::Descriptor event(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!event) throw base::CannotStart(std::string("eventfd: ") + std::strerror(errno));
+  return event;
+}
+
+NodeThread::NodeThread(const Options& options, const Settings& settings,
+                       std::vector<node::Hosted> agents, OnFailure on_failure)
+    : self_(settings.mesh.self),
+      log_(options.log),
+      on_failure_(std::move(on_failure)),
+      chronicle_(stream_, app::Clocks()) {
+  const net::BlockedSignals blocked;
+  stream_.give(*this, observe::Kinds::at_least(base::Severity::Info));
+  // The loop finds its I/O thread by name, and the number of a descriptor is unique in the process.
+  context_.set(zmq::ctxopt::thread_name_prefix, wake_.number() + 1);
+  loop_.emplace(context_, settings.mesh, net::DoorConfig{}, settings.links, std::move(agents),
+                random_, stream_);
+  const net::Address& address = settings.mesh.resolved->address;
+  if (!settings.mesh.key && !net::is_loopback_host(address.host))
+    warn(fmt::format("the mesh port on {} is neither authenticated nor encrypted", address.host));
+  if (options.feed) open_feed(address.port + net::kFeedAbove);
+  thread_ = std::thread([this] { run(); });
+}
+
+void NodeThread::open_feed(int port) {
+  if (port > 65535) return warn(fmt::format("no feed: there is no port {}", port));
+  try {
+    loop_->serve(
+        feed_.emplace(context_, self_, fmt::format("tcp://127.0.0.1:{}", port), chronicle_));
+  } catch (const base::CannotStart& error) {
+    warn(fmt::format("no feed: {}", error.what()));
+  }
+}
+
+void NodeThread::wake() const {
+  eventfd_write(wake_.number(), 1);
+}
+
+void NodeThread::stop() {
+  if (!thread_.joinable()) return;
+  stops_ = true;
+  wake();
+  thread_.join();
+}
+
+void NodeThread::run() {
+  pthread_setname_np(pthread_self(), "ovid-mesh");
+  try {
+    loop_->run(wake_.number(), [this] {
+      eventfd_t count = 0;
+      eventfd_read(wake_.number(), &count);
+      return stops_.load();
+    });
+  } catch (const std::exception& error) {
+    read(observe::NodeFailed{error.what()});
+  }
+  feed_.reset();
+  loop_.reset();
+}
+
+void NodeThread::read(const observe::Event& event) {
+  if (std::holds_alternative<observe::NodeFailed>(event)) on_failure_(observe::text_of(event));
+  const base::Severity severity = observe::severity_of(event);
+  if (!log_ || severity < base::Severity::Info || !observe::is_worth_a_line(event)) return;
+  try {
+    log_(fmt::format("{} {}: {}", stream_.names().title(self_, observe::peer_of(event)),
+                     base::text_of(severity), base::on_one_line(observe::text_of(event))));
+  } catch (...) {  // A failing logger must not interrupt the links in the middle of a turn.
+  }
+}
+
+}  // namespace ovid::mesh

@@ -1,0 +1,60 @@
+#pragma once
+
+// Runs a loop inside somebody else's process: on a thread and in a ZeroMQ context of its own,
+// without signals, standard streams or a master port.
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "core/observe/chronicle.hpp"
+#include "core/observe/stream.hpp"
+#include "platform/disk/descriptor.hpp"
+#include "platform/zeromq/loop.hpp"
+#include "sdk/mesh/settings.hpp"
+
+namespace ovid::mesh {
+
+/// Returns a nonblocking eventfd, or throws CannotStart.
+disk::Descriptor make_eventfd();
+
+class NodeThread final : private observe::Reader {
+ public:
+  /// The thread calls this if the loop ends with an error, such as a lack of memory.
+  using OnFailure = std::function<void(const std::string& error)>;
+
+  /// Binds the port and starts the thread, or throws CannotStart.
+  NodeThread(const Options& options, const Settings& settings, std::vector<node::Hosted> agents,
+             OnFailure on_failure);
+  ~NodeThread() override { stop(); }
+
+  /// Makes the loop take a turn. Any thread may call it.
+  void wake() const;
+  /// Ends the thread, which closes the sockets.
+  void stop();
+  /// Logs a warning. The thread must not be running.
+  void warn(const std::string& text) { read(observe::OptionRemark{text}); }
+
+ private:
+  void open_feed(int port);
+  void run();
+  void read(const observe::Event& event) override;
+
+  const base::NodeId self_;
+  const std::function<void(std::string_view)> log_;
+  const OnFailure on_failure_;
+  const disk::Descriptor wake_ = make_eventfd();
+  std::atomic<bool> stops_ = false;
+  net::SystemRandom random_;
+  observe::Stream stream_;
+  observe::Chronicle chronicle_;
+  zmq::context_t context_ = net::make_context();
+  std::optional<net::Loop> loop_;
+  std::optional<net::Feed> feed_;
+  std::thread thread_;
+};
+
+}  // namespace ovid::mesh
