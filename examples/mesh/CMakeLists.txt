@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.16)
+project(mesh-examples CXX)
+find_package(ovid-mesh 0.8 REQUIRED)
+foreach(name chat ventilator)
+  add_executable(mesh-${name} ${name}.cpp)
+  target_link_libraries(mesh-${name} PRIVATE ovid::mesh)
+endforeach()
