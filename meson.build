@@ -13,7 +13,7 @@ project('ovid', 'cpp',
 cpp = meson.get_compiler('cpp')
 if (cpp.get_id() == 'gcc' and cpp.version() == '12.2.0' and host_machine.cpu_family() == 'x86_64'
     and get_option('optimization') == '2' and get_option('b_sanitize') == 'none'
-    and get_option('cpp_args').length() == 0)
+    and get_option('cpp_args').length() == 0 and not meson.is_subproject())
   add_project_arguments('--warn-error', language: 'cpp')  # Meson warns about the spelling -Werror
 endif
 
@@ -44,27 +44,42 @@ if cpp.get_id() == 'gcc'
 endif
 
 # One error names all required packages that are missing, by their names in Debian.
-missing = []
-found = {}
-foreach name, package : {'libzmq': 'libzmq3-dev', 'cppzmq': 'cppzmq-dev', 'fmt': 'libfmt-dev',
-    'libxxhash': 'libxxhash-dev', 'CLI11': 'libcli11-dev', 'nlohmann_json': 'nlohmann-json3-dev'}
-  found += {name: dependency(name, include_type: 'system', required: false)}
-  missing += found[name].found() ? [] : [package]
-endforeach
-# Some distributions have only the headers of toml++, which are enough.
-tomlplusplus = dependency('tomlplusplus', method: 'pkg-config', include_type: 'system',
-  required: false)
-missing += tomlplusplus.found() or cpp.has_header('toml++/toml.h') ? [] : ['libtomlplusplus-dev']
-# An optional part that is explicitly enabled makes its packages required.
-foreach option, packages : {'tests': {'gtest_main': 'libgtest-dev', 'expat': 'libexpat1-dev'},
-    'scripts': {'lua5.1': 'liblua5.1-0-dev', 'lua5.1-cjson': 'lua-cjson-dev'},
-    'python': {'pybind11': 'pybind11-dev'}}
-  foreach name, package : get_option(option).enabled() ? packages : {}
-    missing += dependency(name, include_type: 'system', required: false).found() ? [] : [package]
+mesh_only = get_option('mesh_only')
+mesh_packages = {'libzmq': 'libzmq3-dev', 'cppzmq': 'cppzmq-dev', 'fmt': 'libfmt-dev'}
+packages = mesh_packages
+if not mesh_only
+  packages += {'libxxhash': 'libxxhash-dev', 'CLI11': 'libcli11-dev',
+    'nlohmann_json': 'nlohmann-json3-dev'}
+  # An optional part that is explicitly enabled makes its packages required.
+  foreach option, more : {'tests': {'gtest_main': 'libgtest-dev', 'expat': 'libexpat1-dev'},
+      'scripts': {'lua5.1': 'liblua5.1-0-dev', 'lua5.1-cjson': 'lua-cjson-dev'},
+      'python': {'pybind11': 'pybind11-dev'}}
+    packages += get_option(option).enabled() ? more : {}
   endforeach
+endif
+found = {}
+missing = []
+missing_for_mesh = []
+foreach name, package : packages
+  found += {name: dependency(name, include_type: 'system', required: false)}
+  if not found[name].found()
+    missing += package
+    missing_for_mesh += name in mesh_packages ? [package] : []
+  endif
 endforeach
-if get_option('tests').enabled() and not cpp.find_library('rapidcheck', required: false).found()
-  missing += 'librapidcheck-dev'
+if not mesh_only
+  # Some distributions have only the headers of toml++, which are enough.
+  tomlplusplus = dependency('tomlplusplus', method: 'pkg-config', include_type: 'system',
+    required: false)
+  missing += tomlplusplus.found() or cpp.has_header('toml++/toml.h') ? [] : ['libtomlplusplus-dev']
+  if get_option('tests').enabled() and not cpp.find_library('rapidcheck', required: false).found()
+    missing += 'librapidcheck-dev'
+  endif
+endif
+if meson.is_subproject() and missing != missing_for_mesh
+  message('Only ovid-mesh is available. The dependency ovid needs ' + ' '.join(missing))
+  mesh_only = true
+  missing = missing_for_mesh
 endif
 if missing.length() > 0
   missing += find_program('pkg-config', required: false).found() ? [] : ['pkg-config']
@@ -73,14 +88,35 @@ if missing.length() > 0
 endif
 
 fmt = found['fmt']
-# Its header alone: the functions are compiled in.
-xxhash = found['libxxhash'].partial_dependency(compile_args: true, includes: true)
 zmq = [found['libzmq'], found['cppzmq']]
-cli11 = found['CLI11']
-nlohmann_json = found['nlohmann_json']
+if not mesh_only
+  # Its header alone: the functions are compiled in.
+  xxhash = found['libxxhash'].partial_dependency(compile_args: true, includes: true)
+  cli11 = found['CLI11']
+  nlohmann_json = found['nlohmann_json']
+endif
 includes = include_directories('include', 'src')
+public_includes = include_directories('include')
 
 subdir('src')
+# A parent project links the libraries statically, so it builds only what it uses and installs
+# nothing of Ovid.
+if meson.is_subproject()
+  meson.override_dependency('ovid-mesh', mesh_dep)
+  if not mesh_only
+    meson.override_dependency('ovid',
+      declare_dependency(link_with: libraries, include_directories: public_includes))
+  endif
+  subdir_done()
+endif
+foreach name : get_option('wheel') ? [] : ['chat', 'ventilator']
+  set_variable('mesh_' + name,
+    executable('mesh-' + name, 'examples/mesh' / name + '.cpp', dependencies: mesh_dep))
+endforeach
+if mesh_only
+  subdir('share')
+  subdir_done()
+endif
 subdir('src/sdk/python')
 if get_option('wheel')
   subdir_done()

@@ -1,4 +1,39 @@
-# What `meson install` puts into place besides the programs and the headers.
+# What `meson install` puts into place besides the programs.
+
+# The shared libraries, with their files for pkg-config and CMake. A library with sanitizers would
+# force them on all its users, so such a build has none.
+install_headers('../include/ovid/mesh.hpp', subdir: 'ovid')
+published = {'ovid-mesh': {'parts': mesh_libraries, 'target': 'ovid::mesh',
+  'description': 'Reliable, ordered messages among a fixed set of nodes, over ZeroMQ'}}
+if not mesh_only
+  published += {'ovid': {'parts': libraries, 'target': 'ovid::ovid',
+    'description': 'Agents for distributed systems, on ZeroMQ or simulated'}}
+endif
+
+version = meson.project_version().split('.')
+# Before version 1.0, each minor version may change the ABI.
+soversion = '.'.join(version[0], version[1])
+foreach name, each : get_option('b_sanitize') == 'none' ? published : {}
+  symbols = meson.current_source_dir() / 'lib' + name + '.map'
+  # Debuggers get the names of functions but not their lines, which would make linking much slower.
+  set_variable('lib' + name.underscorify(), shared_library(name,
+    link_whole: each['parts'],
+    link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug'],
+    link_depends: symbols, version: meson.project_version(), soversion: soversion, install: true))
+  # The flags are plain text, so that programs do not need the libraries' own dependencies.
+  import('pkgconfig').generate(name: name, description: each['description'],
+    libraries: ['-L${libdir}', '-l' + name])
+  foreach file : ['config', 'config-version']
+    configure_file(input: file + '.cmake.in', output: name + '-' + file + '.cmake',
+      configuration: {'name': name, 'target': each['target'], 'version': meson.project_version(),
+        'soversion': soversion, 'libdir': get_option('prefix') / get_option('libdir'),
+        'includedir': get_option('prefix') / get_option('includedir')},
+      install_dir: get_option('libdir') / 'cmake' / name)
+  endforeach
+endforeach
+if mesh_only
+  subdir_done()
+endif
 
 # What projects with agents of their own include (docs/reference/library.md), and what that
 # includes. All other headers are internal: test/rules/public_headers.py.
@@ -15,26 +50,8 @@ foreach layer, names : public_headers
   endforeach
 endforeach
 
-# The library for agents in projects of their own (docs/reference/library.md). Debuggers know the
-# names of its functions, but not their lines: to link those would take several times as long. A
-# library with sanitizers would force them on all who use it, so there is none.
 if get_option('b_sanitize') == 'none'
-  symbols = meson.current_source_dir() / 'libovid.map'
-  version = meson.project_version().split('.')
-  libovid = shared_library('ovid',
-    link_whole: libraries,
-    link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug'],
-    link_depends: symbols,
-    version: meson.project_version(),
-    # Before version 1.0 each minor version may break programs.
-    soversion: '.'.join(version[0], version[1]),
-    install: true)
-  alias_target('installable', ovid, ovid_bench, libovid, python_package)
-  # Plain texts, so that programs do not need what libovid itself is made with.
-  import('pkgconfig').generate(
-    name: 'ovid',
-    description: 'Agents for distributed systems, on ZeroMQ or simulated',
-    libraries: ['-L${libdir}', '-lovid'])
+  alias_target('installable', ovid, ovid_bench, libovid, libovid_mesh, python_package)
 endif
 
 # Manual pages are made of what the programs say with --help, when they are installed.

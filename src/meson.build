@@ -1,23 +1,72 @@
-join_text = [find_program('python3'), '-B', files('join.py'), '@INPUT@', '@OUTPUT@']
+# Each library is one translation unit, and is named after the directory that holds its sources.
+# Where libovid-mesh or ovid-labs needs only a part of a group, that part is the library
+# ovid_GROUP_mesh or ovid_GROUP_labs. Most of the compile time goes into instantiating the same
+# templates, once per unit, so the units are few and large. A program with planted bugs
+# (test/support/planted) replaces a whole library, and uses the `*_sources` lists for it. A library
+# is built only for the programs that link it.
 
-# Each directory lists its own sources.
+# Less optimization compiles faster: with g++, -O1 takes 0.76 of the time of -O2, and -Og 0.60.
+# `warm` is for code that is not on the path of a message, but may handle much data. `cold` is for
+# code that runs once for a command.
+warm = get_option('optimization') == '2' ? ['optimization=1'] : []
+cold = get_option('optimization') == '2' ? ['optimization=g'] : []
+
+# The libraries that -Dsplit names are compiled file by file, which shortens the build after an edit.
+split = {}
+foreach name : get_option('split')
+  split += {name: ['unity=off']}
+endforeach
+
+# Meson ignores these among the default options of a subproject.
+unity = meson.is_subproject() ? ['unity=on', 'unity_size=1000'] : []
+
+# Each directory lists its own sources. Those of libovid-mesh come first.
 subdir('core/agent')
-subdir('core/attributes')
 subdir('core/link')
 subdir('core/node')
 subdir('core/observe')
+subdir('core/wire')
+subdir('analysis/feed')
+subdir('platform/os')
+subdir('platform/zeromq')
+subdir('sdk/mesh')
+
+threads = dependency('threads')
+core_mesh_sources = [core_agent_files, core_link_files, core_node_files, core_observe_files,
+  core_wire_files]
+core_mesh = static_library('ovid_core_mesh', core_mesh_sources,
+  include_directories: includes, dependencies: fmt,
+  override_options: split.get('core_mesh', unity), build_by_default: false)
+core_mesh_dep = declare_dependency(link_with: core_mesh, include_directories: includes,
+  dependencies: fmt)
+analysis_mesh = static_library('ovid_analysis_mesh', analysis_feed_writer_files,
+  dependencies: core_mesh_dep,
+  override_options: warm + split.get('analysis_mesh', unity), build_by_default: false)
+platform_mesh_sources = [platform_loop_files, platform_clock_files]
+platform_mesh = static_library('ovid_platform_mesh', platform_mesh_sources,
+  dependencies: [core_mesh_dep, threads, zmq],
+  override_options: split.get('platform_mesh', unity), build_by_default: false)
+sdk_mesh = static_library('ovid_sdk_mesh', sdk_mesh_files,
+  dependencies: [core_mesh_dep, threads, zmq],
+  override_options: split.get('sdk_mesh', unity), build_by_default: false)
+mesh_libraries = [sdk_mesh, core_mesh, platform_mesh, analysis_mesh]
+mesh_dep = declare_dependency(link_with: mesh_libraries, include_directories: public_includes,
+  dependencies: threads)
+if mesh_only
+  subdir_done()
+endif
+
+join_text = [find_program('python3'), '-B', files('join.py'), '@INPUT@', '@OUTPUT@']
+
+subdir('core/attributes')
 subdir('core/record')
 subdir('core/store')
 subdir('core/table')
-subdir('core/wire')
-subdir('analysis/feed')
 subdir('analysis/history')
 subdir('analysis/transactions')
 subdir('analysis/view')
 subdir('platform/cli')
 subdir('platform/disk')
-subdir('platform/os')
-subdir('platform/zeromq')
 subdir('replication/cluster/box')
 subdir('replication/cluster/layout')
 subdir('replication/cluster/machine')
@@ -82,7 +131,6 @@ subdir('app/commands/status')
 subdir('app/launch')
 subdir('bench')
 
-threads = dependency('threads')
 # The web server of `ovid explore --serve` and `ovid status --serve`. Its header is enough.
 httplib = dependency('cpp-httplib', method: 'pkg-config', include_type: 'system',
   required: false)
@@ -100,44 +148,18 @@ ncurses = dependency('ncursesw', include_type: 'system', required: false)
 # The web server of `ovid metrics`.
 prometheus = dependency('prometheus-cpp-pull', include_type: 'system', required: false)
 
-# Each library is one translation unit, and is named after the directory that holds its sources.
-# Where ovid-labs needs only a part of a group, that part is the library ovid_GROUP_labs. Most of
-# the compile time goes into instantiating the same templates, once per unit, so the units are few
-# and large. A program with planted bugs (test/support/planted) replaces a whole library, and uses
-# the `*_sources` lists for it.
-
-# Less optimization compiles faster: with g++, -O1 takes 0.76 of the time of -O2, and -Og 0.60.
-# `warm` is for code that is not on the path of a message, but may handle much data. `cold` is for
-# code that runs once for a command.
-warm = get_option('optimization') == '2' ? ['optimization=1'] : []
-cold = get_option('optimization') == '2' ? ['optimization=g'] : []
-
-# The libraries that -Dsplit names are compiled file by file, which shortens the build after an edit.
-split = {}
-foreach name : get_option('split')
-  split += {name: ['unity=off']}
-endforeach
-
-core_sources = [
-  core_agent_files,
-  core_attributes_files,
-  core_link_files,
-  core_node_files,
-  core_observe_files,
-  core_record_files,
-  core_store_files,
-  core_table_files,
-  core_wire_files,
-]
-core = static_library('ovid_core', core_sources,
-  include_directories: includes, dependencies: [fmt, xxhash],
-  override_options: split.get('core', []))
-core_dep = declare_dependency(link_with: core, include_directories: includes, dependencies: fmt)
+core_data_sources = [core_attributes_files, core_record_files, core_store_files, core_table_files]
+core_sources = [core_mesh_sources, core_data_sources]
+core = static_library('ovid_core', core_data_sources, dependencies: [core_mesh_dep, xxhash],
+  override_options: split.get('core', unity), build_by_default: false)
+core_dep = declare_dependency(link_with: core, dependencies: core_mesh_dep)
 
 analysis_labs = static_library('ovid_analysis_labs', analysis_feed_event_files,
-  dependencies: [core_dep, nlohmann_json], override_options: warm + split.get('analysis_labs', []))
+  dependencies: [core_dep, nlohmann_json],
+  override_options: warm + split.get('analysis_labs', unity), build_by_default: false)
 history = static_library('ovid_analysis_history', analysis_history_files,
-  dependencies: [core_dep, nlohmann_json], override_options: split.get('analysis_history', []))
+  dependencies: [core_dep, nlohmann_json],
+  override_options: split.get('analysis_history', unity), build_by_default: false)
 # The page of `ovid draw` is assembled from these files.
 page_files = files(
   'analysis/view/page/arrows.js',
@@ -172,87 +194,98 @@ sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
   command: [join_text, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
 analysis = static_library('ovid_analysis', page, sequence_page,
   analysis_feed_files, analysis_transactions_files, analysis_view_files,
-  dependencies: [core_dep, nlohmann_json], override_options: warm + split.get('analysis', []))
-view_dep = declare_dependency(link_with: [analysis, analysis_labs, history], dependencies: core_dep)
+  dependencies: [core_dep, nlohmann_json],
+  override_options: warm + split.get('analysis', unity), build_by_default: false)
+view_dep = declare_dependency(link_with: [analysis, analysis_labs, analysis_mesh, history],
+  dependencies: core_dep)
 
-platform_sources = [platform_disk_files, platform_zeromq_files, platform_os_files]
-platform = static_library('ovid_platform', platform_sources, dependencies: [core_dep, threads, zmq],
-  override_options: split.get('platform', []))
-platform_dep = declare_dependency(link_with: platform, dependencies: [view_dep, threads, zmq])
+platform_program_sources = [platform_disk_files, platform_zeromq_files, platform_os_files]
+platform_sources = [platform_mesh_sources, platform_program_sources]
+platform = static_library('ovid_platform', platform_program_sources,
+  dependencies: [core_dep, threads, zmq],
+  override_options: split.get('platform', unity), build_by_default: false)
+platform_dep = declare_dependency(link_with: [platform, platform_mesh],
+  dependencies: [view_dep, threads, zmq])
 cli = static_library('ovid_platform_cli', platform_cli_files,
   cpp_args: ['-DOVID_VERSION="@0@"'.format(meson.project_version()),
     libedit.found() ? '-DOVID_HAS_LIBEDIT' : []],
   dependencies: [core_dep, cli11, libedit.partial_dependency(links: true, link_args: true)],
-  override_options: cold + split.get('platform_cli', []))
+  override_options: cold + split.get('platform_cli', unity), build_by_default: false)
 web = static_library('ovid_platform_web', 'platform/web/page_server.cpp',
   cpp_args: httplib.found() or cpp.has_header('httplib.h') ? '-DOVID_HAS_HTTPLIB' : [],
   dependencies: [core_dep, httplib, nlohmann_json, threads],
-  override_options: cold + split.get('platform_web', []))
+  override_options: cold + split.get('platform_web', unity), build_by_default: false)
 
 replication_labs_sources = [paxos_files, config_address_files]
 replication_labs = static_library('ovid_replication_labs', replication_labs_sources,
-  dependencies: core_dep, override_options: split.get('replication_labs', []))
+  dependencies: core_dep,
+  override_options: split.get('replication_labs', unity), build_by_default: false)
 cluster_sources = [cluster_layout_files, cluster_machine_files, cluster_replica_files,
   cluster_box_files]
 cluster = static_library('ovid_replication_cluster', cluster_sources, dependencies: core_dep,
-  override_options: split.get('replication_cluster', []))
+  override_options: split.get('replication_cluster', unity), build_by_default: false)
 config = static_library('ovid_replication_config', config_files, config_service_files,
   dependencies: [core_dep, nlohmann_json, tomlplusplus],
-  override_options: cold + split.get('replication_config', []))
+  override_options: cold + split.get('replication_config', unity), build_by_default: false)
 
 labs_sources = [labs_chatroom_files, labs_paxos_files, labs_three_phase_commit_files]
 labs = static_library('ovid_labs', labs_sources, dependencies: core_dep,
-  override_options: split.get('labs', []))
+  override_options: split.get('labs', unity), build_by_default: false)
 
 agents_labs = static_library('ovid_agents_labs', kinds_echo_files, kinds_node_files,
-  dependencies: core_dep, override_options: warm + split.get('agents_labs', []))
+  dependencies: core_dep,
+  override_options: warm + split.get('agents_labs', unity), build_by_default: false)
 kvs = static_library('ovid_agents_kvs', kvs_files, dependencies: [core_dep, scripting, xxhash],
-  override_options: split.get('agents_kvs', []))
+  override_options: split.get('agents_kvs', unity), build_by_default: false)
 entities = static_library('ovid_agents_entities', entities_files,
-  dependencies: [core_dep, nlohmann_json], override_options: split.get('agents_entities', []))
+  dependencies: [core_dep, nlohmann_json],
+  override_options: split.get('agents_entities', unity), build_by_default: false)
 legacy_json_sources = [legacy_json_files, legacy_json_box_files, legacy_json_config_files,
   legacy_json_kvs_files, legacy_json_replication_files]
 legacy_json = static_library('ovid_agents_legacy_json', legacy_json_sources,
   dependencies: [platform_dep, nlohmann_json],
-  override_options: split.get('agents_legacy_json', []))
+  override_options: split.get('agents_legacy_json', unity), build_by_default: false)
 kinds = static_library('ovid_agents_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
   dependencies: [platform_dep, nlohmann_json],
-  override_options: warm + split.get('agents_kinds', []))
+  override_options: warm + split.get('agents_kinds', unity), build_by_default: false)
 
 runtime_labs = static_library('ovid_runtime_labs', server_log_files, server_node_files,
   server_terminal_files, server_node_options_files, server_node_keys_files,
-  dependencies: [core_dep, zmq], override_options: warm + split.get('runtime_labs', []))
+  dependencies: [core_dep, zmq],
+  override_options: warm + split.get('runtime_labs', unity), build_by_default: false)
 gateways = static_library('ovid_runtime_gateways', gateways_files, gateways_protocol_files,
   cpp_args: openssl.found() ? '-DOVID_HAS_OPENSSL' : [], dependencies: [platform_dep, openssl],
-  override_options: split.get('runtime_gateways', []))
+  override_options: split.get('runtime_gateways', unity), build_by_default: false)
 http = static_library('ovid_runtime_gateways_http', gateways_http_files, cpp_args: http_args,
   dependencies: [core_dep, nlohmann_json],
-  override_options: warm + split.get('runtime_gateways_http', []))
+  override_options: warm + split.get('runtime_gateways_http', unity), build_by_default: false)
 workers = static_library('ovid_runtime_workers', workers_files,
-  dependencies: [platform_dep, nlohmann_json], override_options: split.get('runtime_workers', []))
+  dependencies: [platform_dep, nlohmann_json],
+  override_options: split.get('runtime_workers', unity), build_by_default: false)
 operator_sources = [operator_files, operator_salvage_files]
 operator = static_library('ovid_runtime_operator', operator_sources,
-  dependencies: core_dep, override_options: warm + split.get('runtime_operator', []))
+  dependencies: core_dep,
+  override_options: warm + split.get('runtime_operator', unity), build_by_default: false)
 server = static_library('ovid_runtime_server',
   server_options_files, server_security_files, server_service_files,
   dependencies: [platform_dep, nlohmann_json, tomlplusplus],
-  override_options: split.get('runtime_server', []))
+  override_options: split.get('runtime_server', unity), build_by_default: false)
 
 sim = static_library('ovid_verify_sim',
   sim_files, sim_checkers_files, sim_faults_files, sim_network_files, dependencies: core_dep,
-  override_options: split.get('verify_sim', []))
+  override_options: split.get('verify_sim', unity), build_by_default: false)
 sim_dep = declare_dependency(link_with: sim, dependencies: core_dep)
 sim_service = static_library('ovid_verify_sim_service',
   sim_service_files, sim_service_checkers_files, sim_service_clients_files, sim_service_faults_files,
   dependencies: [platform_dep, nlohmann_json],
-  override_options: warm + split.get('verify_sim_service', []))
+  override_options: warm + split.get('verify_sim_service', unity), build_by_default: false)
 # timer_create is in librt before glibc 2.34.
 exec = static_library('ovid_verify_exec', exec_files,
   dependencies: [core_dep, cpp.find_library('rt', required: false)],
-  override_options: warm + split.get('verify_exec', []))
+  override_options: warm + split.get('verify_exec', unity), build_by_default: false)
 maelstrom = static_library('ovid_verify_maelstrom', maelstrom_files, maelstrom_workloads_files,
   dependencies: [core_dep, nlohmann_json],
-  override_options: warm + split.get('verify_maelstrom', []))
+  override_options: warm + split.get('verify_maelstrom', unity), build_by_default: false)
 stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
   depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
@@ -260,11 +293,12 @@ stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   command: [join_text, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 explore = static_library('ovid_verify_explore', explore_files,
   stepper_page, 'verify/explore/stepper/server.cpp', dependencies: [core_dep, nlohmann_json],
-  override_options: split.get('verify_explore', []))
+  override_options: split.get('verify_explore', unity), build_by_default: false)
 
 app_labs = static_library('ovid_app_labs',
   app_commands_chat_files, app_commands_watch_files, app_launch_files,
-  dependencies: [core_dep, zmq], override_options: cold + split.get('app_labs', []))
+  dependencies: [core_dep, zmq],
+  override_options: cold + split.get('app_labs', unity), build_by_default: false)
 app = static_library('ovid_app',
   app_files,
   app_commands_config_files,
@@ -282,7 +316,7 @@ app = static_library('ovid_app',
     prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
   ],
   dependencies: [platform_dep, ncurses, nlohmann_json, prometheus, zlib],
-  override_options: cold + split.get('app', []))
+  override_options: cold + split.get('app', unity), build_by_default: false)
 status_page = custom_target(input: 'app/commands/status/page/status.html',
   output: 'status_html.cpp', depend_files: status_page_files,
   command: [join_text, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
@@ -295,18 +329,20 @@ commands = static_library('ovid_app_commands',
   app_commands_status_files,
   status_page,
   dependencies: [platform_dep, nlohmann_json, tomlplusplus],
-  override_options: cold + split.get('app_commands', []))
+  override_options: cold + split.get('app_commands', unity), build_by_default: false)
 # It embeds the examples and the libraries for Go and JavaScript, and so is compiled most often.
 new = static_library('ovid_app_commands_new', app_commands_new_files,
-  dependencies: core_dep, override_options: cold + split.get('app_commands_new', []))
+  dependencies: core_dep,
+  override_options: cold + split.get('app_commands_new', unity), build_by_default: false)
 
-labs_libraries = [core, platform, replication_labs, labs, agents_labs, runtime_labs, analysis_labs,
-  cli, app_labs]
+labs_libraries = [core_mesh, core, platform_mesh, platform, replication_labs, labs, agents_labs,
+  runtime_labs, analysis_mesh, analysis_labs, cli, app_labs]
 # These make the program without its main function, so that tests and libovid can use it. The linker
 # keeps the first copy of an inline function, so the less optimized libraries come last.
-libraries = [core, explore, history, platform, replication_labs, cluster, kvs, entities, sim, labs,
-  legacy_json, server, workers, gateways, http, agents_labs, runtime_labs, kinds, sim_service,
-  analysis_labs, analysis, operator, exec, maelstrom, config, commands, web, cli, app_labs, app, new]
+libraries = [core_mesh, core, explore, history, platform_mesh, platform, replication_labs, cluster,
+  kvs, entities, sim, labs, legacy_json, server, workers, gateways, http, agents_labs, runtime_labs,
+  kinds, sim_service, analysis_mesh, analysis_labs, analysis, operator, exec, maelstrom, config,
+  commands, web, cli, app_labs, app, new]
 app_dep = declare_dependency(link_with: libraries, dependencies: platform_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
@@ -316,12 +352,12 @@ grpc = dependency('grpc++', include_type: 'system', required: false)
 bench = static_library('ovid_bench',
   [bench_files], build_by_default: false,
   cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : []],
-  dependencies: [app_dep, cli11, grpc, nlohmann_json, sqlite],
-  override_options: split.get('bench', []))
+  dependencies: [app_dep, mesh_dep, cli11, grpc, nlohmann_json, sqlite],
+  override_options: split.get('bench', unity))
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)
 
 library_names = []
-foreach each : libraries + bench
+foreach each : libraries + [sdk_mesh, bench]
   library_names += each.name().substring(5)
 endforeach
 foreach name : get_option('split')
@@ -331,5 +367,6 @@ foreach name : get_option('split')
 endforeach
 
 # The manual names build/src/python for PYTHONPATH. In an older build, that is a directory.
-python_link = custom_target(output: 'python.stamp', capture: true, build_by_default: true,
+python_link = custom_target(output: 'python.stamp', capture: true,
+  build_by_default: not meson.is_subproject(),
   command: ['sh', '-c', 'rm -rf "$0/python" && ln -s sdk/python "$0/python"', '@OUTDIR@'])

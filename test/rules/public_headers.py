@@ -16,8 +16,9 @@ _OF_CPP = re.compile(r"[a-z_]+$")
 def installed(root: pathlib.Path) -> List[str]:
     """As programs include them."""
     table = (root / LIST).read_text(encoding="utf-8")
-    return [f"ovid/{layer}/{name}.hpp" for layer, names in _LAYER.findall(table)
-            for name in re.findall(r"'([a-z_]+)'", names)]
+    single = re.findall(r"install_headers\('\.\./include/(\S+\.hpp)'", table)
+    return single + [f"ovid/{layer}/{name}.hpp" for layer, names in _LAYER.findall(table)
+                     for name in re.findall(r"'([a-z_]+)'", names)]
 
 
 def check(root: pathlib.Path) -> List[Finding]:

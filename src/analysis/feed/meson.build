@@ -1,8 +1,11 @@
-# The program ovid-labs needs only these.
-analysis_feed_event_files = files(
+# libovid-mesh needs only these.
+analysis_feed_writer_files = files(
   'json.cpp',
-  'told.cpp',
   'topics.cpp',
+)
+# The program ovid-labs also needs these.
+analysis_feed_event_files = files(
+  'told.cpp',
 )
 analysis_feed_files = files(
   'metrics.cpp',

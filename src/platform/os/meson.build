@@ -1,6 +1,9 @@
+# libovid-mesh needs only these.
+platform_clock_files = files(
+  'clocks.cpp',
+)
 platform_os_files = files(
   'child_process.cpp',
-  'clocks.cpp',
   'dependency_paths.cpp',
   'environment.cpp',
   'executables.cpp',

@@ -1,27 +1,30 @@
-platform_zeromq_files = files(
+# libovid-mesh needs only these.
+platform_loop_files = files(
   'connection.cpp',
   'curve.cpp',
   'descriptors.cpp',
   'epoll.cpp',
   'feed.cpp',
-  'feed_listener.cpp',
-  'feed_poller.cpp',
   'figures.cpp',
-  'file_store.cpp',
-  'greeting.cpp',
   'io_thread.cpp',
   'loop.cpp',
   'master_door.cpp',
   'mesh.cpp',
   'mesh_listener.cpp',
   'monitor.cpp',
-  'operator_client.cpp',
   'operator_protocol.cpp',
-  'question.cpp',
   'replies.cpp',
   'reply_stream.cpp',
   'resolver.cpp',
   'socket_teller.cpp',
   'terminal.cpp',
   'zmq.cpp',
+)
+platform_zeromq_files = files(
+  'feed_listener.cpp',
+  'feed_poller.cpp',
+  'file_store.cpp',
+  'greeting.cpp',
+  'operator_client.cpp',
+  'question.cpp',
 )
