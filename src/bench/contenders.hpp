@@ -19,5 +19,7 @@ struct Contender {
 };
 /// All that can be measured here; kOvid is one of them.
 std::vector<Contender> contenders(const Choice& choice);
+/// These are plain libzmq and, as kOvid, libovid-mesh.
+std::vector<Contender> library_contenders(Sessions sessions);
 
 }  // namespace ovid::bench

@@ -14,6 +14,7 @@
 #include "bench/grid_figures.hpp"
 #include "bench/http_figures.hpp"
 #include "bench/listener_figures.hpp"
+#include "bench/mesh_library.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/overload_figures.hpp"
 #include "bench/recovery_figures.hpp"
@@ -82,10 +83,10 @@ std::vector<Measured> measure_in_turn(const char* figure, std::vector<Contender>
   return all;
 }
 
-void measure_broadcast(const Choice& choice, int nodes, int bytes, bool all_send, Table& table) {
+void measure_broadcast(const char* figure, std::vector<Contender> contenders, const Load& load,
+                       int rounds, Table& table) {
   const std::vector<Measured> all =
-      measure_in_turn(all_send ? "broadcast, all send" : "broadcast, one sends", contenders(choice),
-                      load_of(choice, nodes, bytes, all_send), choice.rounds, table);
+      measure_in_turn(figure, std::move(contenders), load, rounds, table);
   const auto ovid = std::find_if(all.begin(), all.end(),
                                  [](const Measured& each) { return each.rate.of == kOvid; });
   for (const Measured& each : all)
@@ -106,17 +107,18 @@ void measure_watched(const Choice& choice, int nodes, int bytes, Table& table) {
   }
 }
 
-void measure_latency(const Choice& choice, Table& table) {
-  Row bare{"one-way latency", "bare", 2, kLatencyBytes, "us", {}};
-  Row node{"one-way latency", "ovid", 2, kLatencyBytes, "us", {}};
-  std::vector<Row> tails{{"one-way latency, p99", "bare", 2, kLatencyBytes, "us", {}},
-                         {"one-way latency, p99", "ovid", 2, kLatencyBytes, "us", {}},
-                         {"one-way latency, p99.9", "bare", 2, kLatencyBytes, "us", {}},
-                         {"one-way latency, p99.9", "ovid", 2, kLatencyBytes, "us", {}}};
+void measure_latency(const std::string& figure, Latency (*of_ovid)(int, Sessions),
+                     const Choice& choice, Table& table) {
+  Row bare{figure, "bare", 2, kLatencyBytes, "us", {}};
+  Row node{figure, "ovid", 2, kLatencyBytes, "us", {}};
+  std::vector<Row> tails{{figure + ", p99", "bare", 2, kLatencyBytes, "us", {}},
+                         {figure + ", p99", "ovid", 2, kLatencyBytes, "us", {}},
+                         {figure + ", p99.9", "bare", 2, kLatencyBytes, "us", {}},
+                         {figure + ", p99.9", "ovid", 2, kLatencyBytes, "us", {}}};
   for (int pair = 0; pair < choice.pairs; ++pair) {
     const auto sample = [&](bool is_bare) {
       const Latency latency = is_bare ? bare_latency(kLatencyBytes, choice.sessions)
-                                      : node_latency(kLatencyBytes, choice.sessions);
+                                      : of_ovid(kLatencyBytes, choice.sessions);
       (is_bare ? bare : node).samples.push_back(latency.median_us);
       tails[is_bare ? 0 : 1].samples.push_back(latency.p99_us);
       tails[is_bare ? 2 : 3].samples.push_back(latency.p999_us);
@@ -195,8 +197,14 @@ void measure_grids(const Choice& choice, int nodes, Table& table) {
   if (wants(Figure::Crash)) measure_crashes(choice, nodes, table);
   if (wants(Figure::Stop)) measure_stops(starter, nodes, choice.trials, table);
   for (const int bytes : choice.bytes) {
-    if (wants(Figure::One)) measure_broadcast(choice, nodes, bytes, false, table);
-    if (wants(Figure::All)) measure_broadcast(choice, nodes, bytes, true, table);
+    const auto broadcast = [&](const char* figure, std::vector<Contender> all, bool all_send) {
+      measure_broadcast(figure, std::move(all), load_of(choice, nodes, bytes, all_send),
+                        choice.rounds, table);
+    };
+    if (wants(Figure::One)) broadcast("broadcast, one sends", contenders(choice), false);
+    if (wants(Figure::All)) broadcast("broadcast, all send", contenders(choice), true);
+    if (wants(Figure::Mesh))
+      broadcast("mesh broadcast", library_contenders(choice.sessions), false);
     if (wants(Figure::Watch)) measure_watched(choice, nodes, bytes, table);
   }
 }
@@ -221,7 +229,10 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Slow)) measure_slow_disk(choice, table);
   if (choice.figures.contains(Figure::Repair)) measure_repair(choice, table);
   if (choice.figures.contains(Figure::Restart)) measure_box_restart(choice, table);
-  if (choice.figures.contains(Figure::Latency)) measure_latency(choice, table);
+  if (choice.figures.contains(Figure::Latency))
+    measure_latency("one-way latency", node_latency, choice, table);
+  if (choice.figures.contains(Figure::Mesh))
+    measure_latency("mesh latency", library_latency, choice, table);
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);
   if (choice.figures.contains(Figure::Http)) measure_http(choice, table);

@@ -42,7 +42,8 @@ enum class Figure : std::uint8_t {
   Workflows,
   Waiting,
   Listeners,
-  Overload
+  Overload,
+  Mesh
 };
 
 struct Choice {

@@ -24,6 +24,7 @@ bench_files = files(
   'listener_figures.cpp',
   'loopback.cpp',
   'measure.cpp',
+  'mesh_library.cpp',
   'nats_rate.cpp',
   'node_latency.cpp',
   'options.cpp',

@@ -18,36 +18,23 @@
 namespace ovid::bench {
 namespace {
 
-const std::map<std::string, Figure> kFigures{{"one", Figure::One},
-                                             {"all", Figure::All},
-                                             {"latency", Figure::Latency},
-                                             {"start", Figure::Startup},
-                                             {"crash", Figure::Crash},
-                                             {"stop", Figure::Stop},
-                                             {"idle", Figure::Idle},
-                                             {"get", Figure::Get},
-                                             {"store", Figure::Store},
-                                             {"watch", Figure::Watch},
-                                             {"service", Figure::Service},
-                                             {"commits", Figure::Commits},
-                                             {"failover", Figure::Failover},
-                                             {"absent", Figure::Absent},
-                                             {"resp", Figure::Resp},
-                                             {"pipeline", Figure::Pipeline},
-                                             {"size", Figure::Size},
-                                             {"curve", Figure::Curve},
-                                             {"changes", Figure::Changes},
-                                             {"shards", Figure::Shards},
-                                             {"slow", Figure::Slow},
-                                             {"repair", Figure::Repair},
-                                             {"restart", Figure::Restart},
-                                             {"redis", Figure::Redis},
-                                             {"http", Figure::Http},
-                                             {"tables", Figure::Tables},
-                                             {"workflows", Figure::Workflows},
-                                             {"waiting", Figure::Waiting},
-                                             {"listeners", Figure::Listeners},
-                                             {"overload", Figure::Overload}};
+const std::map<std::string, Figure> kFigures{
+    {"one", Figure::One},           {"all", Figure::All},
+    {"latency", Figure::Latency},   {"mesh", Figure::Mesh},
+    {"start", Figure::Startup},     {"crash", Figure::Crash},
+    {"stop", Figure::Stop},         {"idle", Figure::Idle},
+    {"get", Figure::Get},           {"store", Figure::Store},
+    {"watch", Figure::Watch},       {"service", Figure::Service},
+    {"commits", Figure::Commits},   {"failover", Figure::Failover},
+    {"absent", Figure::Absent},     {"resp", Figure::Resp},
+    {"pipeline", Figure::Pipeline}, {"size", Figure::Size},
+    {"curve", Figure::Curve},       {"changes", Figure::Changes},
+    {"shards", Figure::Shards},     {"slow", Figure::Slow},
+    {"repair", Figure::Repair},     {"restart", Figure::Restart},
+    {"redis", Figure::Redis},       {"http", Figure::Http},
+    {"tables", Figure::Tables},     {"workflows", Figure::Workflows},
+    {"waiting", Figure::Waiting},   {"listeners", Figure::Listeners},
+    {"overload", Figure::Overload}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -152,6 +139,7 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
   app::add_texts(
       command, "figures", "NAME", figures,
       "benchmarks to run (default: every one). one, all: broadcasts from one node or from all; "
+      "mesh: broadcasts and latency through libovid-mesh; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
       "repair, restart: the store of a service file; http: applications over HTTP; tables: writes "

@@ -222,6 +222,11 @@ class BenchTest(unittest.TestCase):
         self.assertEqual(len(of["one-way latency", "ovid / bare"]["samples"]), 2)
         self.assertIn(("one-way latency, p99.9", "ovid"), of)
 
+    def test_the_mesh_library_is_compared_with_libzmq(self) -> None:
+        self.assertLessEqual({("mesh latency", "ovid / bare"),
+                              ("mesh broadcast", "ovid / bare, copied")},
+                             {(row["figure"], row["of"]) for row in self.rows("mesh")})
+
     def test_grids_start_lose_and_regain_members(self) -> None:
         sizes = (2, 3) if LONG else (3,)
         rows = self.rows("start", "crash", "stop", "idle", nodes=",".join(map(str, sizes)))
