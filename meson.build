@@ -115,6 +115,9 @@ foreach name : get_option('wheel') ? [] : ['chat', 'ventilator']
 endforeach
 if mesh_only
   subdir('share')
+  if get_option('tests').enabled()
+    subdir('test')
+  endif
   subdir_done()
 endif
 subdir('src/sdk/python')

@@ -38,6 +38,10 @@ test_options = [cpp.get_id() == 'gcc' and get_option('optimization') != '0' ? 'o
   : 'optimization=0']
 test_linker = cpp.get_supported_link_arguments('-fuse-ld=lld')
 
+if mesh_only
+  subdir('unit/sdk/mesh')
+  subdir_done()
+endif
 subdir('support')
 if get_option('b_sanitize') == 'none'  # does not test what is compiled
   subdir('rules')

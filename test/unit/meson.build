@@ -46,6 +46,7 @@ subdir('platform/disk')
 subdir('platform/zeromq')
 subdir('platform/transport')
 subdir('platform/worlds')
+subdir('sdk/mesh')
 
 foreach name : ['core', 'analysis', 'services', 'entities', 'app', 'bench', 'maelstrom', 'sim']
   program = executable('unit_' + name, get_variable('unit_' + name),

@@ -33,7 +33,7 @@ constexpr Timeout kCloseGrace = 100ms;
 
 }  // namespace
 
-class Node::Impl {
+class [[gnu::visibility("hidden")]] Node::Impl {
  public:
   Impl(const Options& options, const Settings& settings)
       : id_(options.id),
@@ -55,14 +55,14 @@ class Node::Impl {
   using Lock = std::unique_lock<std::mutex>;
 
   template <typename Ready>
-  bool wait(Lock& lock, std::condition_variable& changed, Timeout timeout, const Ready& ready) {
+  bool wait(Lock & lock, std::condition_variable & changed, Timeout timeout, const Ready& ready) {
     if (ready()) return true;
     return timeout > 0s &&
            changed.wait_for(lock, std::min(timeout, kForever), [&] { return failure_ || ready(); });
   }
-  bool wait_for_room(Lock& lock, int to, std::optional<Timeout> timeout);
+  bool wait_for_room(Lock & lock, int to, std::optional<Timeout> timeout);
   void update(const std::function<void(Queues&)>& change);
-  void release(Lock& lock);
+  void release(Lock & lock);
   void set_level();
   void throw_if_failed() const {
     if (failure_) throw std::runtime_error("the node has failed: " + *failure_);

@@ -25,6 +25,18 @@ std::string object_of(const observe::Event& event,
   return object;
 }
 
+TEST(Json, EscapesAnyBytesAsAJsonLibraryDoes) {
+  const std::string followers = "a\"\x80\x90\xa0\xbf\xc2";
+  for (int first = 0; first < 256; ++first)
+    for (const char second : followers)
+      for (const char* rest : {"", "\x80", "\x80z", "\xbf\xbf"}) {
+        const std::string text = std::string{static_cast<char>(first), second} + rest;
+        ASSERT_PRED_FORMAT2(testing::IsSubstring,
+                            json(text).dump(-1, ' ', false, json::error_handler_t::replace),
+                            object_of(observe::OptionRemark{text}));
+      }
+}
+
 TEST(Json, HasTheStampAndTheFields) {
   EXPECT_EQ(
       object_of(observe::ConnectionLost{{5}, true}),

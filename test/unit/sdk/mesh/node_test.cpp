@@ -1,0 +1,276 @@
+// These tests use the public header on real sockets. With OVID_LONG=1, a receiver pauses for a
+// minute.
+
+#include <array>
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <thread>
+
+#include "../../platform/zeromq/ports.hpp"
+#include "../../platform/zeromq/tcp.hpp"
+#include <gtest/gtest.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <zmq.hpp>
+
+#include "ovid/mesh.hpp"
+
+namespace ovid::mesh {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto kLong = 60s;
+
+template <typename Expected>
+Expected next(Node& node) {
+  return std::get<Expected>(node.receive(kLong).value());
+}
+
+std::string numbered(int number, std::size_t size = 10'000) {
+  return std::to_string(number) + std::string(size, '\0');
+}
+
+/// Sends until the peer's inbox is full, and returns the number of messages.
+int fill(Node& node, int peer) {
+  int count = 0;
+  while (count < 10'000 &&
+         node.send(peer, numbered(count), count < 200 ? kLong : 1s) == Sent::Queued)
+    ++count;
+  return count;
+}
+
+bool is_readable(const Node& node, std::chrono::milliseconds timeout) {
+  zmq::pollitem_t item{nullptr, node.descriptor(), ZMQ_POLLIN, 0};
+  return zmq::poll(&item, 1, timeout) == 1;
+}
+
+template <typename Error, typename Action>
+void expect_error(const std::string& part, const Action& action) {
+  try {
+    action();
+    ADD_FAILURE() << "no error with " << part;
+  } catch (const Error& error) {
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, part, error.what());
+  }
+}
+
+class MeshNode : public testing::Test {
+ protected:
+  Options options(int id, int nodes) const {
+    return {.id = id,
+            .nodes = nodes,
+            .base_port = ports_.mesh(),
+            .silence = 10s,
+            .linger = 0s,
+            .outbox_bytes_max = kMessageBytesMax,
+            .inbox_bytes_max = kMessageBytesMax,
+            .feed = false};
+  }
+  std::vector<Node> connect(int count, const std::function<void(Options&)>& change = {}) const {
+    std::vector<Node> nodes;
+    for (int id = 0; id < count; ++id) {
+      Options each = options(id, count);
+      if (change) change(each);
+      nodes.emplace_back(each);
+    }
+    for (Node& node : nodes)
+      for (int peer = 1; peer < count; ++peer) next<PeerUp>(node);
+    return nodes;
+  }
+
+  net_test::Ports ports_;
+};
+
+TEST_F(MeshNode, BroadcastsOfAllSizesArriveOnceAndInOrderThroughResets) {
+  auto nodes = connect(3);
+  const auto text = [](int i) {
+    if (i % 1000 < 2) return std::string(i % 1000 == 0 ? 0 : kMessageBytesMax, '\xff');
+    return numbered(i, static_cast<std::size_t>(i % 5000));
+  };
+  const std::jthread sender([&] {
+    for (int i = 0; i < 10'000; ++i) ASSERT_EQ(nodes[0].broadcast(text(i), kLong), Sent::Queued);
+    EXPECT_TRUE(nodes[0].flush(std::chrono::hours::max()));
+  });
+  int resets = 0;
+  for (int i = 0; i < 10'000; ++i) {
+    if (i % 700 == 0) resets += net_test::cut_connections_to(ports_.mesh(i % 3));
+    ASSERT_TRUE(next<Message>(nodes[1]).bytes == text(i)) << i;
+    ASSERT_TRUE(next<Message>(nodes[2]).bytes == text(i)) << i;
+  }
+  EXPECT_GT(resets, 0);
+}
+
+TEST_F(MeshNode, AReceiverThatPausesSlowsOnlyItsSendersAndLosesNothing) {
+  auto nodes = connect(3);
+  const int count = fill(nodes[0], 1);
+  EXPECT_LT(count, 400);
+  EXPECT_EQ(nodes[0].send(2, "other"), Sent::Queued);
+  EXPECT_EQ(next<Message>(nodes[2]).bytes, "other");
+  net_test::cut_connections_to(ports_.mesh(1));
+  EXPECT_FALSE(nodes[0].flush(std::getenv("OVID_LONG") != nullptr ? 60s : 1s));
+  EXPECT_EQ(nodes[0].alive(), (std::vector{1, 2}));
+  EXPECT_TRUE(is_readable(nodes[1], 0s));
+  for (int i = 0; i < count; ++i) ASSERT_TRUE(next<Message>(nodes[1]).bytes == numbered(i));
+  EXPECT_FALSE(is_readable(nodes[1], 0s));
+  EXPECT_TRUE(is_readable(nodes[0], kLong));
+  EXPECT_FALSE(nodes[0].receive(0s));
+  EXPECT_FALSE(is_readable(nodes[0], 0s));
+  EXPECT_TRUE(nodes[0].flush(kLong));
+}
+
+TEST_F(MeshNode, TwoNodesFloodEachOtherFromSeveralThreads) {
+  constexpr int kEach = 20'000;
+  auto nodes = connect(2);
+  std::vector<std::jthread> threads;
+  for (Node& node : nodes) {
+    for (const std::size_t size : {10U, 1000U})
+      threads.emplace_back([&node, size] {
+        for (int i = 0; i < kEach; ++i) ASSERT_EQ(node.broadcast(numbered(i, size)), Sent::Queued);
+        EXPECT_TRUE(node.flush(kLong));
+      });
+    threads.emplace_back([&node] {
+      std::map<bool, int> counts;
+      for (int i = 0; i < 2 * kEach; ++i) {
+        ASSERT_TRUE(is_readable(node, kLong));
+        const std::string bytes = std::get<Message>(node.receive(0s).value()).bytes;
+        ASSERT_EQ(std::stoi(bytes), counts[bytes.size() > 1000]++);
+      }
+    });
+  }
+}
+
+TEST_F(MeshNode, TwoNodesThatOnlySendThrowInsteadOfHanging) {
+  auto nodes = connect(2);
+  const auto flood = [](Node& node) {
+    expect_error<Deadlock>("receive()", [&node] {
+      for (int i = 0; i < 10'000; ++i) node.broadcast(numbered(i));
+    });
+  };
+  const std::jthread other(flood, std::ref(nodes[1]));
+  flood(nodes[0]);
+}
+
+TEST_F(MeshNode, AKillEndsAWaitingSendAndCountsTheUnconfirmedMessages) {
+  Options own = options(0, 2);
+  own.base_port = 3000;
+  own.silence = 600ms;  // The worker expects pings at the default rate.
+  own.silence_max = 60s;
+  std::string id = "1";
+  std::string count = "2";
+  const std::array<char*, 4> command{std::getenv("MESH_VENTILATOR"), id.data(), count.data()};
+  ASSERT_NE(command[0], nullptr);
+  Node node(own);
+  pid_t worker = 0;
+  ASSERT_EQ(posix_spawn(&worker, command[0], nullptr, nullptr, command.data(), environ), 0);
+  next<PeerUp>(node);
+  node.send(1, "7");
+  EXPECT_EQ(next<Message>(node).bytes, "49");
+  kill(worker, SIGSTOP);
+  waitpid(worker, nullptr, WUNTRACED);
+  std::uint64_t queued = 0;
+  while (node.send(1, numbered(1), 0s) == Sent::Queued) ++queued;
+  auto waiting = std::async(std::launch::async, [&node] { return node.send(1, "waits"); });
+  waiting.wait_for(50ms);
+  kill(worker, SIGKILL);
+  waitpid(worker, nullptr, 0);
+  EXPECT_EQ(waiting.get(), Sent::PeerDown);
+  EXPECT_FALSE(node.flush(kLong));
+  EXPECT_EQ(next<PeerDown>(node).unconfirmed, queued);
+}
+
+TEST_F(MeshNode, TheDestructorDeliversWhatIsQueued) {
+  auto nodes = connect(2, [](Options& each) { each.linger = kLong; });
+  for (int i = 0; i < 50; ++i) nodes[1].send(0, numbered(i));
+  nodes.pop_back();
+  for (int i = 0; i < 50; ++i) ASSERT_TRUE(next<Message>(nodes[0]).bytes == numbered(i));
+  EXPECT_EQ(next<PeerDown>(nodes[0]).peer, 1);
+  EXPECT_EQ(nodes[0].broadcast("nobody"), Sent::PeerDown);
+}
+
+TEST_F(MeshNode, TheDestructorConfirmsWhatHasArrivedAndLogsWhatRemains) {
+  std::string log;
+  auto nodes = connect(2, [&log](Options& each) {
+    if (each.id == 0) return;
+    each.linger = 2s;
+    each.log = [&log](std::string_view line) { log += line; };
+  });
+  fill(nodes[1], 0);
+  fill(nodes[0], 1);
+  nodes.pop_back();
+  EXPECT_TRUE(nodes[0].flush(kLong));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "unconfirmed messages for peer 0", log);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "unread messages", log);
+}
+
+TEST_F(MeshNode, KeysAdmitOnlyTheirOwners) {
+  const std::vector keys{generate_key_pair(), generate_key_pair(), generate_key_pair()};
+  auto nodes = connect(2, [&keys](Options& each) {
+    each.secret_key = keys[static_cast<std::size_t>(each.id)].secret_key;
+    each.public_keys = {keys[0].public_key, keys[1].public_key};
+  });
+  nodes[1].send(0, "secret");
+  EXPECT_EQ(next<Message>(nodes[0]).bytes, "secret");
+  nodes.pop_back();
+  next<PeerDown>(nodes[0]);
+  std::promise<void> rejected;
+  Options wrong = options(1, 2);
+  wrong.secret_key = keys[2].secret_key;
+  wrong.public_keys = {keys[0].public_key, keys[2].public_key};
+  wrong.log = [&rejected](std::string_view line) {
+    if (line.ends_with("rejected this node's key")) rejected.set_value();
+  };
+  const Node stranger(wrong);
+  EXPECT_EQ(rejected.get_future().wait_for(kLong), std::future_status::ready);
+  EXPECT_FALSE(nodes[0].receive(0s));
+}
+
+TEST_F(MeshNode, ErrorsNameTheValue) {
+  const std::map<std::string, Options> bad{
+      {"nodes 1001", {.nodes = 1001}},
+      {"id -1", {.id = -1}},
+      {"tcp://x", {.host = "tcp://x"}},
+      {"65535", {.nodes = 2, .base_port = 65535}},
+      {"id 7", {.peers = {{7, "localhost:1"}}}},
+      {"\"localhost\"", {.nodes = 2, .peers = {{1, "localhost"}}}},
+      {"\"*\"", {.bind = "*"}},
+      {"my grid", {.grid = "my grid"}},
+      {"(ms) 5", {.silence = 5ms}},
+      {"inbox_bytes_max 9", {.inbox_bytes_max = 9}},
+      {"secret_key", {.secret_key = "short"}}};
+  for (const auto& each : bad)
+    expect_error<std::invalid_argument>(each.first, [&each] { return Node(each.second); });
+  Node node(options(0, 2));
+  expect_error<std::runtime_error>(std::to_string(ports_.mesh()),
+                                   [&] { return Node(options(0, 2)); });
+  for (const int peer : {-1, 0, 2})
+    expect_error<std::invalid_argument>(std::to_string(peer), [&] { node.send(peer, ""); });
+  expect_error<std::invalid_argument>("1048577",
+                                      [&] { node.broadcast(numbered(1, kMessageBytesMax)); });
+}
+
+TEST_F(MeshNode, EachNodeHasItsOwnIoThreadAndTakesNoSignal) {
+  const auto nodes = connect(2);
+  std::map<std::string, int> threads;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::ifstream status(task.path() / "status");
+    std::string name;
+    std::string word;
+    status >> word >> name;
+    if (name != "ovid-mesh" && !name.ends_with("ZMQbg/IO/0")) continue;
+    ++threads[name];
+    while (status >> word && word != "SigBlk:") {
+    }
+    std::uint64_t blocked = 0;
+    status >> std::hex >> blocked;
+    for (const int signal : {SIGINT, SIGTERM, SIGUSR1, SIGCHLD})
+      EXPECT_EQ(blocked >> (signal - 1) & 1, 1) << name;
+  }
+  EXPECT_EQ(threads.size(), 3);
+  EXPECT_EQ(threads["ovid-mesh"], 2);
+}
+
+}  // namespace
+}  // namespace ovid::mesh
