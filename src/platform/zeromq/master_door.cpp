@@ -77,10 +77,12 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
     const auto known = connections_.find(key);
     if (piece.size() > 0) {
       if (known != connections_.end()) take(known->second, view_of(piece), on_line);
-    } else if (known != connections_.end()) {
-      forget(known);
-    } else {
+    } else if (known == connections_.end()) {
       accept(key, descriptor_of(piece));
+    } else if (is_readable(known->second)) {
+      known->second.stream.mark_closed();  // It stays until its held lines have been read.
+    } else {
+      forget(known);
     }
   }
   return true;
@@ -301,6 +303,8 @@ bool MasterDoor::flush() {
       const Sent sent = send_front(id, connection);
       if (sent == Sent::NoRoom)
         left = true;
+      else if (sent == Sent::NoPeer && is_readable(connection))
+        connection.replies = {};
       else if (sent == Sent::NoPeer || connection.leaving)
         forget(found);
       else if (!connection.replies.empty())

@@ -295,6 +295,27 @@ TEST(MasterDoor, ClientsThatCloseWithAFullQueueAreRemovedAfterTheirLastLine) {
   EXPECT_TRUE(eventually(only_one_is_left));
 }
 
+TEST_F(UnwantedLines, OutliveTheirClient) {
+  Tcp client(ports_.master(0));
+  ASSERT_TRUE(client.send("a\nb\n"));
+  client.half_close();
+  client.rest();
+  const auto one_at_a_time = [this](base::ClientId from, std::string_view line) {
+    heard_.emplace_back(line);
+    door_.reply(from, {base::Bytes::of("ok\n")});
+    return false;
+  };
+  base::Time now{};
+  EXPECT_TRUE(eventually([&] {
+    door_.find_closed(now += 1s);
+    door_.receive_some(one_at_a_time, 32, false);
+    door_.read_held(one_at_a_time);
+    door_.flush();
+    return !door_.take_gone().empty();
+  }));
+  EXPECT_EQ(heard_, (std::vector<std::string>{"a", "b"}));
+}
+
 TEST_F(UnwantedLines, AreReadFromTheSocketUpToALimitOnly) {
   Tcp flood(ports_.master(0));
   constexpr std::size_t kLines = std::size_t{32} << 10;
