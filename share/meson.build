@@ -51,7 +51,8 @@ foreach layer, names : public_headers
 endforeach
 
 if get_option('b_sanitize') == 'none'
-  alias_target('installable', ovid, ovid_bench, libovid, libovid_mesh, python_package)
+  installable = [ovid, ovid_bench, libovid, libovid_mesh, python_package]
+  alias_target('installable', installable)
 endif
 
 # Manual pages are made of what the programs say with --help, when they are installed.

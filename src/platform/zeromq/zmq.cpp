@@ -9,6 +9,11 @@
 #include "ovid/base/ids.hpp"
 #include "platform/zeromq/keep_alive.hpp"
 
+// These exist only in a program that runs under ThreadSanitizer, which cannot see how the queues of
+// an uninstrumented libzmq synchronize.
+extern "C" [[gnu::weak]] void __tsan_acquire(void* address);
+extern "C" [[gnu::weak]] void __tsan_release(void* address);
+
 namespace ovid::net {
 namespace {
 
@@ -54,7 +59,11 @@ void keep_alive(zmq::socket_t& socket) {
 zmq::message_t message_of(const base::Bytes& bytes) {
   if (bytes.size() <= kCopiedBytesMax) return {bytes.view().data(), bytes.size()};
   auto* share = new base::Bytes(bytes);
-  const auto release = [](void*, void* hint) { delete static_cast<base::Bytes*>(hint); };
+  if (__tsan_release != nullptr) __tsan_release(share);
+  const auto release = [](void*, void* hint) {
+    if (__tsan_acquire != nullptr) __tsan_acquire(hint);
+    delete static_cast<base::Bytes*>(hint);
+  };
   // libzmq takes void* and never writes through it.
   return {const_cast<char*>(bytes.view().data()), bytes.size(), release, share};
 }

@@ -13,6 +13,5 @@ test('deployment systemd', python, args: ['-B', files('systemd_test.py')],
   env: faults_env, depends: [ovid, emulator], suite: 'long', timeout: 3600, priority: 1)
 if get_option('b_sanitize') == 'none'  # otherwise there is no library
   test('deployment lintian', python, args: ['-B', files('lintian_test.py')],
-    env: faults_env,
-    depends: [ovid, ovid_bench, libovid, libovid_mesh, python_package], suite: 'lint', timeout: 600)
+    env: faults_env, depends: installable, suite: 'lint', timeout: 600)
 endif

@@ -35,7 +35,7 @@ if python_package.length() > 0
   foreach name : ['examples', 'http', 'pip', 'transfers', 'trips']
     test('package ' + name + ' long', package_python,
       args: [package_runner, files(name + '_test.py')], env: package_env + {'OVID_LONG': '1'},
-      depends: [python_package, ovid, libovid, libovid_mesh],
+      depends: installable,
       suite: name == 'http' ? long_nightly : 'long', timeout: 3600)
   endforeach
   newest_runner = ['-B', files('newest_runtimes.py'), meson.project_build_root()]

@@ -1,0 +1,110 @@
+"""libovid-mesh as its users meet it: the examples, and each way to build a program."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from support import ROOT, TIMEOUT
+from support.case import Case
+from support.processes import Process
+
+BUILD = pathlib.Path(os.environ["OVID_BUILD"])
+HELLO = re.search(r"(?s)```cpp\n(.*?)```", (ROOT / "docs/reference/mesh.md").read_text())[1]
+SMALLEST_AGENT_PROGRAM = ROOT / "examples/election/main.cpp"
+
+
+class MeshCase(Case):
+    def start(self, *command, **options):
+        return self.own(Process(command, stdin=subprocess.PIPE, bufsize=0, **options))
+
+    def await_output(self, process, text):
+        self.await_condition(lambda: text in process.output(), text)
+
+    def shell(self, command, **environment):
+        done = subprocess.run(["sh", "-ec", command], cwd=self.directory, check=False, text=True,
+                              env={**os.environ, **environment}, capture_output=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def assert_chats(self, program):
+        ours, labs = self.start(program, 0, 2), self.start(BUILD / "ovid-labs", "chat", 1, 2)
+        ours.stdin.write(b"first\nfrom the library\n")
+        self.await_output(labs, "from the library")
+        labs.stdin.write(b"from the lab\n")
+        self.await_output(ours, "1: from the lab\n")
+        ours.stdin.close()
+        self.assertEqual((ours.wait(TIMEOUT), ours.error_output()), (0, ""))
+
+
+class ExamplesTest(MeshCase):
+    def test_the_readme_quotes_the_manual(self):
+        [excerpt] = re.findall(r"(?s)```cpp\n(.*?)```", (ROOT / "README.md").read_text())
+        self.assertIn(" ".join(excerpt.split()), " ".join(HELLO.split()))
+
+    def test_the_chat_talks_with_that_of_the_labs(self):
+        self.assert_chats(BUILD / "mesh-chat")
+
+    def test_the_job_of_a_dead_worker_goes_to_another_and_watch_shows_the_traffic(self):
+        watch = self.start(BUILD / "ovid-labs", "watch", 0, "--messages")
+        ventilator, doomed = (self.start(BUILD / "mesh-ventilator", id, 6) for id in (0, 1))
+        self.await_output(watch, "node 0 peer 1 text_of_record")
+        doomed.kill()
+        for id in range(2, 6):
+            self.start(BUILD / "mesh-ventilator", id, 6)
+        self.assertEqual(ventilator.wait(TIMEOUT), 0)
+        done = re.findall(r"has done job (\d+)", ventilator.output())
+        self.assertEqual(sorted(map(int, done)), list(range(1, 101)))
+        self.assertIn("the sum of the squares is 338350", ventilator.output())
+
+
+class InstalledTest(MeshCase):
+    def setUp(self):
+        self.shell('meson install -C "$OVID_BUILD" --no-rebuild --quiet --destdir "$PWD/root"')
+        self.lib = next(self.directory.rglob("libovid-mesh.so")).parent
+        self.prefix = next(self.directory.rglob("mesh.hpp")).parents[2]
+
+    def test_pkg_config_builds_the_example_of_the_manual(self):
+        (self.directory / "hello.cpp").write_text(HELLO)
+        self.shell("c++ -std=c++20 -Wall -Wextra -Werror hello.cpp -o hello $(pkg-config "
+                   f"--define-variable=prefix={self.prefix} --cflags --libs ovid-mesh)",
+                   PKG_CONFIG_PATH=self.lib / "pkgconfig")
+        nodes = [self.start(self.directory / "hello", id, env={"LD_LIBRARY_PATH": self.lib})
+                 for id in (0, 1)]
+        self.await_output(nodes[0], "1: hello\n")
+        self.assertNotRegex(self.shell(f"readelf -d {self.lib}/libovid-mesh.so"), "lua|curses|ssl")
+
+    @unittest.skipUnless(shutil.which("cmake"), "needs cmake")
+    def test_cmake_finds_both_libraries(self):
+        shutil.copytree(ROOT / "examples/mesh", self.directory / "project")
+        with (self.directory / "project/CMakeLists.txt").open("a") as file:
+            file.write(f'find_package(ovid REQUIRED)\n'
+                       f'add_executable(agents "{SMALLEST_AGENT_PROGRAM}")\n'
+                       'target_link_libraries(agents ovid::ovid)\n')
+        self.shell("cmake -G Ninja -S project -B out; ninja -C out mesh-chat agents; "
+                   "out/agents --version", CMAKE_PREFIX_PATH=self.prefix)
+        self.assert_chats(self.directory / "out/mesh-chat")
+
+
+class FromSourceTest(MeshCase):
+    def test_a_subproject_needs_and_builds_only_the_mesh(self):
+        shutil.copytree(ROOT / "examples/mesh", self.directory, dirs_exist_ok=True)
+        (self.directory / "subprojects").mkdir()
+        (self.directory / "subprojects/ovid").symlink_to(ROOT)
+        steps = self.shell("meson setup full --force-fallback-for=ovid; ninja -C full -n")
+        self.assertEqual(steps.count("Compiling C++ object subprojects"), 4)
+        sparse = self.directory / "pkg-config"
+        sparse.write_text('#!/bin/sh\ncase "$*" in --version | *zmq | *fmt) exec pkg-config "$@";; '
+                          'esac\nexit 1\n')
+        sparse.chmod(0o755)
+        self.shell("meson setup out; ninja -C out", PKG_CONFIG=sparse, CMAKE="false")
+        self.assert_chats(self.directory / "out/mesh-chat")
+
+    def test_the_tests_pass_under_thread_sanitizer(self):
+        self.shell('meson setup out "$ROOT" -Dmesh_only=true -Dtests=enabled -Db_sanitize=thread '
+                   "-Doptimization=g; meson test -C out --print-errorlogs", ROOT=ROOT, OVID_LONG="1")
+
+
+if __name__ == "__main__":
+    unittest.main()
