@@ -80,7 +80,7 @@ bool MasterDoor::receive_some(const OnLine& on_line, int budget, bool wanted) {
     } else if (known == connections_.end()) {
       accept(key, descriptor_of(piece));
     } else if (is_readable(known->second)) {
-      known->second.stream.mark_closed();  // It stays until its held lines have been read.
+      known->second.ended = true;
     } else {
       forget(known);
     }
@@ -294,13 +294,15 @@ bool MasterDoor::flush() {
   bool left = false;
   std::vector<std::string> turn;
   for (const auto& [id, connection] : connections_)
-    if (connection.leaving ? !connection.aborted : !connection.replies.empty()) turn.push_back(id);
+    if (connection.ended ||
+        (connection.leaving ? !connection.aborted : !connection.replies.empty()))
+      turn.push_back(id);
   while (!turn.empty()) {
     std::vector<std::string> next;
     for (const std::string& id : turn) {
       const auto found = connections_.find(id);
       Connection& connection = found->second;
-      const Sent sent = send_front(id, connection);
+      const Sent sent = connection.ended ? Sent::NoPeer : send_front(id, connection);
       if (sent == Sent::NoRoom)
         left = true;
       else if (sent == Sent::NoPeer && is_readable(connection))

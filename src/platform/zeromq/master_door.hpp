@@ -118,6 +118,7 @@ class MasterDoor {
     std::string held{};    // received while there were many replies, or no line was wanted
     bool leaving = false;  // to be closed; its input is ignored
     bool aborted = false;  // The connection was reset, and libzmq has yet to close it.
+    bool ended = false;    // The client has closed, and stays until its held lines are read.
     ReplyStream stream{};
   };
   using Clock = std::chrono::steady_clock;

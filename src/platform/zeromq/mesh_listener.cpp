@@ -104,11 +104,12 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
   // When a process exits, Linux closes its descriptors from the highest number to the lowest. If
   // the port were closed last, peers that have lost their connection would find that it still
   // listens, and reconnect to the exiting process.
-  const int descriptor =
-      listen_at(address_, kBacklog, kDescriptorsBesides + kDescriptorsPerPeer * config.nodes);
-  if (descriptor < 0) cannot_bind(address_, "mesh", errno);
-  router_.set(zmq::sockopt::use_fd, descriptor);
+  disk::Descriptor listener(
+      listen_at(address_, kBacklog, kDescriptorsBesides + kDescriptorsPerPeer * config.nodes));
+  if (!listener) cannot_bind(address_, "mesh", errno);
+  router_.set(zmq::sockopt::use_fd, listener.number());
   bind_or_throw(router_, address_, "mesh");
+  listener.release();  // libzmq now owns it.
   read_monitor();
 }
 

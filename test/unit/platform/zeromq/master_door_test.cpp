@@ -305,9 +305,7 @@ TEST_F(UnwantedLines, OutliveTheirClient) {
     door_.reply(from, {base::Bytes::of("ok\n")});
     return false;
   };
-  base::Time now{};
   EXPECT_TRUE(eventually([&] {
-    door_.find_closed(now += 1s);
     door_.receive_some(one_at_a_time, 32, false);
     door_.read_held(one_at_a_time);
     door_.flush();
