@@ -18,7 +18,7 @@ void show(const mesh::Event& event) {
     std::cout << up->peer << " has joined" << std::endl;
   if (const auto* down = std::get_if<mesh::PeerDown>(&event))
     std::cout << down->peer << " has left (" << down->reason << "), and may have missed "
-              << down->unconfirmed << " of your lines" << std::endl;
+              << down->unconfirmed + down->skipped << " of your lines" << std::endl;
 }
 
 int main(int argc, char** argv) try {

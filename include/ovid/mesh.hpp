@@ -40,6 +40,8 @@ struct PeerDown {
   /// So many of the last messages that were queued for the peer may or may not have arrived. All
   /// earlier ones have reached its node.
   std::uint64_t unconfirmed = 0;
+  /// After those messages, so many broadcasts skipped the peer until this event was received.
+  std::uint64_t skipped = 0;
 };
 
 using Event = std::variant<Message, PeerUp, PeerDown>;
@@ -133,8 +135,8 @@ class Node {
   std::optional<Event> receive(Timeout timeout);
 
   /// Waits until each message that was queued before the call is confirmed, or its session has
-  /// ended. Returns false after the timeout, or if a session has ended with unconfirmed messages
-  /// since the last flush that did not time out.
+  /// ended. Returns false after the timeout, or if a session has ended with unconfirmed messages.
+  /// Such a loss counts until its PeerDown was received, and a flush has reported it in time.
   bool flush(Timeout timeout);
 
   /// Returns the peers that are up now, in ascending order. Their events may still be unread.

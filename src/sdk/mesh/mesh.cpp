@@ -87,7 +87,7 @@ class [[gnu::visibility("hidden")]] Node::Impl {
 
 Node::Impl::~Impl() {
   Lock lock(mutex_);
-  std::uint64_t unread = queues_.discard_inbox();
+  queues_.close();
   // While this flush lasts, the node's pings carry its own acknowledgements too.
   const Queues::Flush all = queues_.begin_flush();
   thread_.wake();
@@ -99,8 +99,8 @@ Node::Impl::~Impl() {
     if (const std::uint64_t count = queues_.unconfirmed(peer); count > 0)
       thread_.warn(fmt::format("closed with {} for peer {}",
                                base::counted(count, "unconfirmed message"), peer));
-  unread += queues_.discard_inbox();
-  if (unread > 0) thread_.warn("closed with " + base::counted(unread, "unread message"));
+  if (const std::uint64_t unread = queues_.unread(); unread > 0)
+    thread_.warn("closed with " + base::counted(unread, "unread message"));
 }
 
 /// The node's thread changes the queues through this function.

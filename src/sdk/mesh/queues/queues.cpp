@@ -11,6 +11,8 @@ namespace {
 /// PeerUp and PeerDown count towards the inbox too, so that a flapping peer cannot grow it for
 /// ever.
 constexpr std::size_t kNoticeCost = cost_of(0);
+/// A turn hands over about this much, so that copying it does not delay the heartbeats.
+constexpr std::size_t kTurnCostMax = std::size_t{2} << 20;
 
 }  // namespace
 
@@ -45,6 +47,7 @@ Sent Queues::send(int to, std::string_view bytes) {
   if (result != Sent::Queued) return result;
   const std::span<const int> ids = receivers(to);
   batch_for(ids, bytes.size()).push(bytes);
+  if (to == kAllPeers) ++broadcasts_;
   for (const int id : ids) {
     ++peer(id).queued;
     peer(id).outbox_bytes += cost_of(bytes.size());
@@ -55,13 +58,12 @@ Sent Queues::send(int to, std::string_view bytes) {
 /// A message may join a batch that has the same receivers and is the last one of each. So a program
 /// that sends to its peers in turn still fills batches.
 Batch& Queues::batch_for(std::span<const int> receivers, std::size_t bytes) {
-  const std::optional<std::size_t> last = peer(receivers.front()).last_batch;
-  if (last && outgoing_[*last].to.size() == receivers.size() &&
-      outgoing_[*last].batch.has_room(bytes) &&
+  Outgoing* const last = peer(receivers.front()).last_batch;
+  if (last != nullptr && last->to.size() == receivers.size() && last->batch.has_room(bytes) &&
       std::ranges::all_of(receivers, [&](int id) { return peer(id).last_batch == last; }))
-    return outgoing_[*last].batch;
+    return last->batch;
   outgoing_.push_back({{receivers.begin(), receivers.end()}});
-  for (const int id : receivers) peer(id).last_batch = outgoing_.size() - 1;
+  for (const int id : receivers) peer(id).last_batch = &outgoing_.back();
   return outgoing_.back().batch;
 }
 
@@ -72,6 +74,7 @@ std::optional<Event> Queues::receive() {
   if (auto* incoming = std::get_if<Incoming>(&inbox_.front())) {
     Message message{incoming->from, incoming->batch.pop()};
     inbox_bytes_ -= cost_of(message.bytes.size());
+    --unread_;
     if (incoming->batch.size() == 0) inbox_.pop_front();
     return message;
   }
@@ -81,6 +84,8 @@ std::optional<Event> Queues::receive() {
   if (const auto* up = std::get_if<PeerUp>(&notice)) return *up;
   auto& down = std::get<PeerDown>(notice);
   --peer(down.peer).unread_downs;
+  down.skipped = broadcasts_ - std::exchange(peer(down.peer).skipped_since, broadcasts_);
+  lost_received_ += down.unconfirmed;
   update_open();
   return std::move(down);
 }
@@ -89,16 +94,8 @@ bool Queues::is_readable() const {
   return has_event() || std::ranges::any_of(blocked_, [](const auto& each) { return each.second; });
 }
 
-std::uint64_t Queues::discard_inbox() {
-  std::uint64_t messages = 0;
-  while (const auto event = receive())
-    if (std::holds_alternative<Message>(*event)) ++messages;
-  base::check(inbox_bytes_ == 0, "an empty inbox costs nothing");
-  return messages;
-}
-
 Queues::Flush Queues::begin_flush() {
-  Flush flush{.lost = lost_reported_};
+  Flush flush{.lost = std::min(lost_reported_, lost_received_)};
   for (const int id : up_)
     if (unconfirmed(id) > 0) flush.queued[id] = peer(id).queued;
   ++flushes_;
@@ -138,6 +135,8 @@ void Queues::peer_up(int id) {
 
 void Queues::deliver(Incoming incoming) {
   base::check(std::ranges::binary_search(up_, incoming.from), "messages lie within a session");
+  unread_ += incoming.batch.size();
+  if (is_closed_) return;
   inbox_bytes_ += incoming.batch.cost();
   inbox_.emplace_back(std::move(incoming));
 }
@@ -161,14 +160,14 @@ void Queues::peer_down(int id, std::string reason) {
   } else {
     inbox_.emplace_back(PeerDown{id, std::move(reason), lost});
     inbox_bytes_ += kNoticeCost;
-    ++gone.unread_downs;
+    if (gone.unread_downs++ == 0) gone.skipped_since = broadcasts_;
   }
   lost_ += lost;
   ++gone.ended;
   gone.settled = gone.handed_over = gone.queued;
   gone.outbox_bytes = 0;
   gone.charges = {};
-  gone.last_batch.reset();
+  gone.last_batch = nullptr;
   for (Outgoing& each : outgoing_) std::erase(each.to, id);
   std::erase(up_, id);
   update_open();
@@ -190,23 +189,30 @@ void Queues::erase_last_session(int id) {
     const auto* incoming = std::get_if<Incoming>(&entry);
     if (incoming == nullptr || incoming->from != id) return false;
     inbox_bytes_ -= incoming->batch.cost();
+    unread_ -= incoming->batch.size();
     return true;
   });
   inbox_.erase(end, inbox_.end());
 }
 
 Queues::Turn Queues::exchange() {
-  for (const Outgoing& each : outgoing_)
+  base::check(inbox_.empty() == (inbox_bytes_ == 0), "the inbox costs what it holds");
+  std::vector<Outgoing> taken;
+  for (std::size_t cost = 0; !outgoing_.empty() && cost < kTurnCostMax; outgoing_.pop_front()) {
+    Outgoing& each = outgoing_.front();
     for (const int id : each.to) {
       Peer& to = peer(id);
       to.handed_over += each.batch.size();
       to.charges.push_back({to.handed_over, each.batch.cost()});
-      to.last_batch.reset();
+      if (to.last_batch == &each) to.last_batch = nullptr;
+      cost += each.batch.cost();
     }
+    taken.push_back(std::move(each));
+  }
   if (std::exchange(withholds_, is_full()) && !withholds_)
     for (const int id : up_) peer(id).was_always_withheld = false;
   hurries_ = flushes_ > 0;
-  return {std::exchange(outgoing_, {}), withholds_, hurries_};
+  return {std::move(taken), withholds_, hurries_};
 }
 
 }  // namespace ovid::mesh

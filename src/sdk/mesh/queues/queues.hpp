@@ -50,15 +50,16 @@ class Queues {
   bool has_event() const { return !inbox_.empty(); }
   /// This is the level of Node::descriptor().
   bool is_readable() const;
-  bool is_full() const { return inbox_bytes_ >= inbox_bytes_max_; }
+  bool is_full() const { return !is_closed_ && inbox_bytes_ >= inbox_bytes_max_; }
   const std::vector<int>& alive() const { return up_; }
   std::uint64_t unconfirmed(int id) const { return peer(id).queued - peer(id).settled; }
-  /// Empties the inbox, and returns how many messages it had.
-  std::uint64_t discard_inbox();
+  /// The program receives nothing more. From now on, all messages are confirmed and only counted.
+  void close() { is_closed_ = true; }
+  std::uint64_t unread() const { return unread_; }
 
   struct Flush {
     std::map<int, std::uint64_t> queued{};  ///< It waits until each peer has settled so many.
-    std::uint64_t lost = 0;                 ///< Earlier flushes have reported so many messages.
+    std::uint64_t lost = 0;                 ///< So many lost messages no longer count.
   };
   Flush begin_flush();
   bool is_settled(const Flush& flush) const;
@@ -98,9 +99,10 @@ class Queues {
     std::uint64_t handed_over = 0;
     std::uint64_t queued = 0;
     std::size_t outbox_bytes = 0;
-    base::Fifo<Charge> charges{};             // Each stands for a batch that the links have.
-    std::optional<std::size_t> last_batch{};  // This is an index into `outgoing_`.
+    base::Fifo<Charge> charges{};    // Each stands for a batch that the links have.
+    Outgoing* last_batch = nullptr;  // This is its last one in `outgoing_`, if it has any.
     std::uint64_t ended = 0;
+    std::uint64_t skipped_since = 0;  // This is `broadcasts_` when its next PeerDown took effect.
     int unread_downs = 0;
     bool was_always_withheld = false;  // This node has confirmed nothing in the present session.
   };
@@ -120,16 +122,20 @@ class Queues {
   std::vector<Peer> peers_;
   std::vector<int> up_;    // The ids ascend.
   std::vector<int> open_;  // These are the peers of `up_` that have no unread PeerDown.
-  std::vector<Outgoing> outgoing_;
+  std::deque<Outgoing> outgoing_;
   std::map<int, bool> blocked_;  // A destination that would have blocked maps to "has room now".
   std::deque<Entry> inbox_;
   std::size_t inbox_bytes_ = 0;
   std::uint64_t events_read_ = 0;
+  std::uint64_t unread_ = 0;
+  std::uint64_t broadcasts_ = 0;
   std::uint64_t lost_ = 0;
+  std::uint64_t lost_received_ = 0;  // The program has read the PeerDown of so many.
   std::uint64_t lost_reported_ = 0;
   int flushes_ = 0;
   bool withholds_ = false;  // The node was last told this, and `hurries_`.
   bool hurries_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace ovid::mesh

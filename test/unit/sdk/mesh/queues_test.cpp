@@ -10,12 +10,18 @@ class MeshQueues : public testing::Test {
   MeshQueues() {
     queues_.peer_up(1);
     queues_.peer_up(2);
-    queues_.discard_inbox();
+    receive_all();
   }
   void arrive(int from, const std::string& bytes) {
     Incoming incoming{from};
     incoming.batch.push(bytes);
     queues_.deliver(std::move(incoming));
+  }
+  int receive_all() {
+    int messages = 0;
+    while (const auto event = queues_.receive())
+      messages += std::holds_alternative<Message>(*event) ? 1 : 0;
+    return messages;
   }
   bool flush() { return queues_.end_flush(queues_.begin_flush()); }
 
@@ -58,18 +64,35 @@ TEST_F(MeshQueues, NothingReachesTheNextSessionBeforeThePeerDownIsRead) {
   const Queues::Turn turn = queues_.exchange();
   ASSERT_EQ(turn.outgoing.size(), 1);
   EXPECT_EQ(turn.outgoing.front().to, std::vector{2});
-  EXPECT_EQ(std::get<PeerDown>(queues_.receive().value()).unconfirmed, 1);
+  const auto down = std::get<PeerDown>(queues_.receive().value());
+  EXPECT_EQ(down.unconfirmed, 1);
+  EXPECT_EQ(down.skipped, 1);
   EXPECT_EQ(queues_.send(1, "new"), Sent::Queued);
 }
 
-TEST_F(MeshQueues, OneCompletedFlushReportsAnEarlierLoss) {
+TEST_F(MeshQueues, ALossCountsUntilItWasReceivedAndAFlushHasReportedIt) {
   queues_.send(kAllPeers, "text");
   queues_.exchange();
   queues_.peer_down(1, "silent");
   EXPECT_FALSE(flush());  // This one times out.
   queues_.confirm(2, 1);
   EXPECT_FALSE(flush());
+  EXPECT_FALSE(flush());
+  receive_all();
   EXPECT_TRUE(flush());
+  queues_.send(2, "text");
+  queues_.peer_down(2, "silent");
+  receive_all();
+  EXPECT_FALSE(flush());
+  EXPECT_TRUE(flush());
+}
+
+TEST_F(MeshQueues, AClosingNodeKeepsConfirming) {
+  arrive(1, largest_);
+  queues_.close();
+  arrive(1, largest_);
+  EXPECT_FALSE(queues_.exchange().withholds);
+  EXPECT_EQ(queues_.unread(), 2);
 }
 
 TEST_F(MeshQueues, APeerThatKeepsRestartingCannotGrowAFullInbox) {
@@ -81,7 +104,7 @@ TEST_F(MeshQueues, APeerThatKeepsRestartingCannotGrowAFullInbox) {
     arrive(1, "never confirmed");
     arrive(2, "kept");
   }
-  EXPECT_EQ(queues_.discard_inbox(), 1 + 1 + 100);
+  EXPECT_EQ(receive_all(), 1 + 1 + 100);
 }
 
 TEST_F(MeshQueues, AnUnreadSessionStaysOnceAnyOfItWasConfirmed) {
@@ -95,7 +118,7 @@ TEST_F(MeshQueues, AnUnreadSessionStaysOnceAnyOfItWasConfirmed) {
   arrive(2, largest_);
   queues_.exchange();
   queues_.peer_down(1, "refused");
-  EXPECT_EQ(queues_.discard_inbox(), 2);
+  EXPECT_EQ(receive_all(), 2);
 }
 
 }  // namespace
