@@ -272,6 +272,10 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_failed_steps_total", "Steps of the agent that have failed, on the leader",
        MetricType::Counter},
       &GroupFigures::failed_steps);
+  add({"ovid_discarded_messages_total",
+       "Messages of the agent that were discarded because of a limit, on the leader",
+       MetricType::Counter},
+      &GroupFigures::discarded);
   add({"ovid_time_ahead_seconds",
        "Whole seconds by which the group's Unix time is ahead of the wall clocks of a majority of "
        "its voters"},

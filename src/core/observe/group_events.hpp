@@ -31,6 +31,7 @@ struct GroupFigures {
   std::uint64_t disk = 0;          ///< of its box: 0 healthy, 1 slow, 2 blocked
   bool failing = false;            ///< `ovid status` reports a problem of the agent
   std::uint64_t failed_steps = 0;  ///< while it has led
+  std::uint64_t discarded = 0;     ///< counts the messages lost to a limit while it has led
   std::uint64_t time_ahead_s = 0;  ///< of the group's Unix time, against its voters' wall clocks
   bool paused = false;
   bool hosts_entities = false;  ///< It leads a running shard of an application, and has the rest.
@@ -66,7 +67,7 @@ struct GroupFigures {
     f("backlog_capacity", backlog_capacity), f("parked_bytes", parked_bytes);
     f("parked_capacity", parked_capacity), f("idempotency_bytes", idempotency_bytes);
     f("idempotency_capacity", idempotency_capacity);
-    f("used_bytes", used_bytes), f("capacity", capacity);
+    f("used_bytes", used_bytes), f("capacity", capacity), f("discarded", discarded);
   }
   bool operator==(const GroupFigures&) const = default;
 };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "ovid/agent/describe.hpp"
+#include "ovid/agent/peers.hpp"
 #include "ovid/agent/state.hpp"
 
 namespace ovid::python {
@@ -24,7 +25,8 @@ enum class Code : std::uint8_t {
   Checkpoint,
   Log,
   Count,
-  Fail
+  Fail,
+  Discard
 };
 
 thread_local agent::Effects* current_effects = nullptr;
@@ -62,6 +64,10 @@ void perform_effect(py::handle effect, agent::Effects& effects) {
                           bytes());
     case Code::Count:
       return effects.count_state(bytes());
+    case Code::Discard:
+      if (auto* counter = dynamic_cast<agent::DiscardCounter*>(&effects))
+        counter->count_discard({item(1).cast<std::uint16_t>()});
+      return;
     case Code::Fail:
       throw std::runtime_error(std::string(bytes()));
   }

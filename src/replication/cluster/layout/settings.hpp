@@ -132,6 +132,7 @@ struct GroupMetrics {
       250, 1000, 2500, 10'000, 25'000, 100'000, 250'000, 1'000'000};
   std::uint64_t leader_changes = 0;
   std::uint64_t failed_steps = 0;  ///< while it has led
+  std::uint64_t discarded = 0;     ///< counts the messages lost to a limit while it has led
   std::uint64_t reads = 0;         ///< calls that it has answered without the log
   std::uint64_t commits = 0;       ///< batches that it has proposed and applied
   base::Duration commit_time{};    ///< their sum

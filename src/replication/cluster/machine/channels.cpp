@@ -4,16 +4,18 @@
 #include <cstddef>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "core/base/check.hpp"
+#include "ovid/agent/peers.hpp"
 
 namespace ovid::cluster {
 namespace {
 
-constexpr std::size_t kOutletBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kOutletFlightBytes = std::size_t{512} << 10;
 
 std::size_t cost_of(const Queued& message) {
-  return message.text.size() + agent::kLocalMessageBytes;
+  return outlet_bytes_of(message.text);
 }
 
 void pop_message(Outlet& outlet) {
@@ -29,6 +31,27 @@ bool has_sent_to(const Outlet& outlet, GroupId peer) {
 }
 
 }  // namespace
+
+std::string Discard::explanation() const {
+  switch (limit) {
+    case Limit::Unacknowledged:
+      return fmt::format(
+          "at most {} MiB may be unacknowledged; send less at once, and more when the receiver "
+          "replies",
+          kOutletBytesMax >> 20);
+    case Limit::Held:
+      return fmt::format(
+          "at most {} wait for a peer that has not been reachable yet; send the others once "
+          "on_reach reports it",
+          agent::kHeldMessagesMax);
+    case Limit::Size:
+      return fmt::format("a message has at most {} bytes; request less at once",
+                         agent::kContentsBytesMax);
+    case Limit::OneShard:
+      break;
+  }
+  return "the keys of a message must belong to one shard; send a message for each key";
+}
 
 void Channels::rewire(const Wiring* before, const Wiring& wiring, std::uint64_t life) {
   if (before)
@@ -76,7 +99,7 @@ void Channels::end_session(const Wiring& wiring, GroupId peer) {
 }
 
 std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, std::string text,
-                             Level level) {
+                             Level level, Discards& discards) {
   if (!outlets_.contains(target.agent)) return 0;
   Outlet& outlet = outlets_.at(target.agent);
   const Kind* kind = wiring.find_kind(wiring.layout.spec.agents.at(target.agent).type);
@@ -88,6 +111,7 @@ std::uint64_t Channels::send(const Wiring& wiring, const RouteTarget& target, st
   outlet.queue.push_back({++last_number_, target.port, slots, std::move(text)});
   outlet.bytes += cost_of(outlet.queue.back());
   if (outlet.bytes <= kOutletBytesMax) return last_number_;
+  discards[{Discard::Limit::Unacknowledged, target.agent}] += outlet.queue.size();
   for (const auto& [peer, name] : wiring.peers)
     if (name == target.agent) expire(wiring, peer);
   return 0;
@@ -119,9 +143,8 @@ std::optional<agent::Reach> Channels::next_reach(const Wiring& wiring) {
   return changed_route(wiring);
 }
 
-int Channels::route(const Wiring& wiring) {
+void Channels::route(const Wiring& wiring, Discards& discards) {
   const Layout& layout = wiring.layout;
-  int dropped = 0;
   for (auto& [name, outlet] : outlets_)
     while (outlet.window < outlet.queue.size() && outlet.routed <= layout.version) {
       if (last_free_ && outlet.queue[outlet.window].number > *last_free_) break;
@@ -133,14 +156,13 @@ int Channels::route(const Wiring& wiring) {
         break;
       if (owner.slots != slots) {
         pop_message(outlet);
-        ++dropped;
+        ++discards[{Discard::Limit::OneShard, name}];
         continue;
       }
       outlet.group = owner.group;
       outlet.routed = layout.version;
       ++outlet.window;
     }
-  return dropped;
 }
 
 bool Channels::drained() const {

@@ -4,17 +4,40 @@
 // arrive once and in order within a session, and the end of a session shows as Reach 0 on both
 // sides.
 
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <tuple>
 
 #include "replication/cluster/machine/entry.hpp"
 #include "replication/cluster/machine/wiring.hpp"
 
 namespace ovid::cluster {
+
+/// The sessions with an agent end when the unacknowledged messages for it cost more than this.
+inline constexpr std::size_t kOutletBytesMax = std::size_t{32} << 20;
+
+inline std::size_t outlet_bytes_of(std::string_view message) {
+  return message.size() + agent::kLocalMessageBytes;
+}
+
+/// Names the limit for which messages to an agent were discarded.
+struct Discard {
+  enum class Limit : std::uint8_t { Unacknowledged, Held, Size, OneShard };
+  Limit limit = Limit::Unacknowledged;
+  std::string receiver{};
+
+  /// States the limit and the remedy.
+  std::string explanation() const;
+  auto operator<=>(const Discard&) const = default;
+};
+/// These numbers of messages are only reported. They are no part of the replicated state.
+using Discards = std::map<Discard, std::uint64_t>;
 
 struct PeerSession {
   Side own{};
@@ -63,15 +86,16 @@ class Channels {
   void reset(const Wiring& wiring);
   void expire(const Wiring& wiring, GroupId peer);
 
-  /// Returns the number of the message, or 0 if it is dropped.
-  std::uint64_t send(const Wiring& wiring, const RouteTarget& target, std::string text,
-                     Level level);
+  /// Returns the number of the message, or 0 if it is dropped. If it overflows its outlet, all
+  /// messages there are added to `discards`.
+  std::uint64_t send(const Wiring& wiring, const RouteTarget& target, std::string text, Level level,
+                     Discards& discards);
   bool reaches(const std::string& agent) const;
   /// The next change of reachability, which the agent must then be given.
   std::optional<agent::Reach> next_reach(const Wiring& wiring);
   const std::map<std::uint16_t, int>& reach() const { return reach_; }
-  /// Assigns waiting messages to shards. Returns how many it dropped because they span several.
-  int route(const Wiring& wiring);
+  /// Assigns waiting messages to shards. Those that span several are added to `discards`.
+  void route(const Wiring& wiring, Discards& discards);
   bool drained() const;
   /// Whether no session is `expected`.
   bool connected() const;

@@ -1,6 +1,7 @@
 #include "replication/cluster/machine/instance.hpp"
 
 #include <algorithm>
+#include <map>
 #include <stdexcept>
 
 #include "core/agent/cost_meter.hpp"
@@ -9,6 +10,7 @@
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/node/contract.hpp"
+#include "ovid/agent/peers.hpp"
 
 namespace ovid::cluster {
 
@@ -97,6 +99,7 @@ std::uint64_t handler_of(const Input& input) {
 
 class Instance::Recording final : public agent::Effects,
                                   public agent::CostMeter,
+                                  public agent::DiscardCounter,
                                   public table::Access {
  public:
   Recording(const Instance& instance, const Input& input, agent::StepTime time, Chooser* chooser,
@@ -109,6 +112,10 @@ class Instance::Recording final : public agent::Effects,
 
   Step take() {
     step_.asked_time = asked_time_;
+    if (!step_.is_discarded())
+      for (const auto& [route, count] : discards_)
+        step_.operations.push_back(
+            {Op::Note, static_cast<std::uint64_t>(base::Severity::Trace), {}, route.value, count});
     return std::move(step_);
   }
   bool ended() const { return step_.end != Step::End::Normal; }
@@ -162,6 +169,9 @@ class Instance::Recording final : public agent::Effects,
   }
   void report_cost(base::Duration cost) override {
     step_.cost = std::chrono::floor<std::chrono::microseconds>(cost);
+  }
+  void count_discard(agent::VirtualId route) override {
+    if (!ended()) ++discards_[route];
   }
 
   const table::Table& table() const override {
@@ -230,6 +240,7 @@ class Instance::Recording final : public agent::Effects,
   Chooser* const chooser_;
   std::uint64_t choices_;  // counts on from a value that is unique to the step
   bool asked_time_ = false;
+  std::map<agent::VirtualId, std::int64_t> discards_;
   Step step_;
 };
 

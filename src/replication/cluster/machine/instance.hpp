@@ -55,6 +55,9 @@ struct Operation {
   bool operator==(const Operation&) const = default;
 
   bool is_notice() const { return kind == Kind::Reply && id == agent::kListeners.value; }
+  /// Such a note says that agent::DiscardCounter has counted `max` messages for the route `min`.
+  /// No state depends on it, and releases up to 0.7.0 take it for an empty line of severity Trace.
+  bool counts_discards() const { return kind == Kind::Note && max > 0; }
   /// Performs a Put or an Erase.
   void write_to(table::Table& table) const;
 };

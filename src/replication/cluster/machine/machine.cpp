@@ -93,6 +93,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   out_ = out;
   tracer_ = tracer;
   effect_bytes_ = 0;
+  discards_.clear();
   // A leader that logs effects knows the cost before it proposes, and ends the batch itself.
   const auto* requests = std::get_if<Requests>(&entry);
   base::Duration* const spent = requests && !logs_effects(wiring_->plan.logging)
@@ -105,8 +106,7 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   if (spent) *spent = cost_;
   delivering_ = 0;
   tell_reach();
-  if (state_.channels.route(*wiring_) > 0)
-    note(base::Severity::Warning, "dropped a message whose keys belong to several shards");
+  state_.channels.route(*wiring_, discards_);
   if (state_.phase == Phase::Draining && state_.channels.drained()) {
     exit_if_interactive();
     restart("crashed");
@@ -116,6 +116,8 @@ bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer
   base::check(state_.phase != Phase::Stopped || state_.cause != Cause::None, "a stop has a reason");
   if (out_ && state_.incarnation != before && !std::holds_alternative<Packet>(entry))
     for (const auto& [peer, name] : wiring_->peers) out_->packets.insert(peer);
+  if (out_)
+    for (const auto& [discard, count] : discards_) out_->discards[discard] += count;
   return is_complete_;
 }
 
@@ -356,7 +358,10 @@ void Machine::drop_obsolete() {
 void Machine::tell_reach() {
   // The agent is told once the fence is lifted, or the group is resumed.
   if (wiring_->plan.fenced || wiring_->plan.paused) return;
-  while (const auto reach = state_.channels.next_reach(*wiring_)) step(*reach);
+  while (const auto reach = state_.channels.next_reach(*wiring_)) {
+    std::erase_if(overflowed_, [this](const auto& name) { return state_.channels.reaches(name); });
+    step(*reach);
+  }
 }
 
 bool Machine::step(const Input& input) {
@@ -448,6 +453,9 @@ void Machine::perform(Operation operation) {
         out_->local.push_back(effect_of(operation));
       return;
     case Operation::Kind::Note:
+      if (operation.counts_discards())
+        return count_discards(Discard::Limit::Held, static_cast<std::uint16_t>(operation.min),
+                              static_cast<std::uint64_t>(operation.max));
       return note(static_cast<base::Severity>(operation.id), std::move(operation.text));
   }
 }
@@ -465,14 +473,40 @@ void Machine::send(Operation operation) {
     return;
   }
   if (operation.text.size() > agent::kContentsBytesMax)
-    return note(base::Severity::Warning, fmt::format("dropped an oversized message to {}", id));
+    return count_discards(Discard::Limit::Size, id, 1);
   const bool bypasses = wiring_->find_kind(wiring_->agent.type)->bypasses_channels;
-  for (const RouteTarget* target : targets_of(operation)) {
-    const std::uint64_t number =
-        bypasses ? Datagram::number_of(state_.steps, ++datagrams_)
-                 : state_.channels.send(*wiring_, *target, operation.text, state_.level);
+  const std::vector<const RouteTarget*> targets = targets_of(operation);
+  for (const RouteTarget* target : targets) {
+    const std::uint64_t number = bypasses ? Datagram::number_of(state_.steps, ++datagrams_)
+                                          : enqueue(*target, operation.text);
     if (tracer_) tracer_->sent(*this, target->agent, number, operation.text);
   }
+  if (!targets.empty()) return;
+  // A message for any one receiver has found none, perhaps because of an overflow.
+  for (const RouteTarget& each : wiring_->agent.routes.at(id)) {
+    if (!overflowed_.contains(each.agent)) continue;
+    ++discards_[{Discard::Limit::Unacknowledged, each.agent}];
+    break;
+  }
+}
+
+std::uint64_t Machine::enqueue(const RouteTarget& target, const std::string& text) {
+  Discards overflow;
+  const std::uint64_t number = state_.channels.send(*wiring_, target, text, state_.level, overflow);
+  if (number != 0) return number;
+  if (overflow.empty() && overflowed_.contains(target.agent))
+    ++discards_[{Discard::Limit::Unacknowledged, target.agent}];
+  for (const auto& [discard, count] : overflow) {
+    discards_[discard] += count;
+    overflowed_.insert(discard.receiver);
+  }
+  return 0;
+}
+
+void Machine::count_discards(Discard::Limit limit, std::uint16_t route, std::uint64_t count) {
+  if (!wiring_->agent.routes.contains(route)) return;
+  for (const RouteTarget& each : wiring_->agent.routes.at(route))
+    discards_[{limit, each.agent}] += count;
 }
 
 std::vector<const RouteTarget*> Machine::targets_of(const Operation& send) const {

@@ -84,6 +84,7 @@ struct Outputs {
   std::vector<agent::Effect> local;  ///< for the log and the terminal of the box
   bool asked_time = false;           ///< in a step other than a timer's or the start
   std::uint64_t failed_steps = 0;
+  Discards discards;
 };
 
 /// Names a logged call, or a message of another group, alike on all replicas. Never 0.
@@ -126,6 +127,8 @@ class Machine {
   }
   /// The name of the call or message that is being delivered, or 0.
   std::uint64_t delivering() const { return delivering_; }
+  /// Returns what the last entry has discarded for a limit.
+  const Discards& discards() const { return discards_; }
   /// See ReplicaStatus::flushed.
   bool flushed() const { return state_.channels.flushed(*wiring_); }
   /// The result of a call that the agent must not get.
@@ -155,6 +158,9 @@ class Machine {
   void record_use_of_time(const Input& input);
   void perform(Operation operation);
   void send(Operation operation);
+  /// Returns the number of the message, or 0 if it is dropped.
+  std::uint64_t enqueue(const RouteTarget& target, const std::string& text);
+  void count_discards(Discard::Limit limit, std::uint16_t route, std::uint64_t count);
   void restart(const std::string& why);
   void exit_if_interactive();
   void tell_reach();
@@ -172,6 +178,10 @@ class Machine {
   Image disk_;
   std::size_t disk_bytes_;
   BatchCosts batch_costs_;
+  Discards discards_;
+  // These agents have been unreachable since their outlets overflowed, so further messages to them
+  // count as discarded too. Snapshots omit the set, and so only reports may depend on it.
+  std::set<std::string> overflowed_;
   // During apply():
   const RunStep* run_ = nullptr;
   Outputs* out_ = nullptr;

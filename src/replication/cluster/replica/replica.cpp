@@ -327,6 +327,7 @@ void Replica::end_term() {
   if (!term()) return;
   stalls_.note_end_of_term(term()->has_uncommitted_batches(), monotonic());
   term()->release_all();
+  term()->log_discards();
   term()->reads().cancel();
   running()->term.reset();
 }

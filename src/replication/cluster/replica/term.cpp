@@ -4,7 +4,10 @@
 #include <chrono>
 #include <cstddef>
 
+#include <fmt/format.h>
+
 #include "core/base/check.hpp"
+#include "core/base/counted.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
@@ -21,6 +24,7 @@ constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 constexpr base::Duration kConnectWaitInterval = std::chrono::seconds(10);
 /// For so long after its last internal call, a box shares the time for background work.
 constexpr base::Duration kSenderTimeout = std::chrono::milliseconds(500);
+constexpr base::Duration kDiscardWarningInterval = std::chrono::seconds(10);
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -229,6 +233,10 @@ void Term::release_all() {
   send_notices();
   Outputs outputs = std::exchange(outputs_, {});
   metrics_.failed_steps += outputs.failed_steps;
+  for (const auto& [discard, count] : outputs.discards) {
+    metrics_.discarded += count;
+    unlogged_discards_[discard] += count;
+  }
   for (auto& [session, results] : outputs.results) {
     results.group = group_;
     for (auto& [number, result] : results.results) box_.park_if_large(results.box, result);
@@ -243,6 +251,14 @@ void Term::release_all() {
     else
       box_.perform(std::move(effect));
   }
+}
+
+void Term::log_discards() {
+  if (!unlogged_discards_.empty()) next_discard_warning_ = box_.now() + kDiscardWarningInterval;
+  for (const auto& [discard, count] : std::exchange(unlogged_discards_, {}))
+    applier_.note(base::Severity::Warning,
+                  fmt::format("discarded {} to {}: {}", base::counted(count, "message"),
+                              discard.receiver, discard.explanation()));
 }
 
 std::uint64_t Term::count_sender(BoxNumber box) {
@@ -307,6 +323,7 @@ void Term::review_voters() {
 }
 
 void Term::tick() {
+  if (box_.now() >= next_discard_warning_) log_discards();
   report_progress();
   recent_.push_back(applier_.position().next);
   if (recent_.size() > kCaughtUpTicks) recent_.pop_front();

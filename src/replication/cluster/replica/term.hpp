@@ -57,6 +57,8 @@ class Term {
   void release();
   /// Sends them in any case, because the term ends.
   void release_all();
+  /// Logs the discards since the last such warning. The term must not end without this call.
+  void log_discards();
   /// Makes the next release() send the messages that are waiting.
   void transmit() { has_outputs_ = true; }
   /// The next commands for Paxos.
@@ -120,6 +122,8 @@ class Term {
   std::map<BoxNumber, base::Time> senders_;  // when each last had an internal call executed
   Outputs outputs_;
   bool has_outputs_ = true;
+  Discards unlogged_discards_;
+  base::Time next_discard_warning_{};
   std::deque<std::string> pending_;
   std::size_t pending_bytes_ = 0;     // of pending_ and delayed_
   std::deque<Proposed> proposed_;     // batches that are not applied

@@ -42,6 +42,7 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .disk = static_cast<std::uint64_t>(reports.at(self).disk),
                                       .failing = replica->is_failing(),
                                       .failed_steps = metrics.failed_steps,
+                                      .discarded = metrics.discarded,
                                       .time_ahead_s = seconds_ahead(reports, group),
                                       .paused = supervisor.layout().groups.at(group).paused,
                                       .hosts_entities = replica->keyed.has_value(),

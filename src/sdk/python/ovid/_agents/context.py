@@ -8,7 +8,7 @@ from .._native import HELD_MESSAGES_MAX, step_time
 from .._values.peer import Directory
 
 # The first element of an effect, as in hosted_agent.cpp.
-SEND, SET_TIMER, CANCEL_TIMER, APPEND, CHECKPOINT, LOG, COUNT, FAIL = range(8)
+SEND, SET_TIMER, CANCEL_TIMER, APPEND, CHECKPOINT, LOG, COUNT, FAIL, DISCARD = range(9)
 Effect = tuple[Any, ...]
 Time = tuple[int, int]  # elapsed and Unix time, in nanoseconds
 
@@ -51,6 +51,8 @@ class Context:
             effects.append((SEND, data, route))
         elif len(self.held[route]) < HELD_MESSAGES_MAX:
             self.held[route] += (data,)
+        else:
+            effects.append((DISCARD, route))
 
     def reached(self, route: int) -> None:
         for data in self.held.pop(route, ()):

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from datetime import date, datetime, timezone, tzinfo
 from typing import Any
 
-from .context import COUNT, FAIL, LOG, Effect
+from .context import COUNT, DISCARD, FAIL, LOG, Effect
 
 # The agent, the number of the step since its start, the handler, its arguments, and the effects.
 Step = tuple[str, int, str, tuple[Any, ...], list[Effect]]
@@ -77,7 +77,7 @@ def _text(step: Step) -> str:
     """Leaves out log lines and the messages of exceptions, which may contain addresses."""
     _, _, handler, arguments, effects = step
     done = [_EFFECTS[code] + ("" if code == FAIL else f"({repr(rest)[1:-1]})")
-            for code, *rest in effects if code not in (LOG, COUNT)]
+            for code, *rest in effects if code not in (LOG, COUNT, DISCARD)]
     return f"{handler}({repr(list(arguments))[1:-1]}): {', '.join(done) or 'no effects'}"
 
 
