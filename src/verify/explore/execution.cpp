@@ -438,7 +438,8 @@ void Execution::trace_effects(const Performed& performed, const Input& input,
     events_.push_back({Event::Kind::Change, name, field, value});
   fields_[performed.agent] = std::move(fields);
   for (const cluster::Operation& each : performed.step.operations) {
-    if (each.kind == Kind::Note) events_.push_back({Event::Kind::Note, name, {}, each.text});
+    if (each.kind == Kind::Note && !each.counts_discards())
+      events_.push_back({Event::Kind::Note, name, {}, each.text});
     if (each.kind != Kind::Send && each.kind != Kind::Reply) continue;
     const auto call =
         calls_.find({performed.agent, each.kind == Kind::Reply ? kTerminalPort : each.id});

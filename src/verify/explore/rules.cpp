@@ -11,6 +11,8 @@ namespace ovid::explore {
 namespace {
 
 constexpr int kCrashesPerMoveMax = 100;
+constexpr std::size_t kAlwaysFittingMessages =
+    cluster::kOutletBytesMax / (agent::kContentsBytesMax + agent::kLocalMessageBytes);
 /// The clock jumps no further than this, so that it stays far from overflowing.
 constexpr base::Duration kJumpedTimeMax = std::chrono::hours(24 * 365 * 50);
 
@@ -237,13 +239,22 @@ Step Rules::step_of(const State& state, const Move& move) {
 void Rules::step(State& state, Index agent, const Input& input) {
   const Output* const output = run(state, agent, input);
   if (!output) return;
+  // The unreliable network keeps messages that have arrived, so only those of this step count
+  // there.
+  const bool is_ordered = model_.network == sim::Delivery::Ordered;
+  const bool is_burst = !is_ordered && output->sends.size() > kAlwaysFittingMessages;
+  std::vector<MessageId> burst;
   for (const Output::Send& each : output->sends) {
     const auto reached = [&](MessageId id) { return is_up(state.links[channel_of(id)]); };
     const std::int64_t count = each.turn < 0 ? 0 : std::ranges::count_if(each.copies, reached);
     std::int64_t position = 0;
     for (const MessageId id : each.copies)
-      if (each.turn < 0 || (reached(id) && position++ == each.turn % count)) send(state, id);
+      if (each.turn < 0 || (reached(id) && position++ == each.turn % count)) {
+        send(state, id);
+        if (is_burst && reached(id)) burst.push_back(id);
+      }
   }
+  if (!output->sends.empty()) check_unacknowledged(is_ordered ? state.messages : burst);
   model_.coverage.has_replied |= !output->replies.empty();
   for (const std::uint32_t port : output->replies)
     for (const Index caller : model_.agents[agent].callers)
@@ -251,6 +262,22 @@ void Rules::step(State& state, Index agent, const Input& input) {
   if (!output->crashed) return;
   crashes_forever_ |= ++crashes_ > kCrashesPerMoveMax;
   if (!crashes_forever_) restart(state, agent);
+}
+
+void Rules::check_unacknowledged(const std::vector<MessageId>& unacknowledged) const {
+  if (unacknowledged.size() <= kAlwaysFittingMessages) return;
+  std::vector<std::size_t> bytes(model_.channels.size());
+  for (const MessageId id : unacknowledged)
+    bytes[channel_of(id)] += cluster::outlet_bytes_of(messages_[id].text);
+  for (Index channel = 0; channel < bytes.size(); ++channel)
+    if (bytes[channel] > cluster::kOutletBytesMax)
+      warn_of_discard(channel, cluster::Discard::Limit::Unacknowledged);
+}
+
+void Rules::warn_of_discard(Index channel, cluster::Discard::Limit limit) const {
+  const Channel& ends = model_.channels[channel];
+  model_.coverage.warnings.insert(harness::discard_warning(model_.agents[ends.from].name,
+                                                           {limit, model_.agents[ends.to].name}));
 }
 
 void Rules::send(State& state, MessageId id) {
@@ -397,6 +424,9 @@ Rules::Output Rules::output_of(const Performed& performed) {
                                !std::holds_alternative<agent::Reach>(performed.event);
   Output output{.crashed = performed.step.end != cluster::Step::End::Normal};
   for (const cluster::Operation& each : performed.step.operations) {
+    if (each.counts_discards())
+      for (const Target& target : routes.at(static_cast<std::uint16_t>(each.min)))
+        warn_of_discard(target.channel, cluster::Discard::Limit::Held);
     if (each.kind == Kind::Reply) output.replies.push_back(kTerminalPort);
     if (each.kind != Kind::Send && each.kind != Kind::SendOne) continue;
     const auto route = routes.find(static_cast<std::uint16_t>(each.id));

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "replication/cluster/machine/channels.hpp"
 #include "verify/explore/process.hpp"
 #include "verify/explore/schedule.hpp"
 
@@ -166,6 +167,9 @@ class Rules {
   void crash(State& state, Index agent);
   void connect(State& state, Index channel);
   void leave_session(State& state, Index channel);
+  /// Warns if these messages would overflow a channel of a real box. The model still delivers them.
+  void check_unacknowledged(const std::vector<MessageId>& unacknowledged) const;
+  void warn_of_discard(Index channel, cluster::Discard::Limit limit) const;
   void drop_messages(State& state, Index channel) const;
   /// Delivers a Reach event for each route that uses this channel, or for each route with a
   /// reachable target if the channel is kNone.

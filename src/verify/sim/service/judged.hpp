@@ -16,7 +16,8 @@ inline void show_step(agent::Promises& promises, config::PhysicalId id, const ag
                       const cluster::Step& step) {
   promises.turn_of(id.value);
   promises.event(event);
-  for (const cluster::Operation& each : step.operations) promises.effect(effect_of(each));
+  for (const cluster::Operation& each : step.operations)
+    if (!each.counts_discards()) promises.effect(effect_of(each));
   if (step.end != cluster::Step::End::Normal)
     promises.effect(agent::CrashNode{
         step.end == cluster::Step::End::Crash ? agent::Crash::AtOnce : agent::Crash::WhenSent});

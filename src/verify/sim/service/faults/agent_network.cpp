@@ -88,6 +88,12 @@ base::Finding unconnected_route_warning(const std::string& agent, std::uint64_t 
                   route));
 }
 
+base::Finding discard_warning(const std::string& sender, const cluster::Discard& discard) {
+  return base::warning("discarded-messages",
+                       fmt::format("a box would discard messages from {} to {}: {}", sender,
+                                   discard.receiver, discard.explanation()));
+}
+
 AgentNetwork::AgentNetwork(ServiceRun& run)
     : run_(run), until_(sim::quiet_from(run.scenario.length)) {
   const Scenario& scenario = run.scenario;
@@ -259,9 +265,15 @@ void AgentNetwork::stepped(SimulatedBox& box, const cluster::Machine& machine,
   seen = machine.state().steps;
   advance();
   datagrams_ = 0;
+  step_bytes_.clear();
   if (!waiting_.empty()) fire_triggers(wiring, input, step);
   for (const cluster::Operation& each : step.operations)
     if (is_send(each)) send(box, machine, each);
+}
+
+void AgentNetwork::applied(const cluster::Machine& machine) {
+  for (const auto& [discard, count] : machine.discards())
+    run_.coverage.warnings[discard_warning(machine.wiring().plan.agent, discard)] = 1;
 }
 
 void AgentNetwork::send(SimulatedBox& box, const cluster::Machine& machine,
@@ -286,6 +298,10 @@ void AgentNetwork::carry(SimulatedBox& box, const cluster::Machine& machine,
   const std::uint64_t life = machine.state().life;
   const std::uint64_t number = cluster::Datagram::number_of(machine.state().steps, ++datagrams_);
   const std::uint64_t id = cluster::trace_id(wiring.group, life, number);
+  // This network has no acknowledgements, so only a single step can be known to exceed their limit.
+  if ((step_bytes_[target.agent] += cluster::outlet_bytes_of(text)) > cluster::kOutletBytesMax)
+    run_.coverage.warnings[discard_warning(
+        wiring.plan.agent, {cluster::Discard::Limit::Unacknowledged, target.agent})] = 1;
   const Fate fate = fate_of(wiring.plan.agent, target.agent);
   const auto receiver = wiring.layout.spec.agents.find(target.agent);
   if (fate.is_lost || receiver == wiring.layout.spec.agents.end()) return run_.lost(id);

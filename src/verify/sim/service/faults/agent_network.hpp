@@ -22,6 +22,8 @@
 namespace ovid::harness {
 
 base::Finding unconnected_route_warning(const std::string& agent, std::uint64_t route);
+/// The text has no number of messages, so that equal findings of several runs can be counted.
+base::Finding discard_warning(const std::string& sender, const cluster::Discard& discard);
 
 class AgentNetwork final : public Plugin {
  public:
@@ -30,6 +32,7 @@ class AgentNetwork final : public Plugin {
   void turn_ends(SimulatedBox& box) override;
   void stepped(SimulatedBox& box, const cluster::Machine& machine, const cluster::Input& input,
                const cluster::Step& step, bool is_read) override;
+  void applied(const cluster::Machine& machine) override;
   std::string describe() const override;
 
   // See cluster::Observer.
@@ -89,7 +92,8 @@ class AgentNetwork final : public Plugin {
   /// By sender, life and receiver: the last message whose fate is decided.
   std::map<std::tuple<cluster::GroupId, std::uint64_t, std::size_t>, std::uint64_t> decided_;
   std::set<MessageId> held_;
-  std::uint64_t datagrams_ = 0;  // of the current step
+  std::uint64_t datagrams_ = 0;                    // of the current step
+  std::map<std::string, std::size_t> step_bytes_;  // That step has sent so much to each agent.
 };
 
 }  // namespace ovid::harness
