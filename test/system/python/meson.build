@@ -6,8 +6,8 @@ if python_package.length() > 0
   }
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'containment', 'developing', 'draining', 'durable',
-      'chat_room', 'entity_api', 'entity_client', 'entity_sim', 'environment', 'failing_methods',
-      'examples', 'go', 'go_module', 'go_page', 'handover',
+      'chat_room', 'discards', 'entity_api', 'entity_client', 'entity_sim', 'environment',
+      'examples', 'failing_methods', 'go', 'go_module', 'go_page', 'handover',
       'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
       'outside', 'public_names', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables',

@@ -127,6 +127,39 @@ agents.node = { type = "greeter", instances = 3 })",
   EXPECT_TRUE(result.omissions.empty());
 }
 
+/// Sends so many messages to each peer when it starts.
+class EarlySender final : public agent::PeerAgent {
+ public:
+  EarlySender(const config::Attributes& attributes, std::size_t count)
+      : PeerAgent(attributes), count_(count) {}
+
+ private:
+  void on_start(const agent::Recovered& /*saved*/) override {
+    for (std::size_t i = 0; i < count_; ++i) send(peers(), "hello");
+  }
+  void on_message(const agent::Peer& /*sender*/, std::string_view /*contents*/) override {}
+
+  const std::size_t count_;
+};
+
+TEST(Search, WarnsOfTheMessagesThatAPeerAgentCannotHold) {
+  for (const std::size_t count : {agent::kHeldMessagesMax, agent::kHeldMessagesMax + 1}) {
+    const app::AgentKinds kinds{
+        {.type = {.name = "sender"}, .make = [count](const config::Attributes& attributes) {
+           return std::make_unique<EarlySender>(attributes, count);
+         }}};
+    const Model model(parsed(R"(name = "early"
+boxes = { x = "127.0.0.1:5401", y = "127.0.0.1:5402" }
+agents.node = { type = "sender", instances = 2 })",
+                             kinds),
+                      kinds, sim::Delivery::Ordered, 1);
+    EXPECT_FALSE(search(model, {{.calls = 0, .restarts = 0, .disconnects = 0}}).counterexample);
+    EXPECT_EQ(
+        std::ranges::count(model.coverage.warnings, "discarded-messages", &base::Finding::kind),
+        count > agent::kHeldMessagesMax ? 2 : 0);
+  }
+}
+
 /// Picks a number, and never tells it.
 class Picker final : public agent::Agent, public agent::Comparable {
  public:
