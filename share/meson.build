@@ -38,8 +38,8 @@ endif
 # What projects with agents of their own include (docs/reference/library.md), and what that
 # includes. All other headers are internal: test/rules/public_headers.py.
 public_headers = {
-  'agent': ['address', 'agent', 'describe', 'effect', 'effects', 'event', 'explore', 'invariants',
-            'liveness', 'peers', 'promises', 'recorder', 'state'],
+  'agent': ['address', 'agent', 'describe', 'discard_counter', 'effect', 'effects', 'event',
+            'explore', 'invariants', 'liveness', 'peers', 'promises', 'recorder', 'state'],
   'app': ['agent_kinds', 'program'],
   'base': ['bytes', 'end_cause', 'ids', 'severity', 'time', 'virtual_id'],
   'config': ['agent_type', 'attributes', 'configuration'],

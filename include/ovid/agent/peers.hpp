@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "ovid/agent/agent.hpp"
+#include "ovid/agent/discard_counter.hpp"
 #include "ovid/agent/state.hpp"
 #include "ovid/config/attributes.hpp"
 
@@ -55,14 +56,6 @@ inline std::vector<Peer> peers_in(const config::Attributes& attributes) {
          {static_cast<std::uint16_t>(attributes.numbers(kPeerRoutesAttribute).at(peers.size()))}});
   return peers;
 }
-
-/// The Effects of a box also derive from this class, so that the box can report what does not wait.
-class DiscardCounter {
- public:
-  virtual ~DiscardCounter() = default;
-  /// Counts a message that is discarded because kHeldMessagesMax already wait for its peer.
-  virtual void count_discard(VirtualId route) = 0;
-};
 
 /// Override the handlers; each call is one step. The functions that act are valid only in a step.
 class PeerAgent : public Agent {
@@ -137,8 +130,8 @@ class PeerAgent : public Agent {
       effects().send(Route{to.route}, contents);
     else if (held->second.size() < kHeldMessagesMax)
       held->second.emplace_back(contents);
-    else if (auto* counter = dynamic_cast<DiscardCounter*>(effects_))
-      counter->count_discard(to.route);
+    else
+      report_discard(effects(), to.route);
   }
   void send(const std::vector<Peer>& to, std::string_view contents) {
     for (const Peer& each : to) send(each, contents);

@@ -4,11 +4,12 @@
 #include <string_view>
 #include <utility>
 
+#include "ovid/agent/discard_counter.hpp"
 #include "ovid/agent/effects.hpp"
 
 namespace ovid::box {
 
-class Forwarding : public agent::Effects {
+class Forwarding : public agent::Effects, public agent::DiscardCounter {
  public:
   /// `to` is borrowed.
   explicit Forwarding(agent::Effects& to) : to_(to) {}
@@ -19,6 +20,7 @@ class Forwarding : public agent::Effects {
   void timer(agent::TimerId id, base::Duration min, base::Duration max) override {
     to_.timer(id, min, max);
   }
+  void count_discard(agent::VirtualId route) override { agent::report_discard(to_, route); }
   void cancel(agent::TimerId id) override { to_.cancel(id); }
   void reply(base::ClientId client, base::Rope text) override {
     to_.reply(client, std::move(text));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "ovid/agent/agent.hpp"
+#include "ovid/agent/discard_counter.hpp"
 #include "ovid/agent/effect.hpp"
 
 namespace ovid::agent {
@@ -30,11 +31,12 @@ class Observed : public Agent {
   /// Not called if the agent has thrown.
   virtual void ended() = 0;
 
-  class Seen final : public AsValues {
+  class Seen final : public AsValues, public DiscardCounter {
    public:
     Seen(Observed& observed, Effects& effects) : observed_(observed), effects_(effects) {}
     StepTime step_time() override { return effects_.step_time(); }
     std::uint32_t choose(std::uint32_t count) override { return effects_.choose(count); }
+    void count_discard(VirtualId route) override { report_discard(effects_, route); }
 
    private:
     void done(Effect effect) override {

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/shown.hpp"
+#include "replication/cluster/machine/channels.hpp"
 #include "replication/cluster/machine/tracer.hpp"
 #include "verify/explore/application/clock_jumps.hpp"
 
@@ -438,7 +439,13 @@ void Execution::trace_effects(const Performed& performed, const Input& input,
     events_.push_back({Event::Kind::Change, name, field, value});
   fields_[performed.agent] = std::move(fields);
   for (const cluster::Operation& each : performed.step.operations) {
-    if (each.kind == Kind::Note && !each.counts_discards())
+    if (each.counts_discards())
+      events_.push_back(
+          {Event::Kind::Note,
+           name,
+           {},
+           "discarded messages: " + cluster::Discard{cluster::Discard::Limit::Held}.explanation()});
+    else if (each.kind == Kind::Note)
       events_.push_back({Event::Kind::Note, name, {}, each.text});
     if (each.kind != Kind::Send && each.kind != Kind::Reply) continue;
     const auto call =

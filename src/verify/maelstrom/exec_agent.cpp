@@ -1,6 +1,7 @@
 #include "verify/maelstrom/exec_agent.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -109,7 +110,13 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
 
   void run(const std::string& line) try {
     if (!failure_.empty()) return;
-    if (held_.size() < kHeldInputBytesMax) held_ += line;
+    if (held_.size() < kHeldInputBytesMax)
+      held_ += line;
+    else if (!line.empty() && std::has_single_bit(++discarded_))
+      effects().note(base::Severity::Warning,
+                     fmt::format("discarded messages, {} so far: at most {} MiB wait for the "
+                                 "program; let it reply to init sooner, or send it less",
+                                 discarded_, kHeldInputBytesMax >> 20));
     std::string input = is_initialized_ ? std::exchange(held_, {}) : "";
     if (!process_) input = spawn();
     if (!directory_) now_ = std::max(now_, effects().step_time().elapsed);
@@ -188,6 +195,7 @@ class ExecAgent final : public agent::PeerAgent, public agent::Describing {
   std::string failure_;
 
   bool is_initialized_ = false;
+  std::uint64_t discarded_ = 0;
   std::string held_;  // input that waits for init_ok, or for the next step
   base::Duration now_{}, deadline_{}, poll_ = kPollMin;
   std::int64_t second_ = 0;

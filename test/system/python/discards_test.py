@@ -23,6 +23,8 @@ class Sharded(ovid.ShardedAgent):
     def on_message(self, message):
         for _ in range(40): self.send("worker", "x" * 1_000_000)
         message.reply("ok")
+class Flooder(ovid.Agent):
+    on_message = Sharded.on_message
 """
 HELD = "at most 16 wait for a peer"
 UNACKNOWLEDGED = "at most 32 MiB may be unacknowledged"
@@ -99,3 +101,14 @@ def test_a_shard_sums_up_its_warnings_and_loses_none_when_it_stops(service):
         service.stop(box)
     counts = logged(service, UNACKNOWLEDGED)
     assert sum(counts) == 160 and len(counts) < 4
+
+
+def test_a_plain_agent_logs_its_last_discards_when_its_box_stops(service):
+    define(service, "Flooder", connect="worker", replicas=1)
+    service.start_all()
+    service.call("it", "go")
+    wait_until(lambda: logged(service, UNACKNOWLEDGED), "the first warning")
+    service.call("it", "go")
+    for box in "abc":
+        service.stop(box)
+    assert sum(logged(service, UNACKNOWLEDGED)) == 80

@@ -10,7 +10,7 @@
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/node/contract.hpp"
-#include "ovid/agent/peers.hpp"
+#include "ovid/agent/discard_counter.hpp"
 
 namespace ovid::cluster {
 

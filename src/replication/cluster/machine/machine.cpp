@@ -411,6 +411,7 @@ void Machine::restart(const std::string& why) {
   state_.calls.fail_open_calls(wiring_->plan.agent + " " + base::truncated(why, 1000), results());
   if (state_.phase != Phase::New || rules_of(state_.level).first_start_ends_sessions)
     state_.channels.reset(*wiring_);
+  overflowed_.clear();
   state_.timers.clear();
   state_.incarnation = successor_of(state_.incarnation);
   state_.phase = Phase::Running;
@@ -505,6 +506,7 @@ std::uint64_t Machine::enqueue(const RouteTarget& target, const std::string& tex
 
 void Machine::count_discards(Discard::Limit limit, std::uint16_t route, std::uint64_t count) {
   if (!wiring_->agent.routes.contains(route)) return;
+  if (tracer_) tracer_->noted("discarded messages: " + Discard{limit}.explanation());
   for (const RouteTarget& each : wiring_->agent.routes.at(route))
     discards_[{limit, each.agent}] += count;
 }

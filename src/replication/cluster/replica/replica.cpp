@@ -109,6 +109,7 @@ bool Replica::is_handed_over() const {
 
 /// The next program may have another version of the agent, which could not replay the log.
 bool Replica::prepare_exit() {
+  if (term()) term()->log_discards();
   Running* run = durable();
   if (!run || !run->applier.needs_snapshot_at_exit() ||
       box_.up.at(box_.self).disk == DiskHealth::Blocked)

@@ -246,6 +246,7 @@ void Term::release_all() {
   }
   transmitter_.send(outputs.packets);
   for (agent::Effect& effect : outputs.local) {
+    if (std::holds_alternative<agent::CrashNode>(effect)) log_discards();
     if (const auto* note = std::get_if<agent::Note>(&effect))
       applier_.note(note->severity, note->text);
     else
