@@ -36,7 +36,7 @@ struct PeerUp {
 
 struct PeerDown {
   int peer = 0;
-  std::string reason{};  ///< This text is for people, such as "refused" or "silent".
+  std::string reason{};  ///< This text is for people, such as "refused" after an exit.
   /// So many of the last messages that were queued for the peer may or may not have arrived. All
   /// earlier ones have reached its node.
   std::uint64_t unconfirmed = 0;
@@ -94,8 +94,9 @@ struct Options {
   std::vector<std::string> public_keys{};
 
   /// The node publishes events for `ovid-labs watch` on 127.0.0.1, at its own port + 1000, if that
-  /// is free. Every local user can read the messages there.
-  bool feed = true;
+  /// is free. Every local user can read the messages there, so by default only a node without keys
+  /// does.
+  std::optional<bool> feed{};
   /// This function gets each line of the log, without a line feed. Calls never overlap, and most
   /// are on the node's thread, so it must not block or call the node. Its exceptions are ignored.
   std::function<void(std::string_view line)> log{};
@@ -136,7 +137,8 @@ class Node {
 
   /// Waits until each message that was queued before the call is confirmed, or its session has
   /// ended. Returns false after the timeout, or if a session has ended with unconfirmed messages.
-  /// Such a loss counts until its PeerDown was received, and a flush has reported it in time.
+  /// After such a loss, it returns false at least once without timing out, and for as long as the
+  /// PeerDown is unread.
   bool flush(Timeout timeout);
 
   /// Returns the peers that are up now, in ascending order. Their events may still be unread.

@@ -36,7 +36,7 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
   const net::Address& address = settings.mesh.resolved->address;
   if (!settings.mesh.key && !net::is_loopback_host(address.host))
     warn(fmt::format("the mesh port on {} is neither authenticated nor encrypted", address.host));
-  if (options.feed) open_feed(address.port + net::kFeedAbove);
+  if (options.feed.value_or(!settings.mesh.key)) open_feed(address.port + net::kFeedAbove);
   thread_ = std::thread([this] { run(); });
 }
 

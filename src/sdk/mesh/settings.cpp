@@ -52,8 +52,17 @@ void set_addresses(net::MeshConfig& mesh, const Options& options) {
     mesh.elsewhere[{static_cast<std::uint16_t>(id)}] = {unicast_host(name, address->host),
                                                         address->port};
   }
+  std::map<std::string, int> owners;
+  for (base::NodeId id{0}; id.value < mesh.nodes; ++id.value) {
+    const auto [owner, is_new] = owners.emplace(net::text_of(net::address_of(mesh, id)), id.value);
+    if (!is_new)
+      throw std::invalid_argument(fmt::format("nodes {} and {} have the same address {}",
+                                              owner->second, id.value, owner->first));
+  }
   if (options.bind.empty()) return;
   const auto given = net::read_host_and_port(options.bind).value_or(net::Address{options.bind});
+  if (!net::read_host(given.host))
+    refuse("bind", options.bind, "HOST or HOST:PORT, such as 0.0.0.0:3000");
   mesh.bind = {unicast_host("bind", given.host), given.port};
 }
 

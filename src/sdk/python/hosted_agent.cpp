@@ -65,9 +65,7 @@ void perform_effect(py::handle effect, agent::Effects& effects) {
     case Code::Count:
       return effects.count_state(bytes());
     case Code::Discard:
-      if (auto* counter = dynamic_cast<agent::DiscardCounter*>(&effects))
-        counter->count_discard({item(1).cast<std::uint16_t>()});
-      return;
+      return agent::report_discard(effects, {item(1).cast<std::uint16_t>()});
     case Code::Fail:
       throw std::runtime_error(std::string(bytes()));
   }

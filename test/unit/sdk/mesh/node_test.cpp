@@ -16,6 +16,7 @@
 #include <zmq.hpp>
 
 #include "ovid/mesh.hpp"
+#include "platform/zeromq/mesh_config.hpp"
 
 namespace ovid::mesh {
 namespace {
@@ -210,7 +211,9 @@ TEST_F(MeshNode, KeysAdmitOnlyTheirOwners) {
   auto nodes = connect(2, [&keys](Options& each) {
     each.secret_key = keys[static_cast<std::size_t>(each.id)].secret_key;
     each.public_keys = {keys[0].public_key, keys[1].public_key};
+    each.feed.reset();
   });
+  EXPECT_FALSE(net::is_port_taken({"127.0.0.1", ports_.mesh() + net::kFeedAbove}));
   nodes[1].send(0, "secret");
   EXPECT_EQ(next<Message>(nodes[0]).bytes, "secret");
   nodes.pop_back();
@@ -236,6 +239,7 @@ TEST_F(MeshNode, ErrorsNameTheValue) {
       {"id 7", {.peers = {{7, "localhost:1"}}}},
       {"\"localhost\"", {.nodes = 2, .peers = {{1, "localhost"}}}},
       {"\"*\"", {.bind = "*"}},
+      {"same address 127.0.0.1:3000", {.nodes = 2, .peers = {{1, "127.0.0.1:3000"}}}},
       {"my grid", {.grid = "my grid"}},
       {"(ms) 5", {.silence = 5ms}},
       {"inbox_bytes_max 9", {.inbox_bytes_max = 9}},
