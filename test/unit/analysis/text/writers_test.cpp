@@ -182,7 +182,7 @@ void check_commands(const std::string& bytes, Outputs& outputs) {
   const std::string dot = config::dot_of(configuration);
   const std::size_t label = dot.find("label=") + 6;  // DOT quotes it as JSON would
   outputs.check("Graphviz", is_json, dot.substr(label, dot.find(";\n", label) - label));
-  app::ChatView chat({}, 1);
+  app::ChatView chat({}, {"127.0.0.1:3000"});
   outputs.line("chat", chat.show({{}, app::Said{{}, bytes}}));
   outputs.terminal("chat", chat.answer(bytes));
   outputs.line("sim --trace", agent::text_of(agent::Effect(agent::Append{bytes})));
