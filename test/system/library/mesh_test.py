@@ -103,7 +103,8 @@ class FromSourceTest(MeshCase):
 
     def test_the_tests_pass_under_thread_sanitizer(self):
         self.shell('meson setup out "$ROOT" -Dmesh_only=true -Dtests=enabled -Db_sanitize=thread '
-                   "-Doptimization=g; meson test -C out --print-errorlogs", ROOT=ROOT, OVID_LONG="1")
+                   "-Doptimization=g; meson test -C out --print-errorlogs",
+                   ROOT=ROOT, OVID_LONG="1")
 
 
 if __name__ == "__main__":
