@@ -1,4 +1,7 @@
-"""Boxes, the simulator and the explorer report the messages that a limit discards."""
+"""Boxes, the simulator and the explorer report the messages that a limit discards.
+
+The cases that move 32 MiB through a log take minutes on a busy machine, so they run nightly.
+"""
 import json
 import re
 
@@ -30,6 +33,8 @@ HELD = "at most 16 wait for a peer"
 UNACKNOWLEDGED = "at most 32 MiB may be unacknowledged"
 WORKER = {"type": "python:app.Sender", "box": "b"}
 SIM = "sim --seeds 1 --faults none --seconds 7"
+COMMANDS = [SIM, f"{SIM} --network unreliable", "explore --exhaustive --calls 0",
+            "explore --exhaustive --calls 0 --network unreliable", "explore --walks 1"]
 
 
 def define(service, cls="Sender", worker=WORKER, **settings):
@@ -57,9 +62,22 @@ def counted(service):
     return sum(latest.values())
 
 
-@pytest.mark.parametrize("command", [
-    SIM, f"{SIM} --network unreliable", "explore --exhaustive --calls 0",
-    "explore --exhaustive --calls 0 --network unreliable", "explore --walks 1"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_run_warns_of_too_many_held_messages(service, command):
+    define(service, connect="worker", attrs={"early": 17})
+    [held] = warnings_of(service, command)
+    assert f"from it to worker: {HELD}" in held
+
+
+def test_boxes_log_and_count_held_messages(service):
+    define(service, connect="worker", replicas=1, attrs={"early": 100})
+    service.start_all()
+    wait_until(lambda: logged(service, HELD), "the warning")
+    assert (logged(service, HELD), counted(service)) == ([84], 84)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("command", COMMANDS)
 def test_a_run_passes_with_a_warning_for_each_exceeded_limit(service, command):
     define(service, connect="worker", attrs={"early": 17, "burst": 34})
     held, unacknowledged = warnings_of(service, command)
@@ -67,6 +85,7 @@ def test_a_run_passes_with_a_warning_for_each_exceeded_limit(service, command):
     assert f"from it to worker: {UNACKNOWLEDGED}" in unacknowledged
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("command", [SIM, "explore --exhaustive --calls 0"])
 def test_a_run_within_the_limits_has_no_warning(service, command):
     define(service, connect="worker", attrs={"early": 16, "burst": 33})
@@ -80,6 +99,7 @@ def test_the_simulator_names_a_message_for_several_shards(service):
     assert "from it to worker: the keys of a message must belong to one shard" in warning
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("replicas", [1, 3])
 def test_boxes_log_and_count_each_message_once(service, replicas):
     define(service, connect="worker", replicas=replicas, attrs={"early": 100, "burst": 40})
@@ -89,6 +109,7 @@ def test_boxes_log_and_count_each_message_once(service, replicas):
     assert counted(service) == 140
 
 
+@pytest.mark.nightly
 def test_a_shard_sums_up_its_warnings_and_loses_none_when_it_stops(service):
     define(service, "Sharded", shards=2, replicas=1, routes={"worker": "worker"})
     service.start_all()
@@ -103,6 +124,7 @@ def test_a_shard_sums_up_its_warnings_and_loses_none_when_it_stops(service):
     assert sum(counts) == 160 and len(counts) < 4
 
 
+@pytest.mark.nightly
 def test_a_plain_agent_logs_its_last_discards_when_its_box_stops(service):
     define(service, "Flooder", connect="worker", replicas=1)
     service.start_all()

@@ -29,7 +29,7 @@ if python_package.length() > 0
       kwargs: settings)
     if fs.read(name + '_test.py').contains('pytest.mark.nightly')
       test('package ' + name + ' nightly', package_python, args: [cases, '-m', 'nightly'],
-        suite: nightly_system, kwargs: settings)
+        suite: nightly_system, is_parallel: name != 'discards', kwargs: settings)
     endif
   endforeach
   foreach name : ['examples', 'http', 'pip', 'transfers', 'trips']
