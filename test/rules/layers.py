@@ -124,7 +124,8 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "platform/web": set(),
     "agents/legacy_json": {*_NODE, *_LEGACY, *_DRIVERS, "core/attributes", "core/record",
                            "analysis/history", _CONFIG, "labs/paxos", _KVS},
-    "agents/kinds": {layer for layer in _PURE.keys() - _LEGACY if not layer.startswith("runtime/")},
+    "agents/kinds": {layer for layer in _PURE.keys() - _LEGACY
+                     if not layer.startswith(("runtime/", "sdk/"))},
     "runtime/gateways": {*_KIND, *_DRIVERS, _LAYOUT, "runtime/gateways/http",
                          "runtime/gateways/protocol"},
     "runtime/workers": {*_KIND, *_DRIVERS, "platform/os", _LAYOUT, _CONFIG, _ENTITIES,
