@@ -101,7 +101,7 @@ class Mesh(Case):
     def test_a_node_without_keys_warns_once_beyond_loopback(self):
         self.meet(self.node(0, "--bind", "0.0.0.0"), self.node(1))
         self.grid.stop("0", "1")
-        self.assertEqual([self.grid.log(name).count("ovid keys") for name in "01"], [1, 0])
+        self.assertEqual([self.grid.log(name).count("see --key") for name in "01"], [1, 0])
 
     def test_a_json_configuration_finds_its_keys(self):
         client, server = configurations.loopback(2)
