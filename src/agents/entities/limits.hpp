@@ -19,19 +19,16 @@ namespace ovid::entities {
 
 struct Limits {
   static constexpr const char* kCapacity = "capacity";
+  static constexpr const char* kMargin = cluster::kMarginAttribute;
   static constexpr const char* kBacklog = "backlog_capacity";
   static constexpr const char* kParked = "parked_capacity";
   static constexpr const char* kReplies = "idempotency_capacity";
   static constexpr const char* kReplyLifetime = "idempotency_seconds";
   static constexpr const char* kHandlerTime = cluster::kHandlerTimeAttribute;
 
-  /// The results of tasks and the work of open workflows may exceed the capacity by this much.
-  /// Without a bound, a result that starts the next task could fill the memory.
-  static constexpr std::size_t kMarginBytes = std::size_t{64} << 20;
-
   static std::vector<config::AttributeRule> rules() {
     std::vector<config::AttributeRule> all;
-    for (const char* name : {kCapacity, kBacklog, kParked, kReplies, kReplyLifetime})
+    for (const char* name : {kCapacity, kMargin, kBacklog, kParked, kReplies, kReplyLifetime})
       all.push_back({.name = name,
                      .kind = config::AttributeKind::Number,
                      .required = false,
@@ -52,6 +49,7 @@ struct Limits {
       if (attributes.has(name)) bytes = static_cast<std::size_t>(attributes.number(name));
     };
     read(kCapacity, capacity);
+    read(kMargin, margin);
     read(kBacklog, backlog);
     read(kParked, parked);
     read(kReplies, replies);
@@ -74,12 +72,10 @@ struct Limits {
   }
 
   bool is_full(const table::Table& table) const { return used_bytes(table) >= capacity; }
-  bool has_margin(const table::Table& table) const {
-    return used_bytes(table) < capacity + kMarginBytes;
-  }
+  bool has_margin(const table::Table& table) const { return used_bytes(table) < capacity + margin; }
   /// Waiting signals leave half of the margin to the events that let a workflow receive them.
   bool may_keep_signal(const table::Table& table) const {
-    return used_bytes(table) < capacity + kMarginBytes / 2;
+    return used_bytes(table) < capacity + margin / 2;
   }
   bool is_backlogged(const table::Table& table) const {
     return usage_of(table, Space::Outbox).bytes >= backlog;
@@ -90,6 +86,9 @@ struct Limits {
   bool may_record_reply(const table::Table& table) const { return reply_bytes(table) < replies; }
 
   std::size_t capacity = std::size_t{1} << 30;
+  /// Accepted work may exceed the capacity by this much. Without a bound, a result that starts the
+  /// next task could fill the memory.
+  std::size_t margin = std::size_t{64} << 20;
   std::size_t backlog = std::size_t{64} << 20;
   std::size_t parked = std::size_t{16} << 20;
   std::size_t replies = std::size_t{256} << 20;

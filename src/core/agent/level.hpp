@@ -12,12 +12,14 @@ using Level = std::uint16_t;
 /// Of version 0.2.0. Every log begins at this level.
 inline constexpr Level kFirstLevel = 1;
 
-// Each name below is the level that has introduced one feature. They list what levels 3 to 6 add.
+// Each name below is the level that has introduced one feature. They list what levels 3 to 7 add.
 
 /// Stored records carry what a salvage needs to read them without the others.
 inline constexpr Level kLabeledLevel = 3;
 /// The store has streams, more Lua libraries, and corrected results of scripts.
 inline constexpr Level kStreamsLevel = 3;
+/// An applied file may give a gateway TLS and `announce`.
+inline constexpr Level kGatewayTlsLevel = 3;
 /// A store may be without scripts.
 inline constexpr Level kOptionalScriptsLevel = 3;
 /// A service file may hold the switch to a new version of an agent.
@@ -64,6 +66,12 @@ inline constexpr Level kRunsLevel = 6;
 inline constexpr Level kTimeNoticeLevel = 6;
 /// A leader whose program supports this level drops withdrawn calls, whatever its grid's level.
 inline constexpr Level kWithdrawalLevel = 6;
+
+/// A shard records the events that it turns away from a workflow, and tells a library which events
+/// it keeps for one.
+inline constexpr Level kEventOrderLevel = 7;
+/// Applications have the attribute `capacity_margin`.
+inline constexpr Level kMarginLevel = 7;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.

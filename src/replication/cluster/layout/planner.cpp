@@ -289,7 +289,8 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
   for (const auto& [name, agent] : change.target.agents)
     for (const auto& [attribute, level] :
          {std::pair(kHandlerTimeAttribute, agent::kHandlerTimeLevel),
-          std::pair(kDrainTimeAttribute, agent::kDrainLevel)})
+          std::pair(kDrainTimeAttribute, agent::kDrainLevel),
+          std::pair(kMarginAttribute, agent::kMarginLevel)})
       if (agent.logging == Logging::Keyed && agent.attributes.has(attribute) &&
           layout.level < level)
         found.push_back(

@@ -11,6 +11,8 @@
 
 namespace ovid::cluster {
 
+/// A box knows this attribute of applications from kMarginLevel on.
+inline constexpr const char* kMarginAttribute = "capacity_margin";
 /// An attribute of applications, which a box knows from kHandlerTimeLevel on.
 inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
 

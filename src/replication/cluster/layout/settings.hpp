@@ -79,6 +79,10 @@ struct Tuning {
   std::size_t batch_bytes = std::size_t{128} << 10;
   /// A leader with so many bytes of entries waiting drops calls and messages, which are sent again.
   std::size_t queue_bytes = std::size_t{32} << 20;
+  /// A box sheds an application's calls once a new one would wait this long, which is half the time
+  /// after which it would time out. The other times of a LoadShedder are in proportion.
+  base::Duration overload_wait = std::chrono::seconds(5);
+  std::size_t overload_calls = 8;  ///< Fewer open calls are never an overload.
 };
 
 struct ClockValues {

@@ -151,7 +151,7 @@ class FullShard : public WorkflowShard {
     bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
     const std::string large = "[\"" + std::string(kSignalBytes, 'x') + "\"]";
     std::uint64_t count = 0;
-    while (count * kSignalBytes < 2 * Limits::kMarginBytes && send("note", large)) ++count;
+    while (count * kSignalBytes < 2 * Limits({}).margin && send("note", large)) ++count;
     return count;
   }
 };
@@ -178,7 +178,7 @@ TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
 }
 
 TEST_F(FullShard, WaitingSignalsLeaveRoomForTheResultThatLetsTheirWorkflowGoOn) {
-  EXPECT_GT(flood() * kSignalBytes, Limits::kMarginBytes / 4);
+  EXPECT_GT(flood() * kSignalBytes, Limits({}).margin / 4);
   finish_task();
   EXPECT_EQ(handled, "#reply ");
 }
