@@ -148,11 +148,14 @@ struct StoredState {
   std::uint64_t revision = 0;
   Tables tables{};  ///< Their entries are records of their own.
   std::optional<Wait> wait{};
+  /// These events have reached a workflow, and have yet to run. They are sorted, and named like the
+  /// members of a `first`. A host derives them for each handler (event_order.hpp).
+  std::vector<std::string> pending{};
 
   static auto fields(auto& self) { return std::tie(self.version, self.json); }
   static auto added(auto& self) { return std::tie(self.revision, self.wait); }
   bool operator==(const StoredState& other) const {
-    return revision == other.revision && fields(*this) == fields(other);
+    return revision == other.revision && pending == other.pending && fields(*this) == fields(other);
   }
 };
 
@@ -273,8 +276,15 @@ struct Outcome {
     Invalid,  ///< The method is unknown, or the arguments do not fit it.
     Failed,   ///< The handler has thrown, or the state does not decode.
   };
-  /// Says why a workflow cannot take an event yet, which is no fault of its code.
-  enum class Obstacle : std::uint8_t { None, FullQueue, Timeout };
+  /// Says why an entity cannot take an event yet. That may end without a change of the code.
+  enum class Obstacle : std::uint8_t {
+    None,
+    FullQueue,
+    Timeout,       ///< It follows a parked timeout, or is a timeout that follows another event.
+    EarlierEvent,  ///< An earlier event could end the same wait.
+    Suspension,    ///< The handler is Suspended (handler_runner.hpp).
+    Capacity,      ///< The shard has no room for its effects.
+  };
   End end = End::Returned;
   std::string text{};   ///< the result as JSON, or else the reason
   std::string state{};  ///< the new one; ignored after a query and a deletion

@@ -58,6 +58,12 @@ class HandlerRunner {
   virtual bool is_unavailable() const = 0;
   /// Returns how many runs are worth starting before their steps.
   virtual std::size_t runs_ahead_max() const = 0;
+  /// Returns how much longer the event's handler is Suspended. If the result is negative, the
+  /// suspension has ended so long ago; nullopt means that there has been none.
+  virtual std::optional<base::Duration> suspension_of(const Event& /*event*/,
+                                                      base::Duration /*deadline*/) const {
+    return std::nullopt;
+  }
   /// Lets all Suspended handlers run again.
   virtual void reset_breakers() = 0;
 };

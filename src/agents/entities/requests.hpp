@@ -25,8 +25,12 @@ struct Deliver {
   static constexpr std::string_view kName = "deliver";
   Partition partition = 0;
   std::vector<std::string_view> messages{};  ///< each an encoded Outgoing or Tombstone
+  /// After a delivery of which the partition has accepted nothing, these are messages for workflows
+  /// that wait in the lanes, without their values. A box of 0.7.0 ignores them.
+  std::vector<Message> waiting{};
 
   static auto fields(auto& self) { return std::tie(self.partition, self.messages); }
+  static auto added(auto& self) { return std::tie(self.waiting); }
 };
 
 /// Removes accepted messages from their sender's outbox, or else their tombstones.

@@ -1,5 +1,6 @@
 #include "agents/entities/workflow_record.hpp"
 
+#include <algorithm>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -8,9 +9,12 @@
 #include "agents/entities/json_parts.hpp"
 #include "agents/entities/workflow_text.hpp"
 #include "core/base/numbers.hpp"
+#include "core/base/words.hpp"
 
 namespace ovid::entities {
 namespace {
+
+constexpr const char* kCancelMember = "@cancel";
 
 /// Returns an empty text unless the member is a string.
 std::string string_member(const std::vector<JsonPart>& members, std::string_view name) {
@@ -107,20 +111,37 @@ OpenWait::OpenWait(std::string_view state) {
   const auto members = json_parts(json_member(json_parts(state), kWorkflowField));
   has_ended_ = !json_member(members, "end").empty();
   const std::vector<JsonPart> journal = json_parts(json_member(members, "journal"));
-  if (!journal.empty()) entry_ = journal_entry_of(journal.back().value);
+  const JournalEntry last =
+      journal.empty() ? JournalEntry{} : journal_entry_of(journal.back().value);
+  if (!last.outcome.empty()) return;
+  if (last.kind == "sleep") members_ = {kCancelMember};
+  if (last.kind == "receive") members_ = {"@" + last.name, kCancelMember};
+  if (last.kind != "first") return;
+  for (std::string_view rest = last.name; !rest.empty();) {
+    const auto [member, others] = base::halves_of(rest, ',');
+    members_.emplace_back(member);
+    rest = others;
+    if (const auto at = base::numbers::whole<std::size_t>(member); at && *at < journal.size())
+      has_ready_member_ |= !json_member(json_parts(journal[*at].value), "outcome").empty();
+  }
+  has_ready_member_ |= json_member(members, "cancelled") == "true" && may_end_with(kCancelMember);
+  for (const JsonPart& queued : json_parts(json_member(members, "signals")))
+    has_ready_member_ =
+        has_ready_member_ || may_end_with("@" + string_member(json_parts(queued.value), "name"));
+}
+
+bool OpenWait::may_end_with(std::string_view member) const {
+  return std::ranges::find(members_, member) != members_.end();
 }
 
 bool OpenWait::may_end_with(const Event& event) const {
-  if (!entry_.outcome.empty()) return false;
-  if (entry_.kind == "first") {
-    const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt;
-    const std::string member = position                        ? std::to_string(*position)
-                               : is_cancellation(event.method) ? "@cancel"
-                                                               : "@" + event.method;
-    return ("," + entry_.name + ",").find("," + member + ",") != std::string::npos;
-  }
-  if (is_cancellation(event.method)) return entry_.kind == "sleep" || entry_.kind == "receive";
-  return entry_.kind == "receive" && entry_.name == event.method;
+  return !members_.empty() && may_end_with(member_of(event));
+}
+
+std::string member_of(const Event& event) {
+  if (const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt)
+    return std::to_string(*position);
+  return is_cancellation(event.method) ? kCancelMember : "@" + event.method;
 }
 
 std::optional<std::size_t> position_in(std::string_view context) {

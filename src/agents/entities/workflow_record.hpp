@@ -59,14 +59,24 @@ class OpenWait {
   /// Accepts any bytes.
   explicit OpenWait(std::string_view state);
 
+  /// Returns the events that could end the wait, as member_of() names them, from left to right.
+  const std::vector<std::string>& members() const { return members_; }
+  bool may_end_with(std::string_view member) const;
   bool may_end_with(const Event& event) const;
+  /// Returns whether this is a `first` of which a member is ready. It then waits only for a pending
+  /// event further left.
+  bool has_ready_member() const { return has_ready_member_; }
   /// Returns whether the whole workflow has finished.
   bool has_ended() const { return has_ended_; }
 
  private:
-  JournalEntry entry_{};
+  std::vector<std::string> members_;
+  bool has_ready_member_ = false;
   bool has_ended_ = false;
 };
+
+/// Names an event as a `first` does: "2" for a reply, "@cancel", or "@paid" for any other method.
+std::string member_of(const Event& event);
 
 /// These return the position in the journal that the context of a call, or a `#reply`, refers to.
 std::optional<std::size_t> position_in(std::string_view context);

@@ -14,6 +14,9 @@ inline constexpr const char* kTimeoutMethod = "#timeout";
 inline constexpr const char* kCancelMethod = "#cancel";
 /// The host itself handles this timer (waiting_signals.hpp).
 inline constexpr const char* kAdmitMethod = "#admit";
+/// The host handles this one too. It stands for an event that was turned away
+/// (expected_events.hpp).
+inline constexpr const char* kExpectMethod = "#expect";
 /// The state of a workflow has its record in this member.
 inline constexpr std::string_view kWorkflowField = "#workflow";
 

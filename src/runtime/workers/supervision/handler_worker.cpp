@@ -81,7 +81,8 @@ void HandlerWorker::fail(RunId id, const RequestQueue::Failure& failure) {
       run.end(failed_run(
           fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime)));
       open_breaker(run);
-      if (parts_.on_timeout) parts_.on_timeout(run.input.event, failure.text, suspension_of(run));
+      if (parts_.on_timeout)
+        parts_.on_timeout(run.input.event, failure.text, method_suspension_of(run));
       break;
     case RequestQueue::Failure::Kind::Deaths:
       run.end(failed_run(failure.text));
@@ -113,11 +114,22 @@ void HandlerWorker::open_breaker(const Run& hung) {
     }
 }
 
-base::Duration HandlerWorker::suspension_of(const Run& run) const {
+base::Duration HandlerWorker::method_suspension_of(const Run& run) const {
   const auto found = spent_until_.find({run.input.event.entity.type, run.input.event.method});
   if (found == spent_until_.end()) return {};
   return std::max(found->second - kDeadlinesOfCredit * run.deadline - parts_.now(),
                   base::Duration());
+}
+
+std::optional<base::Duration> HandlerWorker::suspension_of(const entities::Event& event,
+                                                           base::Duration deadline) const {
+  std::optional<base::Time> end;
+  if (const auto spent = spent_until_.find({event.entity.type, event.method});
+      spent != spent_until_.end())
+    end = spent->second - kDeadlinesOfCredit * deadline;
+  if (const auto breaker = breakers_.find({event.entity, event.method}); breaker != breakers_.end())
+    end = std::max(end, std::optional(breaker->second.open_until));
+  return end ? std::optional(*end - parts_.now()) : std::nullopt;
 }
 
 std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const {
@@ -130,7 +142,7 @@ std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const 
     return entities::Suspended{
         fmt::format("it has exceeded its deadline on this entity, and is not run again for {} s",
                     seconds(found->second.open_until - parts_.now()))};
-  const base::Duration left = suspension_of(run);
+  const base::Duration left = method_suspension_of(run);
   if (left == base::Duration()) return std::nullopt;
   return entities::Suspended{fmt::format(
       "it keeps exceeding its deadline, and is not run for any entity for {} s", seconds(left))};

@@ -46,6 +46,8 @@ class HandlerWorker : public entities::HandlerRunner {
   bool is_late() const override;
   bool is_unavailable() const override { return !restarts().obstacle().empty(); }
   std::size_t runs_ahead_max() const override;
+  std::optional<base::Duration> suspension_of(const entities::Event& event,
+                                              base::Duration deadline) const override;
   void reset_breakers() override;
 
   /// Call it when the process has sent or printed something, and at the deadline.
@@ -78,7 +80,7 @@ class HandlerWorker : public entities::HandlerRunner {
   void fail(RunId id, const RequestQueue::Failure& failure);
   void open_breaker(const Run& hung);
   /// Returns the time for which the method of this run still fails for all entities.
-  base::Duration suspension_of(const Run& run) const;
+  base::Duration method_suspension_of(const Run& run) const;
   /// Returns the end of a run whose breaker is open.
   std::optional<entities::Suspended> refusal(const Run& run) const;
   /// Waits briefly, and not at all once a handler is late.
