@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/kvs/rules.hpp"
 #include "core/base/check.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
@@ -243,7 +244,8 @@ std::size_t find_read_option(const Arguments& args, std::string_view name) {
 }
 
 std::optional<std::uint64_t> parse_cursor(std::string_view text, agent::Level level) {
-  if (level < agent::kStreamsLevel) return base::numbers::whole<std::uint64_t>(text);
+  if (!rules_of(level).parses_cursors_like_strtoul)
+    return base::numbers::whole<std::uint64_t>(text);
   if (text.empty()) return 0;
   const auto number =
       base::numbers::whole<std::uint64_t>(text.substr(text[0] == '+' || text[0] == '-' ? 1 : 0));

@@ -9,6 +9,7 @@
 #include "agents/kvs/key_listing.hpp"
 #include "agents/kvs/readable_resp.hpp"
 #include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/rules.hpp"
 #include "agents/kvs/store_request.hpp"
 #include "core/agent/callers.hpp"
 #include "core/agent/cost_meter.hpp"
@@ -123,12 +124,12 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   Transaction::Settings settings{capacity_, range.value_or(agent::SlotRange{}), level_, &effects};
   settings.owns_all_slots = serves({});
   settings.runs_scripts = runs_scripts_;
-  if (level_ > agent::kFirstLevel) {
-    if (request.port.value >= agent::kFirstCallPort)
-      settings.reply_bytes_max = agent::kLargeReplyBytesMax;
-    else if (!settings.owns_all_slots && !serves(store_scope(request.contents, level_).slots))
-      return effects.send(agent::Route{{request.port.value}}, kMisrouted);
-  }
+  const redis::Rules rules = redis::rules_of(level_);
+  const bool is_call = request.port.value >= agent::kFirstCallPort;
+  if (is_call && rules.allows_large_replies) settings.reply_bytes_max = agent::kLargeReplyBytesMax;
+  if (!is_call && rules.refuses_misrouted_messages && !settings.owns_all_slots &&
+      !serves(store_scope(request.contents, level_).slots))
+    return effects.send(agent::Route{{request.port.value}}, kMisrouted);
   Transaction transaction(keyspace_, settings);
   effects.send(agent::Route{{request.port.value}},
                message.starts_with('*') ? execute_redis(message, transaction)
@@ -145,6 +146,10 @@ void KeyValueStore::set_timer(std::int64_t pause_ms, agent::Effects& effects) co
   const std::chrono::milliseconds delay(
       *left < 0 ? 0 : std::max(std::min(*left, kExpiryTimerMaxMs - 1) + 1, pause_ms));
   effects.timer(kExpiryTimer, delay, delay);
+}
+
+base::Rope KeyValueStore::export_slots(agent::SlotRange of) const {
+  return keyspace_.share(of, redis::rules_of(level_).counts_exported_keys);
 }
 
 base::Rope KeyValueStore::snapshot() const {
@@ -176,7 +181,8 @@ void KeyValueStore::load_moved(std::string_view piece, base::Duration shift,
     return Deadline{Clock::Elapsed, saturated_sum(deadline.ms, rounded.count())};
   });
   // A collection counts from its last page on, and the timer may have fired since its header.
-  if (level_ >= agent::kLabeledLevel && keyspace_.until_first_deadline() != first_before)
+  if (redis::rules_of(level_).times_imported_collections &&
+      keyspace_.until_first_deadline() != first_before)
     has_deadlines = true;
   if (has_deadlines) effects.timer(kExpiryTimer, {}, {});
 }

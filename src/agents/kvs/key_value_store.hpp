@@ -48,9 +48,7 @@ class KeyValueStore : public agent::Agent,
 
   base::Rope snapshot() const override;
   std::size_t state_bytes() const override { return keyspace_.bytes(); }
-  base::Rope export_slots(agent::SlotRange of) const override {
-    return keyspace_.share(of, level_ >= agent::kLabeledLevel);
-  }
+  base::Rope export_slots(agent::SlotRange of) const override;
   void import_piece(std::string_view piece, agent::Effects& effects) override {
     load_moved(piece, {}, effects);
   }

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "agents/kvs/rules.hpp"
+
 namespace ovid::agents::redis {
 namespace {
 
@@ -85,7 +87,7 @@ void describe_subscriptions(const Arguments& args, Transaction& txn) {
       std::erase_if(channels, [&](const auto& each) { return !txn.matches(args[2], each.first); });
     txn.reply_array(channels.size());
     for (const auto& [channel, count] : channels) txn.reply_value(channel);
-  } else if (txn.settings().level < agent::kStreamsLevel) {  // a script may have stored the text
+  } else if (!redis::rules_of(txn.settings().level).rewords_pubsub_errors) {
     txn.reply_error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'",
                                 args[1].substr(0, 128)));
   } else {

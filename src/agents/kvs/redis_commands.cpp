@@ -7,6 +7,7 @@
 
 #include "agents/kvs/command.hpp"
 #include "agents/kvs/first_level.hpp"
+#include "agents/kvs/rules.hpp"
 #include "core/agent/callers.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/text_hash.hpp"
@@ -37,7 +38,7 @@ bool unwrap_transaction(std::string_view& message) {
 
 std::optional<std::string> refusal_of(const redis::Command* command, const resp::Arguments& args,
                                       bool alone, agent::Level level) {
-  if (level == agent::kFirstLevel)
+  if (redis::rules_of(level).has_first_commands_only)
     if (auto error = first_level::unknown_command(args)) return error;
   if (command && !alone && command->has(redis::kInternal))
     return resp::error("ERR Command not allowed inside a transaction");
@@ -81,7 +82,7 @@ Envelope take_envelope(std::string_view& message, agent::Level level) {
   if (!selected) return {};
   Envelope envelope{*selected, fields[2] == "3"};
   if (const auto version = std::ranges::find(kVersions, fields[2]) - kVersions.begin();
-      level >= agent::kStreamsLevel && version < std::ssize(kVersions))
+      redis::rules_of(level).reads_attempts && version < std::ssize(kVersions))
     envelope = {*selected, version % 2 == 1, {}, static_cast<Attempt>(version / 2)};
   for (std::size_t i = 3; i < fields.size(); i += 3) {
     const auto database = database_at(i);
@@ -132,7 +133,8 @@ std::optional<StoreStatistics> parse_statistics(std::string_view reply) {
 }
 
 agent::Scope redis_scope(std::string_view message, agent::Level level) {
-  const Envelope envelope = level == agent::kFirstLevel ? Envelope{} : take_envelope(message);
+  const redis::Rules rules = redis::rules_of(level);
+  const Envelope envelope = rules.reads_envelopes ? take_envelope(message) : Envelope{};
   const bool is_transaction = unwrap_transaction(message);
   const bool may_split = !is_transaction && envelope.watched.empty();
   std::optional<agent::SlotRange> slots;
@@ -141,7 +143,7 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
   for (resp::Arguments args; resp::take_command(message, args);) {
     const redis::Command* const command = redis::find_command(args[0], level);
     if (!command || !command->accepts(args)) break;
-    if (level == agent::kFirstLevel && first_level::unknown_command(args)) break;
+    if (rules.has_first_commands_only && first_level::unknown_command(args)) break;
     read_only &= !command->has(redis::kWrite | redis::kLogged);
     if (may_split && command->keys.reach == Reach::Keyspace)
       return {{}, agent::Split::All, read_only};
@@ -156,9 +158,9 @@ agent::Scope redis_scope(std::string_view message, agent::Level level) {
 
 std::string execute_redis(std::string_view message, Transaction& transaction) {
   const agent::Level level = transaction.settings().level;
+  const redis::Rules rules = redis::rules_of(level);
   const std::string_view whole = message;
-  const Envelope envelope =
-      level == agent::kFirstLevel ? Envelope{} : take_envelope(message, level);
+  const Envelope envelope = rules.reads_envelopes ? take_envelope(message, level) : Envelope{};
   const bool alone = !unwrap_transaction(message);
   resp::Arguments args;
   const redis::Command* command = nullptr;
@@ -187,7 +189,7 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
   Database database = envelope.database;
   for (std::size_t position = 0; position < commands && !transaction.failed(); ++position) {
     if (!alone && resp::take_command(message, args)) command = redis::find_command(args[0]);
-    if (!alone && level >= agent::kStreamsLevel && command->name.starts_with("eval")) {
+    if (!alone && rules.resolves_script_references && command->name.starts_with("eval")) {
       if (const auto earlier = scripts.find(args[1]); earlier != scripts.end())
         args[1] = earlier->second;
       else

@@ -35,10 +35,14 @@ struct Envelope {
   std::vector<WatchedKey> watched{};
   Attempt attempt = Attempt::None;
 };
+
+/// For callers that do not know the level of the store, and so route every command by its keys.
+inline constexpr agent::Level kLatestLevel = 0xffff;
+
 /// What precedes the commands. Empty for the defaults.
 std::string encode_envelope(const Envelope& envelope);
 /// Removes the envelope from a message, if it has a well-formed one.
-Envelope take_envelope(std::string_view& message, agent::Level level = agent::kStreamsLevel);
+Envelope take_envelope(std::string_view& message, agent::Level level = kLatestLevel);
 /// Stands for the script of the transaction's command at this position, from 0. It is not valid
 /// Lua.
 std::string script_reference(std::size_t position);
@@ -58,8 +62,6 @@ inline constexpr std::string_view kStatisticsRequest = "*1\r\n$10\r\nstoreusage\
 /// Parses the reply to kStatisticsRequest. nullopt for an error.
 std::optional<StoreStatistics> parse_statistics(std::string_view reply);
 
-/// For callers that do not know the level of the store, and so route every command by its keys.
-inline constexpr agent::Level kLatestLevel = 0xffff;
 agent::Scope redis_scope(std::string_view message, agent::Level level = kLatestLevel);
 /// Finishes the transaction, and returns the reply.
 std::string execute_redis(std::string_view message, Transaction& transaction);

@@ -7,6 +7,7 @@
 
 #include "agents/kvs/command.hpp"
 #include "agents/kvs/lua/interpreter.hpp"
+#include "agents/kvs/rules.hpp"
 #include "core/agent/scripting.hpp"
 
 namespace ovid::agents {
@@ -73,8 +74,9 @@ class ScriptHost final : public lua::Host {
 };
 
 lua::Edition edition_at(agent::Level level) {
-  if (level >= agent::kPortableMathLevel) return lua::Edition::Portable;
-  return level >= agent::kStreamsLevel ? lua::Edition::Revised : lua::Edition::Original;
+  const redis::Rules rules = redis::rules_of(level);
+  if (rules.has_portable_math) return lua::Edition::Portable;
+  return rules.revises_scripts ? lua::Edition::Revised : lua::Edition::Original;
 }
 
 void run_script(const Arguments& args, bool may_write, Transaction& txn) {

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agents/kvs/rules.hpp"
 #include "core/base/numbers.hpp"
 #include "core/base/words.hpp"
 
@@ -182,7 +183,7 @@ void Stream::advance(Group& group, StreamId id) const {
 }
 
 bool Stream::corrects_counters() const {
-  return call_->txn.settings().level >= agent::kFullStoreJobsLevel &&
+  return redis::rules_of(call_->txn.settings().level).corrects_group_counters &&
          entries_added > static_cast<std::int64_t>(length());
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agents/kvs/command.hpp"
+#include "agents/kvs/rules.hpp"
 #include "agents/kvs/stream.hpp"
 
 namespace ovid::agents::redis::collections {
@@ -256,7 +257,7 @@ class StreamRead {
     ++found_;
     if (!txn_.resp3()) txn_.reply_array(2);
     txn_.reply_value(key);
-    if (txn_.settings().level >= agent::kFullStoreJobsLevel) {
+    if (redis::rules_of(txn_.settings().level).pages_backlogs) {
       deliver_page(stream, group, ranks, repeats);
     } else {
       txn_.reply_array(ranks.size());

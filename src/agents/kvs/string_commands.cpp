@@ -9,6 +9,7 @@
 #include "agents/kvs/command.hpp"
 #include "agents/kvs/first_level.hpp"
 #include "agents/kvs/floats.hpp"
+#include "agents/kvs/rules.hpp"
 
 namespace ovid::agents::redis {
 namespace {
@@ -79,7 +80,7 @@ void set(const Arguments& args, Transaction& txn) {
       expected = args[++i];
     else if (is_keyword(args[i], "get"))
       returns_old = true;
-    else if (txn.settings().level == agent::kFirstLevel && has_operand &&
+    else if (rules_of(txn.settings().level).has_first_commands_only && has_operand &&
              is_one_of(args[i], "ex px exat pxat"))
       return txn.reply(first_level::kNoExpiry);
     else if (!expiry.take(args, i, "keepttl"))

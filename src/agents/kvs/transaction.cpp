@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agents/kvs/glob.hpp"
+#include "agents/kvs/rules.hpp"
 #include "core/base/check.hpp"
 #include "core/base/little_endian.hpp"
 
@@ -103,7 +104,8 @@ void Transaction::put(std::string_view key, const Value& value) {
   if (failed()) return;
   write(database_, key, &value);
   end_watch(database_, key);
-  if (can_roll_back_ && settings_.level > agent::kFirstLevel && keyspace_.bytes() > kOverdraftBytes)
+  if (can_roll_back_ && redis::rules_of(settings_.level).limits_overdraft &&
+      keyspace_.bytes() > kOverdraftBytes)
     check_capacity(keyspace_.bytes() - kOverdraftBytes);
 }
 
@@ -145,7 +147,7 @@ void Transaction::flush() {
   keyspace_.table(database_).move_slots(slots(), old.table);
   undo_.emplace_back(std::move(old));
   remembered_.clear();
-  if (settings_.level >= agent::kStreamsLevel) notify("*");  // consumer groups may be gone
+  if (redis::rules_of(settings_.level).notifies_of_flushes) notify("*");
 }
 
 void Transaction::swap_databases(Database one, Database other) {
@@ -311,7 +313,7 @@ bool Transaction::check_size(std::size_t bytes) {
 }
 
 void Transaction::exempt_growth(std::size_t bytes_before) {
-  if (settings_.level >= agent::kFullStoreJobsLevel && keyspace_.bytes() > bytes_before)
+  if (redis::rules_of(settings_.level).exempts_growth && keyspace_.bytes() > bytes_before)
     exempt_bytes_ += keyspace_.bytes() - bytes_before;
 }
 

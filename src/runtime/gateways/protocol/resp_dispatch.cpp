@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/rules.hpp"
 #include "agents/kvs/script.hpp"
 #include "agents/kvs/sha1.hpp"
 #include "runtime/gateways/protocol/resp_session.hpp"
@@ -251,7 +252,7 @@ void RespSession::evaluate(const GatewayCommand& command, const resp::Arguments&
   expanded[0] = command.name.ends_with("_ro") ? "eval_ro" : "eval";
   expanded[1] = *body;
   std::string reference;
-  if (transaction_ && server_.calls.level() >= agent::kStreamsLevel) {
+  if (transaction_ && agents::redis::rules_of(server_.calls.level()).resolves_script_references) {
     const auto [first, is_new] = transaction_->scripts.emplace(args[1], transaction_->call.queued);
     if (!is_new) expanded[1] = reference = agents::script_reference(first->second);
   }

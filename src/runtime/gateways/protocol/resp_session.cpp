@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/rules.hpp"
 #include "core/base/check.hpp"
 #include "runtime/gateways/protocol/server_info.hpp"
 
@@ -284,7 +285,7 @@ void RespSession::call(std::string_view commands, OpenCall open, const Watched* 
   agents::Envelope envelope{database_.current, connection_.uses_resp3()};
   // A store that has streams knows attempts, even if this box has yet to learn its level.
   if (open.purpose == Purpose::Pop &&
-      (!open.writes || server_.calls.level() >= agent::kStreamsLevel))
+      (!open.writes || agents::redis::rules_of(server_.calls.level()).reads_attempts))
     envelope.attempt = pop_->attempt();
   if (watched)
     for (const auto& [key, token] : watched->tokens)
