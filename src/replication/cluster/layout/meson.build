@@ -2,6 +2,7 @@ cluster_layout_files = files(
   'agent_versions.cpp',
   'controller.cpp',
   'fence.cpp',
+  'key_levels.cpp',
   'layout.cpp',
   'level.cpp',
   'planner.cpp',

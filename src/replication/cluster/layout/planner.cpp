@@ -14,7 +14,7 @@
 #include "ovid/agent/peers.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/cluster/layout/fence.hpp"
-#include "replication/cluster/layout/relay.hpp"
+#include "replication/cluster/layout/key_levels.hpp"
 #include "replication/cluster/layout/scripts.hpp"
 
 namespace ovid::cluster {
@@ -113,10 +113,6 @@ void check_peer_routes(const Spec& now, const Spec& then, std::vector<std::strin
 /// A majority that has not heard of a lower limit could switch regardless.
 void check_max_versions(const Layout& layout, const Spec& target, const Reports& reports,
                         std::vector<std::string>& found) {
-  if (!target.max_versions.empty() && layout.level < agent::kMaxVersionLevel)
-    found.push_back(fmt::format(
-        "`max_version` needs level {}, but the grid is at level {}; run `ovid upgrade` first",
-        agent::kMaxVersionLevel, layout.level));
   for (const auto& [id, plan] : layout.groups) {
     const auto wanted = target.max_versions.find(plan.agent);
     if (wanted == target.max_versions.end()) continue;
@@ -279,23 +275,8 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
     return {
         "the file keeps no box of the grid, so its boxes would found another one; add the new "
         "boxes first, and remove the old ones in a second change"};
-  std::vector<std::string> found;
+  std::vector<std::string> found = level_objections(keys_of_agents(change.target), layout.level);
   check_peer_routes(layout.spec, change.target, found);
-  for (const auto& [name, agent] : change.target.agents)
-    if (agent.logging == Logging::Keyed && layout.level < agent::kKeyedLevel)
-      found.push_back(
-          fmt::format("{} is an application, which needs level {}; run `ovid upgrade` first", name,
-                      agent::kKeyedLevel));
-  for (const auto& [name, agent] : change.target.agents)
-    for (const auto& [attribute, level] :
-         {std::pair(kHandlerTimeAttribute, agent::kHandlerTimeLevel),
-          std::pair(kDrainTimeAttribute, agent::kDrainLevel),
-          std::pair(kMarginAttribute, agent::kMarginLevel)})
-      if (agent.logging == Logging::Keyed && agent.attributes.has(attribute) &&
-          layout.level < level)
-        found.push_back(
-            fmt::format("{} has the attribute {}, which needs level {}; run `ovid upgrade` first",
-                        name, attribute, level));
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())
     found.push_back(std::move(why));

@@ -381,21 +381,25 @@ Configuration read_environment_alone(std::string_view toml) {
   return service;
 }
 
-std::string setting_of_level_5(std::string_view toml) {
+std::vector<cluster::FileKey> keys_outside_agents(std::string_view toml) {
+  using cluster::FileKey;
   const auto root = read_toml(toml);
   if (!std::holds_alternative<Json>(root)) return {};
+  std::vector<FileKey> keys;
+  const auto add = [&keys](FileKey::Section section, const std::string& owner, const Json& member) {
+    const auto value = member.kind == Json::Kind::List ? FileKey::Value::List
+                       : member.items.empty()          ? FileKey::Value::Other
+                                                       : FileKey::Value::FilledTable;
+    keys.push_back({section, owner, member.key, value, member.text});
+  };
   for (const Json& member : std::get<Json>(root).items) {
-    if (member.key == "secrets" || member.key == "environment" || member.key == "deploy")
-      return fmt::format("`{}`", member.key);
+    add(FileKey::Section::Top, {}, member);
     if (member.key != "gateways") continue;
     for (const Json& gateway : member.items)
-      for (const Json& setting : gateway.items) {
-        if (setting.key == "not_yet_status") return "`not_yet_status`";
-        if (setting.key == "password_file" && setting.kind == Json::Kind::List)
-          return "a list as `password_file`";
-      }
+      for (const Json& setting : gateway.items)
+        add(FileKey::Section::Gateway, gateway.key, setting);
   }
-  return {};
+  return keys;
 }
 
 std::variant<Configuration, std::vector<Mistake>> read_service(std::string_view toml,

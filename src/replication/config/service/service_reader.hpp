@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ovid/config/agent_type.hpp"
+#include "replication/cluster/layout/key_levels.hpp"
 #include "replication/config/box_reader.hpp"
 
 namespace ovid::config {
@@ -31,8 +32,7 @@ std::variant<Configuration, std::vector<Mistake>> read_service(
 /// Returns only `environment` and `secrets`, as far as they are valid. It loads no type.
 Configuration read_environment_alone(std::string_view toml);
 
-/// Returns a setting of this valid file that a program of level 4 rejects, whatever its value, or
-/// an empty string.
-std::string setting_of_level_5(std::string_view toml);
+/// Returns the top-level keys of this valid file, and those of its gateways.
+std::vector<cluster::FileKey> keys_outside_agents(std::string_view toml);
 
 }  // namespace ovid::config

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "replication/cluster/layout/key_levels.hpp"
 #include "replication/cluster/layout/layout.hpp"
 #include "replication/config/box_reader.hpp"
 #include "replication/config/service/service_reader.hpp"
@@ -58,21 +59,8 @@ std::vector<config::Gateway> applied_gateways(const std::vector<config::Configur
 
 std::string file_objection(const std::vector<config::Configuration>& parsed, agent::Level level) {
   if (parsed.empty()) return "the boxes cannot parse this file; upgrade them first";
-  if (const std::string setting =
-          level < agent::kDeploySettingsLevel ? config::setting_of_level_5(parsed[0].text) : "";
-      !setting.empty())
-    return setting + " needs level 5; upgrade all boxes, and run `ovid upgrade`";
-  for (const config::Gateway& each : parsed[0].gateways) {
-    const auto objection = [&each](const char* what, agent::Level needed) {
-      return fmt::format("gateway {}: {} level {}; upgrade all boxes, and run `ovid upgrade`",
-                         each.name, what, needed);
-    };
-    if (level < agent::kKeyedLevel && each.protocol == "http")
-      return objection("HTTP needs", agent::kKeyedLevel);
-    if (level < agent::kStreamsLevel && (!each.tls_cert_file.empty() || !each.announce.empty()))
-      return objection("TLS and `announce` need", agent::kStreamsLevel);
-  }
-  return {};
+  const auto found = cluster::level_objections(config::keys_outside_agents(parsed[0].text), level);
+  return found.empty() ? "" : found.front();
 }
 
 gateways::Sentinel::View sentinel_view(const config::Gateway& gateway,

@@ -153,8 +153,8 @@ TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
 }
 
 TEST_F(LogOfTwoLevels, AnUnknownLevelStopsTheBox) {
-  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{7})); }),
-            "the log of x is at level 7, but this program supports at most level 6; upgrade Ovid");
+  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{8})); }),
+            "the log of x is at level 8, but this program supports at most level 7; upgrade Ovid");
 }
 
 TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
@@ -195,6 +195,29 @@ TEST(Levels, ALeaderRaisesTheLevelBeforeItServes) {
   grid['a'].supervisor->backup(grid.group('a'), [&](auto taken) { image = taken->image; });
   grid.until([&] { return image.has_value(); });
   EXPECT_EQ(image->level, cluster::kLevels.max);
+}
+
+TEST(Levels, AnApplicationAndItsAttributesAreRefusedBelowTheirLevels) {
+  const cluster::Spec empty{.name = "s", .boxes = {{"a", 0}}};
+  const std::map<std::string, int> levels{
+      {"capacity", 4}, {"handler_seconds", 5}, {"drain_seconds", 5}, {"capacity_margin", 7}};
+  for (const auto& [attribute, needed] : levels) {
+    cluster::Spec target = empty;
+    cluster::AgentSpec& added = target.agents["it"];
+    added = {.type = "bank", .boxes = {"a"}, .logging = cluster::Logging::Keyed};
+    added.attributes.set(attribute, std::int64_t{1});
+    const auto refusals_at = [&](int level) {
+      cluster::Layout layout = cluster::initial_layout(empty);
+      layout.level = static_cast<cluster::Level>(level);
+      return std::ranges::count_if(
+          cluster::objections(layout, cluster::plan_change(layout, target), {}, false),
+          [](const std::string& each) { return each.ends_with("`ovid upgrade` first"); });
+    };
+    EXPECT_EQ(refusals_at(needed - 1), 1) << attribute;
+    EXPECT_EQ(refusals_at(needed), 0) << attribute;
+    added.logging = cluster::Logging::Effects;  // The attribute is now its author's own.
+    EXPECT_EQ(refusals_at(2), 0) << attribute;
+  }
 }
 
 TEST(Levels, ABoxOfLevelOneIsIgnoredWithAReason) {

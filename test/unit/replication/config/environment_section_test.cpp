@@ -70,11 +70,14 @@ TEST(ServiceSettings, SecretsAfterATableAreReportedAsMisplaced) {
 }
 
 TEST(ServiceSettings, NeedLevel5EvenWithTheirDefaultValues) {
-  EXPECT_EQ(setting_of_level_5(file_with("", "password_file = 'a'")), "");
-  EXPECT_NE(setting_of_level_5(file_with("secrets = []", "")), "");
+  const auto level_of = [](const std::string& top, const std::string& end) {
+    return cluster::level_for(keys_outside_agents(file_with(top, end)));
+  };
+  EXPECT_EQ(level_of("", "password_file = 'a'"), 4);
+  EXPECT_EQ(level_of("secrets = []", ""), 5);
   for (const char* end :
        {"[environment]", "[deploy]", "not_yet_status = 202", "password_file = ['a']"})
-    EXPECT_NE(setting_of_level_5(file_with("", end)), "") << end;
+    EXPECT_EQ(level_of("", end), 5) << end;
 }
 
 }  // namespace

@@ -31,21 +31,21 @@ TEST(GatewaySettings, TheSentinelSeesWhichBoxesCanServe) {
 
 TEST(GatewaySettings, TlsAndAnnouncedAddressesNeedLevel3) {
   config::Configuration plain;
-  plain.gateways.emplace_back();
+  plain.text = "[gateways.redis]\nprotocol = 'resp'\n";
   EXPECT_EQ(file_objection({plain}, 2), "");
   config::Configuration with_tls = plain, announced = plain;
-  with_tls.gateways[0].tls_cert_file = "redis.crt";
-  announced.gateways[0].announce["a"];
+  with_tls.text += "tls_cert_file = 'redis.crt'";
+  announced.text += "announce.a = 'alpha:6379'";
   for (const config::Configuration& file : {with_tls, announced}) {
-    EXPECT_TRUE(file_objection({file}, 2).ends_with("`ovid upgrade`"));
+    EXPECT_TRUE(file_objection({file}, 2).ends_with("`ovid upgrade` first"));
     EXPECT_EQ(file_objection({file}, 3), "");
   }
 }
 
 TEST(GatewaySettings, HttpNeedsLevel4) {
   config::Configuration file;
-  file.gateways.emplace_back().protocol = "http";
-  EXPECT_NE(file_objection({file}, 3).find("HTTP needs level 4"), std::string::npos);
+  file.text = "[gateways.web]\nprotocol = 'http'";
+  EXPECT_NE(file_objection({file}, 3).find("gateway web: HTTP needs level 4"), std::string::npos);
   EXPECT_EQ(file_objection({file}, 4), "");
 }
 
