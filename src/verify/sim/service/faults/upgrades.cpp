@@ -10,7 +10,11 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/application.hpp"
 #include "agents/kvs/command.hpp"
+#include "replication/cluster/layout/key_levels.hpp"
+#include "replication/config/kind_loader.hpp"
+#include "replication/config/service/service_reader.hpp"
 #include "replication/config/topology.hpp"
 #include "verify/sim/faults/schedule.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
@@ -32,6 +36,32 @@ constexpr const char* kNewCommandRan = "new store command executed";
 constexpr std::uint64_t kRollbackOdds = 60;
 constexpr std::uint64_t kUpgradeCommandOdds = 10;
 
+std::string served_at(int level) {
+  return fmt::format("grid served at level {}", level);
+}
+
+/// Returns the lowest level that has all that the files and the code of the service may use.
+cluster::Level lowest_level_of(const ServiceRun& run) {
+  cluster::Level lowest = cluster::kLevels.min;
+  if (run.scenario.mix != sim::Mix::Releases) return lowest;
+  const auto need = [&lowest](cluster::Level level) { lowest = std::max(lowest, level); };
+  for (const cluster::Spec& spec : run.scenario.specs)
+    need(cluster::level_for(cluster::keys_of_agents(spec)));
+  for (const config::Configuration& file : run.scenario.files)
+    need(cluster::level_for(config::keys_outside_agents(file.text)));
+  for (const auto& [id, plan] : run.grid.agents) {
+    const app::AgentKind& kind = run.kind_of(id);
+    if (!kind.application) continue;
+    if (std::ranges::any_of(kind.application->schema().types, &entities::Schema::Type::is_workflow))
+      need(agent::kWorkflowLevel);
+    // A schema does not say whether an author's code uses tables, or a later feature of its
+    // library.
+    if (app::loader_of(*run.kinds, kind.type.name))
+      need(static_cast<cluster::Level>(cluster::kLevels.max - 1));
+  }
+  return lowest;
+}
+
 /// Leaves out the text of error replies, which a release may reword.
 std::uint64_t digest_without_wording(cluster::Step step) {
   for (cluster::Operation& each : step.operations)
@@ -40,15 +70,15 @@ std::uint64_t digest_without_wording(cluster::Step step) {
 }
 
 /// Sends a store what releases may disagree on: a request that fails and, like a gateway of the new
-/// release, the commands of the highest level. Its keys begin with "u:".
+/// release, the commands that the old one lacks. Its keys begin with "u:".
 class UpgradeClient final : public Client {
  public:
   UpgradeClient(ServiceRun& run, SimulatedBox& box, std::string agent, app::RandomBelow random,
-                bool is_old)
+                bool is_old, cluster::Level old_level)
       : run_(run), box_(box), agent_(std::move(agent)), random_(std::move(random)) {
     for (const agents::redis::Family& family : agents::redis::families())
       for (const agents::redis::Command& command : family.commands)
-        if (!is_old && command.since == cluster::kLevels.max && command.keys.first == 1)
+        if (!is_old && command.since > old_level && command.keys.first == 1)
           commands_.push_back(&command);
   }
 
@@ -96,14 +126,19 @@ class UpgradeClient final : public Client {
 Upgrades::Upgrades(ServiceRun& run)
     : run_(run),
       random_(generator_of(run.seed ^ 0x6c6576656c)),
+      lowest_level_(lowest_level_of(run)),
       enabled_(run.scenario.mix == sim::Mix::Releases && run.scenario.randomize &&
-               !run.scenario.checks_progress &&
+               !run.scenario.checks_progress && lowest_level_ < cluster::kLevels.max &&
                std::ranges::count(run.scenario.faults, sim::Verb::Crash) > 0) {
   if (!enabled_) return;
   for (const char* name :
        {kBoxUpgraded, kBoxRolledBack, kRollbackRaces, kLevelRaised, kRaiseAborted, kOldRefused,
         kPledgeHeld, kOldJoinerRefused, kNewCommandRefused, kNewCommandRan})
     run.coverage.states[name];
+  for (int level = lowest_level_; level < cluster::kLevels.max; ++level)
+    run.coverage.states[served_at(level)];
+  const auto old_levels = static_cast<std::uint64_t>(cluster::kLevels.max - lowest_level_);
+  old_level_ = static_cast<cluster::Level>(lowest_level_ + random_(old_levels));
   const bool begins_mixed = random_(4) == 0;
   for (const auto& [name, number] : run.scenario.boxes)
     if (!begins_mixed || random_(2) == 0) old_installed_.insert(name);
@@ -138,7 +173,7 @@ void Upgrades::configure(cluster::Settings& settings) {
   old_running_.erase(settings.box);
   if (!old_installed_.contains(settings.box)) return;
   old_running_.insert(settings.box);
-  --settings.levels.max;
+  settings.levels.max = old_level_;
   ++settings.program;
 }
 
@@ -146,7 +181,7 @@ void Upgrades::started(SimulatedBox& box) {
   if (!enabled_) return;
   for (const std::string& agent : redis_stores(run_))
     box.add(std::make_unique<UpgradeClient>(run_, box, agent, random_,
-                                            old_running_.contains(box.name)));
+                                            old_running_.contains(box.name), old_level_));
 }
 
 void Upgrades::switch_program(const SimulatedBox& box, std::uint64_t downtime_ms_max) {
@@ -192,7 +227,9 @@ void Upgrades::stepped(SimulatedBox& box, const cluster::Machine& machine,
   if (!enabled_) return;
   const cluster::Wiring& wiring = machine.wiring();
   const cluster::MachineState& state = machine.state();
-  if (state.level == cluster::kLevels.max && old_running_.contains(box.name))
+  if (state.level == old_level_ && !std::exchange(has_served_at_old_level_, true))
+    ++run_.coverage.states[served_at(old_level_)];
+  if (state.level > old_level_ && old_running_.contains(box.name))
     return run_.fail(
         fmt::format("box {} executes a step at level {}, which its program does not support",
                     box.name, state.level));
@@ -206,10 +243,13 @@ void Upgrades::stepped(SimulatedBox& box, const cluster::Machine& machine,
 }
 
 std::string Upgrades::describe() const {
+  if (lowest_level_ == cluster::kLevels.max)
+    return fmt::format("not checked: earlier releases, because the service needs level {}\n",
+                       lowest_level_);
   if (!enabled_) return {};
   return fmt::format(
-      "checked: releases of levels {} and {} serve together, and replay each step alike\n",
-      cluster::kLevels.max - 1, cluster::kLevels.max);
+      "checked: releases of levels {} to {} serve together, and replay each step alike\n",
+      lowest_level_, cluster::kLevels.max);
 }
 
 }  // namespace ovid::harness

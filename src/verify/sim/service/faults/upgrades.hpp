@@ -1,8 +1,8 @@
 #pragma once
 
 // Mixes releases of Ovid in one grid, with `--mix releases` and if boxes may crash. A box runs
-// either this program or the previous release, which is the same without the highest level. Boxes
-// are upgraded and rolled back at random, also during `ovid upgrade`.
+// either this program or an old release, which is the same without the levels above one that the
+// seed draws. Boxes are upgraded and rolled back at random, also during `ovid upgrade`.
 
 #include <cstdint>
 #include <map>
@@ -44,8 +44,11 @@ class Upgrades final : public Plugin {
 
   ServiceRun& run_;
   const app::RandomBelow random_;
+  const cluster::Level lowest_level_;  // at which the service can run
   const bool enabled_;
-  std::set<std::string> old_installed_;  // boxes whose next process is of the previous release
+  cluster::Level old_level_ = 0;  // the highest of the old release
+  bool has_served_at_old_level_ = false;
+  std::set<std::string> old_installed_;  // boxes whose next process is of the old release
   std::set<std::string> old_running_;
   std::uint64_t upgrade_odds_ = 1;  // for each tick of a box
   base::Time commands_from_{};
