@@ -10,7 +10,7 @@ from support.cluster import OPERATOR
 from support.service import Service
 
 PREVIOUS = "92bb4c98a5e8338f476a5e95acfcfa60841d9546"  # 0.7.0
-LEVELS = {"old": 6, "new": 6}
+LEVELS = {"old": 6, "new": 7}
 
 
 class MixedService(Service):
