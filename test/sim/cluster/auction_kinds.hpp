@@ -3,20 +3,30 @@
 // An application whose workflows race signals, results and replies against short timeouts. An
 // auction has several rounds, each of which is a run with one wait. Its queue has room for only two
 // signals. Version 1 fails at some events and refuses others, which parks them until version 2.
+// A cancellation ends only one round. Bidders send a few signals at a time, or a flood of them.
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
+#include "small_limits.hpp"
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/call.hpp"
 #include "agents/entities/kind.hpp"
+#include "agents/entities/observation.hpp"
+#include "agents/entities/workflow_record.hpp"
 #include "agents/entities/workflow_text.hpp"
+#include "ovid/agent/liveness.hpp"
 #include "verify/sim/service/checkers/group_checker.hpp"
 
 namespace ovid::test::auction {
@@ -31,6 +41,7 @@ class AuctionStep {
   AuctionStep(const entities::StoredState* state, entities::Environment& environment, bool has_bugs)
       : environment_(environment),
         has_bugs_(has_bugs),
+        pending_(state ? state->pending : std::vector<std::string>()),
         state_(state ? Json::parse(state->json) : Json{{"round", 0}}),
         record_(state_[std::string(entities::kWorkflowField)]) {
     if (!record_.contains("signals")) record_["signals"] = Json::array();
@@ -49,9 +60,12 @@ class AuctionStep {
     } else if (event.method == entities::kReplyMethod) {
       if (!is_open() || arguments.at(2) != label())
         throw std::runtime_error("the reply is for another run");
-      end_round(round() + 1);
+      take_reply(arguments.at(0), arguments.at(1));
     } else if (event.method == entities::kTimeoutMethod) {
-      end_round(round() + 2);
+      if (!resolve(round() + 2, {})) end_round(round() + 2);
+    } else if (is_open() && event.method == entities::kWorkflowCancelMethod) {
+      record_["cancelled"] = true;
+      resolve(1, pending_);
     } else if (is_open()) {
       take_signal(event.method, arguments.front());
     }
@@ -67,15 +81,54 @@ class AuctionStep {
   bool is_open() const { return record_.contains("arguments"); }
   int round() const { return state_.at("round"); }
   std::string label() const { return std::to_string(state_.at("name").get<int>() + round()); }
-  std::string context() const { return Json{0, label()}.dump(); }
+  std::string context(std::size_t position = 0) const { return Json{position, label()}.dump(); }
+
+  /// Ends the round with the leftmost member that is ready, unless a pending one is further left.
+  /// Returns false if none is ready.
+  bool resolve(int number, const std::vector<std::string>& pending) {
+    const entities::OpenWait wait(state_.dump());
+    const bool is_first = record_.at("journal").back().at("kind") == "first";
+    Json& queued = record_["signals"];
+    bool is_blocked = false;
+    for (const std::string& member : wait.members()) {
+      const auto signal = std::find(queued.begin(), queued.end(), Json{{"name", member.substr(1)}});
+      if (signal == queued.end() && !(member == "@cancel" && record_.contains("cancelled")) &&
+          !(member == "0" && record_["journal"][0].contains("outcome"))) {
+        is_blocked |= is_first && std::ranges::count(pending, member) > 0;
+        continue;
+      }
+      if (is_blocked) {
+        outcome_.timers.push_back({entities::kTimeoutMethod, context(), base::Duration()});
+        return true;
+      }
+      if (signal != queued.end()) queued.erase(signal);
+      if (member == "@cancel") record_.erase("cancelled");
+      end_round(number);
+      return true;
+    }
+    return false;
+  }
+
+  void take_reply(const Json& outcome, std::size_t position) {
+    record_["journal"].at(position)["outcome"] = outcome;
+    if (!record_.contains("gather")) return void(resolve(round() + 1, pending_));
+    Json& open = record_["gather"];
+    open.erase(std::find(open.begin(), open.end(), position));
+    if (!open.empty()) return;
+    record_.erase("gather");
+    end_round(round() + 1);
+  }
 
   void take_signal(const std::string& name, int cents) {
+    Json& queued = record_["signals"];
+    const Json signal{{"name", name}};
+    const bool is_awaited = entities::OpenWait(state_.dump()).may_end_with("@" + name) &&
+                            std::count(queued.begin(), queued.end(), signal) == 0;
     if (has_bugs_ && cents % 17 == 0) {
       outcome_ = {Outcome::End::Refused, harness::kExpectedException};
-    } else if (record_.at("journal").back().at("name") == name) {
-      end_round(cents);
-    } else if (record_["signals"].size() < kQueuedMax) {
-      record_["signals"].push_back({{"name", name}});
+    } else if (is_awaited || queued.size() < kQueuedMax) {
+      queued.push_back(signal);
+      if (is_awaited) resolve(cents, pending_);
     } else {
       outcome_ = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
       // Below level 6, a box parks the send, which only new code runs again.
@@ -87,6 +140,8 @@ class AuctionStep {
     if (has_bugs_ && number % 7 == 0) throw std::runtime_error(harness::kExpectedException);
     outcome_.timers.push_back({entities::kTimeoutMethod, context()});
     outcome_.cancellations.push_back({"appraise", "[]"});
+    outcome_.tasks.clear();
+    outcome_.sends.clear();
     outcome_.sends_before_restart = 0;
     state_["round"] = round() + 1;
     begin_round();
@@ -99,36 +154,41 @@ class AuctionStep {
       outcome_.awaited = "";
       return;
     }
-    const std::uint32_t kind = environment_.choose(5);
-    if (kind < 3) {
-      const char* const name = kind == 0 ? "ask" : "bid";
-      record_["journal"] = Json::array({{{"kind", "receive"}, {"name", name}}});
-      Json& queued = record_["signals"];
-      const auto found = std::find(queued.begin(), queued.end(), Json{{"name", name}});
-      if (found != queued.end()) {
-        queued.erase(found);
-        return end_round(1);
-      }
-    } else {
-      const entities::Continuation reply{entities::kReplyMethod, context()};
-      // Only a named run may leave a call behind.
-      const bool calls =
-          kind == 3 && environment_.level() >= agent::kRunsLevel && outcome_.sends_before_restart;
-      record_["journal"] = {{{"kind", calls ? "call" : "task"}},
-                            {{"kind", "first"}, {"name", "0"}}};
-      if (calls)
-        outcome_.sends.push_back({{"Bidder", std::to_string(round())}, "quote", "[]", context()});
-      else
-        outcome_.tasks.push_back({"appraise", "[]", reply, reply});
+    outcome_.awaited = "round " + label();
+    record_["journal"] = Json::array();
+    const std::uint32_t kind =
+        environment_.choose(environment_.level() < agent::kRunsLevel ? 5 : 9);
+    if (kind == 8) {
+      for (const bool prefers_call : {false, true, false}) start_handle(prefers_call);
+      record_["gather"] = {0, 1, 2};
+      return;
     }
+    constexpr std::array kNames{"ask", "bid",    "bid",       "0",
+                                "0",   "@bid,0", "@ask,@bid", "@bid,@ask,@cancel"};
+    if (kind >= 3 && kind <= 5) start_handle(kind == 3);
+    record_["journal"].push_back(
+        {{"kind", kind < 3 ? "receive" : "first"}, {"name", kNames.at(kind)}});
+    if (resolve(1, pending_)) return;
     const std::chrono::milliseconds timeout(environment_.choose(2) * environment_.choose(1500) +
                                             environment_.choose(8));
     outcome_.timers.push_back({entities::kTimeoutMethod, context(), timeout});
-    outcome_.awaited = "round " + label();
+  }
+
+  void start_handle(bool prefers_call) {
+    const entities::Continuation reply{entities::kReplyMethod, context(record_["journal"].size())};
+    // Only a named run may leave a call behind.
+    const bool calls =
+        prefers_call && environment_.level() >= agent::kRunsLevel && outcome_.sends_before_restart;
+    record_["journal"].push_back({{"kind", calls ? "call" : "task"}});
+    if (calls)
+      outcome_.sends.push_back({{"Bidder", std::to_string(round())}, "quote", "[]", reply.context});
+    else
+      outcome_.tasks.push_back({"appraise", "[]", reply, reply});
   }
 
   entities::Environment& environment_;
   const bool has_bugs_;
+  const std::vector<std::string> pending_;
   Json state_;
   Json& record_;
   Outcome outcome_{.text = "null"};
@@ -147,9 +207,11 @@ class Auctions final : public entities::Application {
     Outcome outcome{.text = "null", .state = "{}"};
     if (event.method != "take_part") return outcome;
     const entities::EntityId auction{"Auction", Json::parse(event.arguments).front().dump()};
-    for (std::uint32_t left = 1 + environment.choose(4); left > 0; --left)
+    const bool floods = environment.choose(12) == 0;
+    for (std::uint32_t left = floods ? 24 : 1 + environment.choose(4); left > 0; --left)
       outcome.sends.push_back({auction, environment.choose(3) == 0 ? "ask" : "bid",
                                fmt::format("[{}]", 1 + environment.choose(99))});
+    if (environment.choose(6) == 0) outcome.sends.push_back({auction, "cancel", "[0]"});
     return outcome;
   }
 
@@ -171,6 +233,7 @@ class Auctions final : public entities::Application {
         {{"open", "open", Access::Public, kParameters, "", "", true},
          {"bid", "bid", Access::Public, kParameters},
          {"ask", "ask", Access::Public, kParameters},
+         {"cancel", "cancel", Access::Public, kParameters},
          {"result", "result", Access::Query}},
         "",
         true},
@@ -180,12 +243,37 @@ class Auctions final : public entities::Application {
       {{"appraise", "appraise", std::chrono::milliseconds(700), 8}}};
 };
 
-inline std::string draw_call(const app::RandomBelow& random) {
+class Completion final : public agent::Promises, public agent::Liveness, public entities::Observer {
+  void event(const agent::Event&) override {}
+  void effect(const agent::Effect&) override {}
+  void stepped() override {}
+
+  void observed(const entities::Observation& seen, std::uint32_t) override {
+    if (seen.outcome.awaited) open_.insert(seen.message.event.entity);
+    if (seen.outcome.awaited == "") open_.erase(seen.message.event.entity);
+  }
+  std::vector<std::string> droppable_methods() const override { return {"open"}; }
+  void restored(const std::map<entities::EntityId, entities::StoredState>& states) override {
+    open_.clear();
+    for (const auto& [entity, state] : states)
+      if (entities::is_open_workflow(state.json)) open_.insert(entity);
+  }
+
+  std::string liveness_names() const override { return "every auction ends"; }
+  std::optional<std::string> eventually() override {
+    return open_.empty() ? std::nullopt : std::optional(text_of(*open_.begin()) + " is still open");
+  }
+
+  std::set<entities::EntityId> open_;
+};
+
+/// A caller stays with an auction for a while, and so repeats the signals that were turned away.
+inline std::string draw_call(const app::RandomBelow& random, std::uint64_t& auction) {
   constexpr std::uint64_t kAuctions = 12;
-  const std::uint64_t auction = random(kAuctions);
-  const std::uint64_t kind = random(4);
-  if (kind < 2) return fmt::format("Auction/{}/open [0]", auction);
-  if (kind == 2) return fmt::format("Auction/{}/bid [{}]", auction, 1 + random(99));
+  const std::uint64_t kind = random(12);
+  if (kind < 4) return fmt::format("Auction/{}/open [0]", auction = random(kAuctions));
+  if (kind < 8) return fmt::format("Auction/{}/bid [{}]", auction, 1 + random(99));
+  if (kind == 8) return fmt::format("Auction/{}/cancel [0]", auction);
   return fmt::format("Bidder/{}/take_part [{}]", random(4), auction);
 }
 
@@ -193,8 +281,14 @@ inline void add_kinds(app::AgentKinds& kinds) {
   kinds.push_back(entities::kind_of("auctions@1", std::make_shared<Auctions>(1), 1, 1));
   app::AgentKind current = entities::kind_of("auctions", std::make_shared<Auctions>(2), 2, 2);
   current.calls = [](const app::WorkloadContext& context) {
-    return app::TerminalWorkload{[random = context.random] { return draw_call(random); }, {}, true};
+    return app::TerminalWorkload{[random = context.random, auction = std::uint64_t{0}]() mutable {
+                                   return draw_call(random, auction);
+                                 },
+                                 {},
+                                 true};
   };
+  current.set_invariants([](const auto&) { return std::make_unique<Completion>(); });
+  add_small_limits(current);
   kinds.push_back(std::move(current));
 }
 

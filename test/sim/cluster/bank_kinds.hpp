@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "small_limits.hpp"
 #include <fmt/format.h>
 
 #include "agents/entities/kind.hpp"
@@ -331,7 +332,7 @@ inline void add_kinds(app::AgentKinds& kinds) {
     if (random(4) == 0) attributes.set(entities::Limits::kBacklog, std::int64_t{1500});
     if (random(4) == 0) attributes.set(entities::Limits::kParked, std::int64_t{1000});
   };
-  kinds.push_back(current);
+  add_small_limits(kinds.emplace_back(current));
   // Without an earlier version, no box is restarted for an upgrade.
   current.type.name = current.type.protocol = "stable_bank";
   kinds.push_back(std::move(current));

@@ -6,6 +6,7 @@
 
 #include "agents/entities/check/settle.hpp"
 #include "agents/kinds/service_spec.hpp"
+#include "replication/cluster/layout/planner.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -15,6 +16,14 @@ cluster::Spec simulated_spec(const Scenario& scenario, const config::Configurati
   spec.file.clear();          // so that comments do not affect a seed
   spec.max_versions.clear();  // no operator would raise them
   for (auto& [name, number] : spec.boxes) number = scenario.boxes.at(name);
+  if (scenario.mix != sim::Mix::Releases) return spec;
+  // The earlier release may not know the margin's attribute.
+  for (auto& [name, agent] : spec.agents) {
+    const config::Attributes given = std::exchange(agent.attributes, {});
+    for (const auto& [attribute, value] : given.all())
+      if (agent.logging != cluster::Logging::Keyed || attribute != cluster::kMarginAttribute)
+        agent.attributes.set(attribute, value);
+  }
   return spec;
 }
 

@@ -15,6 +15,9 @@
 
 namespace ovid::harness {
 
+/// Some seeds shed load early if the kind of an application has this among its rare states.
+inline constexpr const char* kOverloadState = "call rejected by an overloaded shard";
+
 /// Each seed has its own copy.
 struct Scenario {
   Scenario(std::vector<config::Configuration> all_files, const app::AgentKinds& all_kinds,

@@ -123,6 +123,14 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
     settings.tuning.queue_bytes = 2048;
   // These seeds have slow steps; see SimulatedBox::cost_of.
   if (scenario.randomize && seed % 8 == 0) settings.tuning.snapshot_cost = cluster::kStepsCostMax;
+  const auto expects_overload = [this](const auto& each) {
+    return std::ranges::count(kind_of(each.first).rare_states, kOverloadState) > 0;
+  };
+  if (scenario.randomize && scenario.may_overload() && seed % 3 == 0 &&
+      std::ranges::any_of(grid.agents, expects_overload)) {
+    settings.tuning.overload_wait = std::chrono::milliseconds(4 << random(6));
+    settings.tuning.overload_calls = 1 + random(3);
+  }
   for (const auto& plugin : plugins_) plugin->configure(settings);
   return settings;
 }

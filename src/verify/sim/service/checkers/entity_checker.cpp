@@ -14,12 +14,16 @@
 #include "agents/entities/limits.hpp"
 #include "agents/entities/requests.hpp"
 #include "agents/entities/trace.hpp"
+#include "agents/entities/transaction.hpp"
 #include "agents/entities/workflow_text.hpp"
 #include "agents/entities/workload.hpp"
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 #include "ovid/agent/liveness.hpp"
+#include "verify/sim/service/checkers/admission_checker.hpp"
 #include "verify/sim/service/faults/fake_tasks.hpp"
+#include "verify/sim/service/faults/late_handlers.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
 namespace ovid::harness {
@@ -60,7 +64,9 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
   using Kind = cluster::Operation::Kind;
   EntityModel::Step done{.table = machine.table(),
                          .version = machine.state().version,
-                         .elapsed = machine.state().timestamp.time.elapsed};
+                         .elapsed = machine.state().timestamp.time.elapsed,
+                         .before = machine.table(),
+                         .level = machine.state().level};
   for (const cluster::Operation& each : step.operations) {
     if (each.kind == Kind::Reply && each.id == table::kObservers.value)
       done.observations.push_back(cluster::decode_stored<entities::Observation>(each.text));
@@ -77,6 +83,32 @@ std::optional<entities::Request> served_request(std::string_view text, const clu
   const auto reply = text.starts_with(entities::kRequestMark) ? reply_in(step) : std::nullopt;
   return reply && reply->status == entities::Status::Ok ? entities::parse_request(text)
                                                         : std::nullopt;
+}
+
+/// A host reports a termination as a deletion. This adds the state and the timer that must follow.
+void complete_terminations(ServiceRun& run, EntityModel::Step& step) {
+  const auto* visit = step.request ? std::get_if<entities::Visit>(&*step.request) : nullptr;
+  if (!visit || visit->subject != entities::Visit::Subject::Entities) return;
+  const bool terminates = visit->action == entities::Visit::Action::Refuse;
+  for (const entities::Observation& seen : std::vector(step.observations)) {
+    if (!is_by_operator(seen)) continue;
+    const entities::EntityId& workflow = seen.message.event.entity;
+    const auto state = entities::read_record<entities::StoredState>(
+                           step.before, prefix_of(entities::Space::Entity, workflow))
+                           .value();
+    if (entities::is_open_workflow(state.json) != terminates)
+      throw EntityModel::Violation(text_of(workflow) + (terminates ? " was terminated after its end"
+                                                                   : " was forgotten while open"));
+    ++run.coverage.states[terminates ? "workflow terminated" : "workflow forgotten by an operator"];
+    if (!terminates) continue;
+    step.observations.push_back(
+        {.message = seen.message,
+         .outcome = {
+             .state = entities::refused_workflow_state(entities::without_record(state.json),
+                                                       entities::refusal(visit->reason).text),
+             .timers = {{entities::kForgetMethod, "[]", std::chrono::hours(24)}},
+             .awaited = ""}});
+  }
 }
 
 const char* drop_state(const entities::Observation& dropped, bool is_paused) {
@@ -184,7 +216,18 @@ void EntityChecker::guard(const std::string& agent, const Check& check) try {
 }
 
 void EntityChecker::note_input(const entities::Event& event, const entities::StoredState* state) {
-  inputs_.insert(digest_of_input(event, state, state ? sample_of(state->tables) : 0));
+  const std::uint64_t digest = digest_of_input(event, state, state ? sample_of(state->tables) : 0);
+  inputs_.insert(digest);
+  if (!state) return;
+  for (const std::string& member : state->pending) inputs_.insert(base::text_hash(member, digest));
+}
+
+std::size_t EntityChecker::bytes_at_end_of_margin(const std::string& agent) const {
+  std::size_t most = 0;
+  for (const auto& [group, plan] : run_.groups.layout().groups)
+    if (plan.agent == agent && groups_.contains(group))
+      most = std::max(most, groups_.at(group).bytes_at_end_of_margin);
+  return most;
 }
 
 void EntityChecker::stepped(SimulatedBox& /*box*/, const cluster::Machine& machine,
@@ -215,13 +258,15 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   const auto* call = std::get_if<agent::Delivery>(&std::get<agent::Event>(input));
   if (call) done.request = served_request(call->contents, step);
   done.inputs = &inputs_;
+  done.offers = check_limits(application, wiring, call, step, done);
+  complete_terminations(run_, done);
   count_task_states(run_, done);
   count_table_states(run_, application.model, done);
   for (const entities::Observation& seen : done.observations)
     if (seen.kind == entities::Observation::Kind::Dropped ||
         seen.kind == entities::Observation::Kind::Refused)
       ++run_.coverage.states[drop_state(seen, done.is_paused)];
-    else if (done.is_paused)
+    else if (done.is_paused && !is_by_operator(seen))
       throw EntityModel::Violation("a handler runs after a restore, before `ovid resume`");
   application.model.follow(done);
   if (application.model.progressed() == done.now) run_.world().note_progress();
@@ -234,6 +279,29 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   check_loops(application, wiring.plan.agent);
 }
 
+std::vector<EntityModel::Offer> EntityChecker::check_limits(const Checked& application,
+                                                            const cluster::Wiring& wiring,
+                                                            const agent::Delivery* call,
+                                                            const cluster::Step& step,
+                                                            const EntityModel::Step& done) {
+  const entities::Limits limits(wiring.agent.attributes);
+  Frontier& shard = groups_[wiring.group];
+  const bool is_at_end = is_at_end_of_margin(done.table, limits);
+  if (is_at_end && shard.bytes_at_end_of_margin == 0)
+    ++run_.coverage.states["shard at the end of its margin"];
+  shard.bytes_at_end_of_margin = is_at_end ? counted_bytes(done.table, limits) : 0;
+  AdmissionChecker checker(done, application.schema, limits, shard.frozen_until);
+  std::vector<EntityModel::Offer> offers;
+  if (const auto reply = call ? reply_in(step) : std::nullopt) {
+    offers = checker.check_request(call->contents, *reply);
+    if (reply->text.find(kSuspensionMark) != std::string::npos &&
+        std::ranges::any_of(offers, &EntityModel::Offer::is_turned_away))
+      ++run_.coverage.states["signal turned away by a suspension"];
+  }
+  checker.check_growth();
+  return offers;
+}
+
 void EntityChecker::show_step(Checked& application, const std::string& agent,
                               const entities::Observation& seen, std::uint32_t version) {
   const entities::Event& event = seen.message.event;
@@ -244,7 +312,7 @@ void EntityChecker::show_step(Checked& application, const std::string& agent,
                       entities::failure_text(application.schema, event, seen.outcome)));
     ++run_.coverage.states["event parked"];
   }
-  if (seen.kind == entities::Observation::Kind::Handled)
+  if (seen.kind == entities::Observation::Kind::Handled && !is_by_operator(seen))
     application.coverage.note(application.schema, event, seen.outcome);
   if (const auto* const sender = application.schema.stored_type(event.entity.type);
       sender && !sender->is_workflow)

@@ -39,6 +39,8 @@ class EntityChecker final : public Plugin {
   bool has_parked_tasks(const std::string& agent) const {
     return applications_.contains(agent) && model_of(agent).has_parked_tasks();
   }
+  /// Returns the bytes in use of the agent's fullest shard at the end of its margin, or else 0.
+  std::size_t bytes_at_end_of_margin(const std::string& agent) const;
   const EntityModel& model_of(const std::string& agent) const {
     return applications_.at(agent).model;
   }
@@ -95,6 +97,8 @@ class EntityChecker final : public Plugin {
   struct Frontier {
     std::uint64_t steps = 0;
     cluster::Version layout = 0;
+    base::Duration frozen_until = base::Duration::min();
+    std::size_t bytes_at_end_of_margin = 0;
   };
 
   /// Fails the run if `check` throws a violation, or the application's invariants have one.
@@ -102,6 +106,12 @@ class EntityChecker final : public Plugin {
   void guard(const std::string& agent, const Check& check);
   void follow(Checked& application, const cluster::Machine& machine, const cluster::Input& input,
               const cluster::Step& step);
+  /// Checks the step against the shard's limits, and returns the events of its request.
+  std::vector<EntityModel::Offer> check_limits(const Checked& application,
+                                               const cluster::Wiring& wiring,
+                                               const agent::Delivery* call,
+                                               const cluster::Step& step,
+                                               const EntityModel::Step& done);
   /// Checks a step, and shows it to the application's invariants.
   void show_step(Checked& application, const std::string& agent, const entities::Observation& seen,
                  std::uint32_t version);

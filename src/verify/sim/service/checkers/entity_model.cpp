@@ -111,6 +111,12 @@ std::uint64_t digest_of_input(const entities::Event& event, const entities::Stor
                          state ? base::text_hash(state->json, sample + state->version) : 0);
 }
 
+std::uint32_t EntityModel::Step::version_of(const Observation& seen) const {
+  if (!is_by_operator(seen)) return version;
+  const std::string key = prefix_of(Space::Entity, seen.message.event.entity);
+  return entities::read_record<entities::StoredState>(before, key).value().version;
+}
+
 void EntityModel::follow(const Step& step) {
   std::set<Partition> touched;
   std::size_t outgoing = 0;
@@ -140,12 +146,9 @@ void EntityModel::follow(const Step& step) {
     base::Duration& time = partition_of(event.entity).time;
     if (seen.now && *seen.now < std::exchange(time, *seen.now))
       violate("the time went backwards, or lacks the age of a backup, for {}", event_text(event));
-    if (has_returned(seen)) order.check_timeout(seen, step);
-    Work cause = take_cause(seen, step);
-    // The host itself refuses some signals, and ignores the replies to other runs.
-    if (seen.outcome.is_answer() && seen.outcome.obstacle == entities::Outcome::Obstacle::None &&
-        !(seen.outcome.keeps_state && seen.outcome.sends.empty()))
-      check_input(event, step);
+    if (has_returned(seen)) order.check(seen, step);
+    Work cause = is_by_operator(seen) ? Work{step.now} : take_cause(seen, step);
+    check_input(seen, step);
     if (!has_returned(seen) || event.cause == Cause::Query) continue;
     if (cause.is_awaited) progressed_ = step.now;
     if (event.cause != Cause::Send)
@@ -159,12 +162,20 @@ void EntityModel::follow(const Step& step) {
     outgoing += seen.outcome.sends.size() + seen.outcome.tasks.size();
   }
   order.note_kept(step);
+  order.note_offers(step);
+  // A timeout may wait for over a minute for a client that never repeats its call.
+  if (order.note_held_timeouts(step) && step.now < end_ + kOvertimeMax) progressed_ = step.now;
   // A timeout that has come first may have cancelled the task.
   if (const auto* finish = step.request ? std::get_if<entities::Finish>(&*step.request) : nullptr;
       due_end != kNoEnd && finish &&
       partitions_[finish->partition].tasks.contains(finish->sequence))
     violate("a task goes on, although it has {}",
             due_end == Observation::Kind::GaveUp ? "reached its limit" : "returned");
+  check_records(step, std::move(touched), outgoing);
+}
+
+void EntityModel::check_records(const Step& step, std::set<Partition> touched,
+                                std::size_t outgoing) {
   const auto is_outgoing = [](std::string_view key) {
     return static_cast<Space>(table::space_of(key)) == Space::Outbox;
   };
@@ -180,13 +191,31 @@ void EntityModel::follow(const Step& step) {
     history_[partition].emplace_back(step.now, compare(step.table, partition));
 }
 
-void EntityModel::check_input(const entities::Event& event, const Step& step) {
-  if (!step.inputs) return;
+void EntityModel::check_input(const Observation& seen, const Step& step) {
+  // The host itself refuses some signals, and ignores the replies to other runs.
+  if (!step.inputs || is_by_operator(seen) || !seen.outcome.is_answer() ||
+      seen.outcome.obstacle != entities::Outcome::Obstacle::None ||
+      (seen.outcome.keeps_state && seen.outcome.sends.empty()))
+    return;
+  const entities::Event& event = seen.message.event;
   const EntityPartition& partition = partition_of(event.entity);
   const auto found = partition.states.find(event.entity);
   const auto* const state = found == partition.states.end() ? nullptr : &found->second;
-  if (!step.inputs->contains(digest_of_input(event, state, partition.entries.sample(event.entity))))
+  const std::uint64_t input = digest_of_input(event, state, partition.entries.sample(event.entity));
+  if (!step.inputs->contains(input))
     violate("{} was shown a stale or wrong state or table", event_text(event));
+  if (step.level < agent::kEventOrderLevel || !has_returned(seen) || event.cause == Cause::Query ||
+      !step.before.first(prefix_of(Space::WaitingSignal, event.entity)) || !state ||
+      !entities::is_open_workflow(state->json))
+    return;
+  const base::Duration now =
+      time_of(step.table, entities::partition_of(event.entity.key), step.elapsed);
+  for (const auto& [pair, queue] : queues_)
+    for (const EntityPartition::Message& each : queue)
+      if (pair.second == event.entity && each.lacks_room && each.waits_since < now &&
+          !step.inputs->contains(base::text_hash(member_of(each.message.event), input)))
+        violate("{} was not told that {} waits for room", event_text(event),
+                send_text(each.message));
 }
 
 EntityModel::Work EntityModel::take_cause(const Observation& seen, const Step& step) {
@@ -345,7 +374,7 @@ void EntityModel::end_task(const Observation& ended, const Step& step) {
                                                          : result.has_given_up));
   if (const auto event = event_after(entity, started, result))
     partition_of(entity).results[ended.message.sequence] = {
-        {task.not_before, task.is_awaited, task.overtime},
+        {task.not_before, task.is_awaited, task.overtime, 0, task.offered},
         {*event, entity, ended.message.sequence},
         false,
         entities::digest_of_task(started.name, started.arguments)};
@@ -434,7 +463,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     return;
   }
   entities::StoredState& state = partition.states[entity];
-  state = state_after(std::move(state), seen.outcome, step.version);
+  state = state_after(std::move(state), seen.outcome, step.version_of(seen));
   for (const entities::TableChange& change : seen.outcome.table_changes)
     partition.entries.apply(entity, change, step.version);
   for (const entities::TimerChange& timer : seen.outcome.timers) {

@@ -23,6 +23,11 @@ namespace ovid::harness {
 /// Returns a hash of what a handler is shown. `sample` is sample_of() the state's tables.
 std::uint64_t digest_of_input(const entities::Event& event, const entities::StoredState* state,
                               std::uint64_t sample);
+/// Returns whether an operator has terminated or forgotten a workflow, which runs no handler.
+inline bool is_by_operator(const entities::Observation& seen) {
+  return seen.message.event.cause == entities::Event::Cause::Send &&
+         seen.message.event.method.empty();
+}
 
 /// Each function throws a Violation if a guarantee is broken.
 class EntityModel {
@@ -32,6 +37,11 @@ class EntityModel {
   using Pair = std::pair<entities::EntityId, entities::EntityId>;  ///< The sender comes first.
   using Queues = std::map<Pair, std::deque<EntityPartition::Message>>;
 
+  /// An event that a request has brought. A result is identified only by its task's sequence.
+  struct Offer {
+    entities::Message message;
+    bool is_turned_away = false;  ///< The shard itself has refused it, and not its handler.
+  };
   /// A committed step of a shard.
   struct Step {
     table::Table table;  ///< after it
@@ -46,8 +56,15 @@ class EntityModel {
     bool is_paused = false;      ///< No relay has run since the last restore.
     /// The request of a relay or an operator that it has served.
     std::optional<entities::Request> request{};
-    /// Unless this is null, it has digest_of_input() for every run of a handler so far.
+    /// Unless this is null, it has digest_of_input() for every run of a handler so far, and the
+    /// hash of each pending member with that digest as its seed.
     const std::set<std::uint64_t>* inputs = nullptr;
+    table::Table before{};
+    agent::Level level = agent::kFirstLevel;
+    std::vector<Offer> offers{};
+
+    /// Returns the version of the state that an observation stores.
+    std::uint32_t version_of(const entities::Observation& seen) const;
   };
   /// Returns what has really become of the task with this id, or null.
   using FindTask = std::function<const FakedTask*(const std::string& id)>;
@@ -98,8 +115,8 @@ class EntityModel {
     std::optional<base::Time> ended{};
   };
 
-  /// Checks that the handler has run on the current state and tables.
-  void check_input(const entities::Event& event, const Step& step);
+  /// Checks that the handler has run on the current state and tables, and knew the waiting signals.
+  void check_input(const entities::Observation& seen, const Step& step);
   /// These take what has caused a handler, and return it.
   Work take_cause(const entities::Observation& seen, const Step& step);
   Work take_send(const entities::Observation& seen, const Step& step);
@@ -119,6 +136,9 @@ class EntityModel {
   void forget_reply(std::string_view key, const Step& step);
   void apply(const entities::Observation& seen, const Step& step, const Work& cause);
   void add_outgoing(const entities::Observation& seen, const Step& step, const Work& cause);
+  /// Compares the partitions that the step has changed. Its handlers have run in `touched`, and
+  /// have made `outgoing` sends and tasks.
+  void check_records(const Step& step, std::set<entities::Partition> touched, std::size_t outgoing);
   /// Returns the digest of the partition. Of its entries, it compares only the changed ones.
   std::uint64_t compare(const table::Table& table, entities::Partition partition);
   EntityPartition& partition_of(const entities::EntityId& entity) {

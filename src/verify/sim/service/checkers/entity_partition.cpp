@@ -57,8 +57,7 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
     read.states[std::move(entity)] = std::move(state);
   });
   scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
-    if (const entities::Event event = entities::timer_in(key);
-        event.method != entities::kAdmitMethod)
+    if (const entities::Event event = entities::timer_in(key); !is_host_timer(event))
       read.timers[event].deadline = timer.deadline;
   });
   scan_records<entities::Outgoing>(table, partition, Space::Outbox, [&](auto key, auto outgoing) {
@@ -141,6 +140,21 @@ base::Duration time_of(const table::Table& table, entities::Partition partition,
   const auto header =
       entities::read_record<entities::PartitionHeader>(table, prefix_of(Space::Header, partition));
   return header ? elapsed + header->clock_offset : elapsed;
+}
+
+bool is_host_timer(const entities::Event& timer) {
+  return timer.method == entities::kAdmitMethod || timer.method == entities::kExpectMethod;
+}
+
+bool has_expected_event(const table::Table& table, const entities::EntityId& workflow) {
+  return table.first(prefix_of(Space::Timer, workflow) + entities::kExpectMethod).has_value();
+}
+
+std::optional<base::Duration> timeout_of(const table::Table& table,
+                                         const entities::EntityId& workflow) {
+  const auto timer = table.first(prefix_of(Space::Timer, workflow) + entities::kTimeoutMethod);
+  if (!timer) return std::nullopt;
+  return cluster::decode_stored<entities::StoredTimer>(timer->value).deadline;
 }
 
 }  // namespace ovid::harness

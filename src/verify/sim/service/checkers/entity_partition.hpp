@@ -24,10 +24,16 @@ struct EntityPartition {
     std::uint32_t overtime = 0;
     /// All sends that descend from one call, timer or result have the same number here.
     std::uint64_t origin = 0;
+    /// These two are in the time of the receiver's partition. They say when a relay has first
+    /// brought it a send or a result, and when it has last turned that away from an open workflow.
+    std::optional<base::Duration> offered{};
+    std::optional<base::Duration> turned_away{};
   };
   struct Timer : Work {
     base::Duration deadline{};  ///< in the time of the partition
     bool is_parked = false;
+    /// A timeout has waited for an expected event up to this time.
+    base::Duration held_until = base::Duration::min();
   };
   struct Task : Work, TaskModel {};
   /// A send, or the end of a task.
@@ -37,8 +43,9 @@ struct EntityPartition {
     std::string task{};       ///< as in entities::Parked
     /// This is the time of the partition at which it has kept the message without an effect.
     std::optional<base::Duration> reached{};
-    bool lacks_room = false;  ///< It is a signal that waits.
-    bool is_refused = false;  ///< It is parked after a refusal.
+    bool lacks_room = false;                             ///< It is a signal that waits.
+    bool is_refused = false;                             ///< It is parked after a refusal.
+    base::Duration waits_since = base::Duration::min();  ///< for room, in the same time
   };
   struct Reply {
     entities::RecordedReply reply{};
@@ -58,6 +65,8 @@ struct EntityPartition {
   std::map<std::uint64_t, Message> results{};   ///< by the sequence of their task
   std::map<std::string, Reply> replies{};       ///< by their key in Space::CompactReply
   base::Duration time = base::Duration::min();  ///< the latest that a handler has seen
+  /// This has Work::turned_away for clients, by the workflow and the method.
+  std::map<entities::EntityId, std::map<std::string, base::Duration>> turned_away_calls{};
 };
 
 /// Leaves out `entries` and the replies, which are many. Each state has its tables.
@@ -74,6 +83,12 @@ std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& tabl
                                                         entities::Space space);
 base::Duration time_of(const table::Table& table, entities::Partition partition,
                        base::Duration elapsed);
+/// Returns whether the host has set this timer for itself. The model has no such timers.
+bool is_host_timer(const entities::Event& timer);
+bool has_expected_event(const table::Table& table, const entities::EntityId& workflow);
+/// Returns the deadline of the workflow's timeout, unless it has none or that is parked.
+std::optional<base::Duration> timeout_of(const table::Table& table,
+                                         const entities::EntityId& workflow);
 
 /// Returns "Order/17 place(item="tea")", with the stored names.
 std::string event_text(const entities::Event& event);

@@ -148,7 +148,7 @@ void ExplorerModel::follow(const EntityModel::Step& step, const EntityModel& mod
   std::vector<EntityPartition> partitions;
   for (const entities::Observation& seen : step.observations) {
     follow_timers(seen, overtaken);
-    state_.apply(seen, step.version);
+    state_.apply(seen, step.version_of(seen));
     // A task ends, and a send is dropped, in the partition that has started it.
     const bool has_run = seen.kind == entities::Observation::Kind::Handled;
     const entities::Partition partition =

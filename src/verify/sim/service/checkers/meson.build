@@ -1,4 +1,5 @@
 sim_service_checkers_files = files(
+  'admission_checker.cpp',
   'attempt_checker.cpp',
   'backup_checker.cpp',
   'cost_checker.cpp',

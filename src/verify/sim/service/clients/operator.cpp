@@ -12,6 +12,7 @@
 #include <utility>
 #include <variant>
 
+#include "agents/entities/limits.hpp"
 #include "agents/entities/requests.hpp"
 #include "core/base/cannot_start.hpp"
 #include "replication/cluster/layout/planner.hpp"
@@ -41,6 +42,7 @@ constexpr std::uint64_t kRetryOdds = 3;
 constexpr std::uint64_t kResumeOdds = 15;
 constexpr std::uint64_t kDropOdds = 8;
 constexpr std::uint64_t kTaskRetryOdds = 10;
+constexpr std::uint64_t kRaiseOdds = 40;
 constexpr std::uint32_t kDropTimeoutMs = 3000;
 
 constexpr std::array kStoreRareStates{"backup completed", "data replaced by a restore",
@@ -200,6 +202,11 @@ class Operator final : public Plugin {
     if (changes_left_ > 0 && !layout.change && !checker_.has_lost() &&
         (is_idle || run_.world().now() >= change_due_) && one_in(kRetryOdds))
       apply(specs_[next_spec_]);
+    for (const std::string& store : stores_)
+      if (const std::size_t bytes = entities_.bytes_at_end_of_margin(store);
+          bytes > 0 && !layout.change && !checker_.has_lost() &&
+          one_in(is_idle ? kRetryOdds : kRaiseOdds))
+        raise_capacity(store, (is_idle ? 4 : 1) * bytes);
     if (is_idle) {
       run_.holds_clients = false;
       return;
@@ -308,6 +315,28 @@ class Operator final : public Plugin {
     });
   }
 
+  void raise_capacity(const std::string& agent, std::size_t bytes) {
+    using entities::Limits;
+    const auto lacks_room = [agent, bytes](const cluster::Layout& layout) {
+      return !layout.change && layout.spec.agents.contains(agent) &&
+             Limits(layout.spec.agents.at(agent).attributes).capacity < bytes;
+    };
+    if (!lacks_room(run_.groups.layout())) return;
+    start("apply", {}, [=, this](CommandProcess& process) {
+      app::find_grid(process.session, [=, this, &process](const app::Survey& survey) {
+        process.has_ended = !lacks_room(survey.layout);
+        if (process.has_ended) return;
+        cluster::Spec target = survey.layout.spec;
+        target.agents.at(agent).attributes.set(Limits::kCapacity, static_cast<std::int64_t>(bytes));
+        app::apply_file(process.session, survey.layout, target, false,
+                        [this, &process](const app::Survey&) {
+                          ++run_.coverage.states["capacity raised"];
+                          process.has_ended = true;
+                        });
+      });
+    });
+  }
+
   void upgrade() {
     start("upgrade", {}, [](CommandProcess& process) {
       app::find_grid(process.session, [&process](const app::Survey& survey) {
@@ -340,7 +369,8 @@ class Operator final : public Plugin {
       droppable_[store] = observer->droppable_methods();
   }
 
-  /// Unlike `ovid entities`, it lets the deliveries go on, so that they race with the drop.
+  /// Unlike `ovid entities`, it lets the deliveries go on, so that they race with the drop. For a
+  /// method that starts workflows, it terminates the open ones or forgets the finished ones.
   void drop(const std::string& agent) {
     using entities::Visit;
     const std::vector<std::string>& methods = droppable_.at(agent);
@@ -348,7 +378,18 @@ class Operator final : public Plugin {
                   .action = Visit::Action::Drop,
                   .method = methods[run_.random(methods.size())],
                   .reason = "refused by an operator"};
-    if (run_.kind_of(run_.id_of(agent)).application->schema().stored_task(request.method)) {
+    const entities::Schema& schema = run_.kind_of(run_.id_of(agent)).application->schema();
+    for (const entities::Schema::Type& type : schema.types) {
+      const entities::Schema::Method* const method = type.method_named(request.method);
+      if (!method || !method->starts_workflow) continue;
+      const bool terminates = one_in(5);
+      return visit(agent, {.action = terminates ? Visit::Action::Refuse : Visit::Action::Forget,
+                           .type = type.name,
+                           .reason = request.reason,
+                           .only_open = terminates,
+                           .only_finished = !terminates});
+    }
+    if (schema.stored_task(request.method)) {
       request.subject = Visit::Subject::Tasks;
       if (one_in(2)) request.action = Visit::Action::Refuse;
     }

@@ -11,9 +11,11 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "agents/entities/kind.hpp"
 #include "agents/entities/workflow_text.hpp"
+#include "runtime/workers/supervision/gathered_reply.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"
 #include "verify/sim/faults/schedule.hpp"
 #include "verify/sim/service/checkers/group_checker.hpp"
@@ -99,6 +101,7 @@ struct SimulatedProgram {
   WorkerFaults& faults;
   const std::string agent;
   const std::shared_ptr<entities::Application> code;
+  const std::uint32_t version;
   /// Only these handlers have hung or kept crashing, so the supervision must fail no other.
   std::set<std::pair<entities::EntityId, std::string>> culprits{};
   int deaths = 0;  // since a handler has last finished
@@ -212,12 +215,13 @@ class SimulatedWorker final : public workers::HandlerWorker {
                              return std::make_unique<SimulatedProcess>(program_, now);
                            },
                        .log = [](base::Severity, std::string_view) {},
-                       .explain_obstacle =
-                           [](const workers::Restarts&) { return "the worker is restarting"; }}),
+                       .explain_obstacle = [](const workers::Restarts&) { return kWorkerOutage; },
+                       .version = program.version}),
         program_(std::move(program)),
         box_(box) {}
 
   RunId start(entities::HandlerInput input, base::Duration /*deadline*/) override {
+    check_gathered_reply(input);
     std::pair handler(input.event.entity, input.event.method);
     const RunId id = HandlerWorker::start(std::move(input), program_.faults.deadline());
     handlers_.emplace(id, std::move(handler));
@@ -230,7 +234,8 @@ class SimulatedWorker final : public workers::HandlerWorker {
     wake_when_due();
     if (std::holds_alternative<entities::Pending>(progress)) return progress;
     std::string* why = nullptr;
-    if (auto* suspended = std::get_if<entities::Suspended>(&progress)) why = &suspended->why;
+    if (auto* suspended = std::get_if<entities::Suspended>(&progress))
+      why = &suspended->why.append(kSuspensionMark);
     if (auto* finished = std::get_if<entities::Finished>(&progress);
         finished && finished->outcome.end == entities::Outcome::End::Failed)
       why = &finished->outcome.text;
@@ -254,9 +259,31 @@ class SimulatedWorker final : public workers::HandlerWorker {
     HandlerWorker::abandon(id);
   }
 
+  std::optional<base::Duration> suspension_of(const entities::Event& event,
+                                              base::Duration /*deadline*/) const override {
+    return HandlerWorker::suspension_of(event, program_.faults.deadline());
+  }
+
   void wake_when_due() const { program_.faults.run.world().wake_at({box_}, deadline()); }
 
  private:
+  /// If the box records an outcome without its worker, the state must be that of the handler.
+  void check_gathered_reply(const entities::HandlerInput& input) const {
+    const auto recorded = workers::gathered_reply(input, program_.version);
+    if (!recorded) return;
+    DetachedEnvironment environment(input.time, input.level, program_.faults.random);
+    const std::string expected =
+        run_handler(*program_.code, input.event, &input.state.value(), environment).state;
+    const auto canonical = [](const std::string& state) {
+      return nlohmann::json::parse(state, nullptr, false).dump();
+    };
+    ServiceRun& run = program_.faults.run;
+    ++run.coverage.states["outcome gathered without the worker"];
+    if (canonical(recorded->state) != canonical(expected))
+      run.fail(fmt::format("{}: a box has given {} the state {} in a gather; expected {}",
+                           program_.agent, text_of(input.event.entity), recorded->state, expected));
+  }
+
   SimulatedProgram program_;
   const cluster::BoxNumber box_;
   std::map<RunId, std::pair<entities::EntityId, std::string>> handlers_;
@@ -270,13 +297,13 @@ class LateHandlers final : public Plugin {
     if (!faults_.is_enabled) return;
     const auto box = next_box_ = std::make_shared<BoxProcess>();
     settings.find_kind = entities::with_runners(
-        std::move(settings.find_kind),
-        [this, box](const std::string& agent, const std::string& type,
-                    const std::shared_ptr<entities::Application>& code) {
+        settings.find_kind, [this, box, find_kind = settings.find_kind](
+                                const std::string& agent, const std::string& type,
+                                const std::shared_ptr<entities::Application>& code) {
           std::shared_ptr<SimulatedWorker>& worker = box->workers[{agent, type}];
           if (!worker)
-            worker = std::make_shared<SimulatedWorker>(SimulatedProgram{faults_, agent, code},
-                                                       box->number);
+            worker = std::make_shared<SimulatedWorker>(
+                SimulatedProgram{faults_, agent, code, find_kind(type)->version}, box->number);
           return worker;
         });
   }

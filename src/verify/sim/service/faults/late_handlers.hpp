@@ -12,6 +12,10 @@
 
 namespace ovid::harness {
 
+/// By these two texts, checkers recognize the replies that a simulated worker has caused.
+inline constexpr const char* kWorkerOutage = "the worker is restarting";
+inline constexpr const char* kSuspensionMark = " (suspended)";
+
 /// It must come after the plugins that replace a box's kinds.
 std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run);
 /// Returns whether any of these faults has begun.
