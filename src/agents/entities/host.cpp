@@ -6,12 +6,12 @@
 #include <set>
 #include <utility>
 
+#include "agents/entities/event_order.hpp"
 #include "agents/entities/inspection.hpp"
 #include "agents/entities/replies.hpp"
 #include "agents/entities/requests.hpp"
 #include "agents/entities/shard_step.hpp"
 #include "agents/entities/task_steps.hpp"
-#include "agents/entities/timeout_order.hpp"
 #include "agents/entities/tombstones.hpp"
 #include "agents/entities/waiting_signals.hpp"
 #include "agents/entities/workflow_steps.hpp"

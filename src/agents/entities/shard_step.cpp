@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/event_order.hpp"
 #include "agents/entities/task_steps.hpp"
-#include "agents/entities/timeout_order.hpp"
 #include "agents/entities/waiting_signals.hpp"
 #include "agents/entities/workflow_runs.hpp"
 #include "agents/entities/workflow_steps.hpp"

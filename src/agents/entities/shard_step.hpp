@@ -25,7 +25,7 @@ inline constexpr agent::TimerId kWakeTimer{1};
 /// The leader's clock alone runs the agent's timer, and a slow one must not delay it for long.
 inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
 
-/// This is the arrival (timeout_order.hpp) of an event that the shard has not kept.
+/// This is the arrival (event_order.hpp) of an event that the shard has not kept.
 inline constexpr std::uint64_t kJustArrived = std::numeric_limits<std::uint64_t>::max();
 
 class RunNames;

@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 
 #include "agents/entities/blake2b.hpp"
+#include "agents/entities/event_order.hpp"
 #include "agents/entities/json_parts.hpp"
 #include "agents/entities/partition_calls.hpp"
-#include "agents/entities/timeout_order.hpp"
 #include "agents/entities/workflow_record.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"

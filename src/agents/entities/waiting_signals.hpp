@@ -1,7 +1,7 @@
 #pragma once
 
 // The sends that have found the signal queue of their workflow full. They wait in the receiver's
-// partition, outside their lanes, and in the order of their arrivals (timeout_order.hpp). Only the
+// partition, outside their lanes, and in the order of their arrivals (event_order.hpp). Only the
 // signal that the workflow awaits passes earlier ones.
 
 #include <cstdint>

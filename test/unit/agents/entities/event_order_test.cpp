@@ -1,4 +1,4 @@
-#include "agents/entities/timeout_order.hpp"
+#include "agents/entities/event_order.hpp"
 
 #include <chrono>
 #include <memory>
