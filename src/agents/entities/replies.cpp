@@ -168,11 +168,11 @@ bool KeyedCall::has_room() const {
 
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
-  const std::uint64_t request = step_.access.level() >= agent::kExactNumbersLevel
+  const std::uint64_t request = step_.rules.keeps_exact_numbers
                                     ? request_with(with_canonical_numbers(event_.arguments))
                                     : request_with(event_.arguments);
   RecordedReply recorded{request, reply.status, reply.text};
-  if (step_.access.level() < agent::kCompactReplyLevel) return record_indexed(recorded);
+  if (!step_.rules.has_compact_replies) return record_indexed(recorded);
   step_.records.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
 }
 

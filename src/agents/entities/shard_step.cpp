@@ -65,6 +65,7 @@ ShardStep::ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Ef
       runs(handler_runs),
       effects(step_effects),
       access(dynamic_cast<table::Access&>(step_effects)),
+      rules(rules_of(access.level())),
       records(step_effects, access),
       wakes_at(host.wakes_at) {}
 
@@ -125,21 +126,19 @@ HandlerResult ShardStep::handle(const Message& message, std::uint64_t arrival) {
 }
 
 std::string ShardStep::level_objection(const Outcome& outcome) const {
-  static_assert(agent::kWorkflowLevel == agent::kTablesLevel);
   const auto needs = [this](const char* feature, agent::Level level) {
     return fmt::format(
         "{} need level {}, and the shard is at level {}; run `ovid upgrade` once every box has "
         "this release",
         feature, level, access.level());
   };
-  if (access.level() < agent::kRunsLevel && !outcome.deletes &&
-      outcome.state.size() > kJsonBytesMax)
+  if (!rules.has_state_reserve && !outcome.deletes && outcome.state.size() > kJsonBytesMax)
     return needs("workflows with a state of over 1 MiB", agent::kRunsLevel);
-  if (access.level() >= agent::kTablesLevel) return {};
   const auto is_call = [](const Send& send) { return !send.context.empty(); };
-  if (outcome.awaited || std::ranges::any_of(outcome.sends, is_call))
+  if (!rules.has_workflows && (outcome.awaited || std::ranges::any_of(outcome.sends, is_call)))
     return needs("workflows", agent::kWorkflowLevel);
-  return outcome.table_changes.empty() ? "" : needs("tables", agent::kTablesLevel);
+  return rules.has_tables || outcome.table_changes.empty() ? ""
+                                                           : needs("tables", agent::kTablesLevel);
 }
 
 bool ShardStep::has_room_for(const Message& message) {
@@ -359,7 +358,7 @@ void ShardStep::defer(const Message& message, std::string why) {
 }
 
 bool ShardStep::waits_for_room(const Outcome& outcome) const {
-  return outcome.lacks_room() && access.level() >= agent::kRunsLevel;
+  return outcome.lacks_room() && rules.lets_signals_wait;
 }
 
 void ShardStep::keep_waiting(const Message& signal, std::uint64_t arrival) {

@@ -16,6 +16,7 @@
 
 #include "agents/entities/host.hpp"
 #include "agents/entities/observation.hpp"
+#include "agents/entities/rules.hpp"
 #include "agents/entities/transaction.hpp"
 #include "agents/entities/workflow_record.hpp"
 
@@ -92,6 +93,7 @@ class ShardStep {
   HandlerRuns& runs;
   agent::Effects& effects;
   table::Access& access;
+  const Rules rules;
   Transaction records;
   std::optional<base::Duration> wakes_at;  ///< becomes that of `host` when the step commits
 

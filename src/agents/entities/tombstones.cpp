@@ -8,7 +8,7 @@
 namespace ovid::entities {
 
 void drop_send(ShardStep& step, const Message& send) {
-  base::check(step.access.level() >= agent::kTombstoneLevel, "every box can read a tombstone");
+  base::check(step.rules.has_tombstones, "every box can read a tombstone");
   const Partition own = partition_of(send.from.key);
   step.records.erase(outbox_key(own, send.sequence));
   step.records.put(tombstone_key(own, send.sequence),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "agents/entities/rules.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::entities {
@@ -43,7 +44,7 @@ void Transaction::erase_all(const std::string& prefix) {
 }
 
 void Transaction::erase_range(std::string prefix) {
-  base::check(access_->level() >= agent::kTablesLevel, "the log can erase a range");
+  base::check(rules_of(access_->level()).has_tables, "the log can erase a range");
   if (changed_) changed_->erase_range(prefix);
   writes_.erase(writes_.lower_bound(prefix), writes_.lower_bound(after_prefix(prefix)));
   written_bytes_ += prefix.size();

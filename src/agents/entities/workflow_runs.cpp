@@ -9,7 +9,7 @@ namespace ovid::entities {
 
 /// The incarnation keeps a restore from reusing a name, as it does for the ids of tasks.
 std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow) {
-  if (step.access.level() < agent::kRunsLevel) return 0;
+  if (!step.rules.names_runs) return 0;
   const std::uint64_t sequence = step.records.take_sequences(partition_of(workflow.key), 1);
   return base::text_hash(fmt::format("{}-{}", step.host.incarnation, sequence)) | 1;
 }
