@@ -51,6 +51,9 @@ class HandlerRuns {
   bool is_waiting() const { return awaited_ && runner_->is_running(*awaited_); }
 
   bool is_unavailable() const { return runner_ && runner_->is_unavailable(); }
+  std::optional<base::Duration> suspension_of(const Event& event) const {
+    return runner_ ? runner_->suspension_of(event, deadline_) : std::nullopt;
+  }
   void reset_breakers();
 
  private:

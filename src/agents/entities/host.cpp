@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "agents/entities/event_order.hpp"
+#include "agents/entities/expected_events.hpp"
 #include "agents/entities/inspection.hpp"
+#include "agents/entities/parked_search.hpp"
 #include "agents/entities/replies.hpp"
 #include "agents/entities/requests.hpp"
 #include "agents/entities/shard_step.hpp"
@@ -23,44 +25,47 @@
 namespace ovid::entities {
 namespace {
 
-using Capacity = ShardStep::Capacity;
-
 constexpr base::Duration kNoDeadline = base::Duration::max();
-/// A shard gains slots without a step, so it polls while it holds work that it does not serve.
-constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
-/// A timer that a limit or an unavailable worker keeps from running is tried again after this time.
-constexpr base::Duration kTimerRetryDelay = std::chrono::seconds(1);
-/// Such retries are this far apart, so that any number of them leaves time for other work.
-constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
 constexpr base::Duration kForgetRetryDelay = std::chrono::minutes(10);
 constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
-constexpr int kParkedVisitsPerStep = 4096;
 
-Reply execute(ShardStep& step, const Event& event, const std::string& idempotency_key) {
-  const Message message{.event = event};
-  const bool is_next =
-      event.cause == Event::Cause::Query || fire_expired_timeouts(step, event.entity);
-  const std::optional<Outcome> outcome = is_next ? step.run(message) : std::nullopt;
-  // Unless a timeout has taken effect, the step is discarded with this reply.
-  if (!outcome) return {Status::Unavailable, "the workflow's expired timeout had to run first"};
-  if (outcome->end != Outcome::End::Returned)
-    step.report_failure(message, *outcome, idempotency_key);
-  else if (!step.apply(message, *outcome, Capacity::Applies, idempotency_key))
-    return limit_reached("the shard is full", Limits::kCapacity);
+bool has_margin(const ShardStep& step) {
+  return !refusing_limit(step.host.limits, step.usage(), {});
+}
+
+/// Performs the outcome of a client's call. Without one, the step has been interrupted.
+Reply conclude_call(ShardStep& step, const Message& call, const std::optional<Outcome>& outcome,
+                    const std::string& idempotency_key) {
+  // Unless an earlier event has taken effect, the step is discarded with this reply.
+  if (!outcome) return {Status::Unavailable, "an earlier event of the workflow had to run first"};
+  if (outcome->obstacle == Outcome::Obstacle::EarlierEvent)
+    return {Status::Unavailable, outcome->text};
+  if (outcome->end == Outcome::End::Returned)
+    step.apply(call, *outcome, idempotency_key);
+  else
+    step.report_failure(call, *outcome, idempotency_key);
   return reply_after(*outcome);
 }
 
 Reply serve_write(ShardStep& step, const Event& event, const std::string& idempotency_key) {
   KeyedCall keyed(step, event, idempotency_key);
   if (auto earlier = keyed.earlier_reply()) return *std::move(earlier);
-  if (!keyed.has_room())
-    return limit_reached("the shard holds too many idempotency keys", Limits::kReplies);
-  if (step.is_backlogged()) {
-    step.effects.count_state("call refused by the backlog");
-    return limit_reached("too many messages and tasks are waiting", Limits::kBacklog);
-  }
-  Reply reply = execute(step, event, idempotency_key);
-  keyed.record(reply);
+  const Message call{.event = event};
+  const bool is_next = run_earlier_events(step, event);
+  const Demand demand{.is_new_work = !step.continues_workflow(event),
+                      .has_new_key = !idempotency_key.empty()};
+  std::optional<Outcome> outcome;
+  Reply reply;
+  const auto limit = step.admit(demand, [&] {
+    if (is_next) outcome = step.run(call);
+    reply = conclude_call(step, call, outcome, idempotency_key);
+    keyed.record(reply);
+  });
+  if (limit) reply = reply_at(*limit);
+  if (reply.status == Status::Unavailable || outcome->obstacle == Outcome::Obstacle::Suspension)
+    expect_event(step, call);
+  else if (reply.status == Status::Ok || (outcome->is_answer() && has_margin(step)))
+    stop_expecting(step, call);
   return reply;
 }
 
@@ -72,7 +77,8 @@ Reply serve_call(ShardStep& step, std::string_view text) {
   if (const auto* rejection = std::get_if<Reply>(&resolved)) return *rejection;
   const Event& event = std::get<Event>(resolved);
   if (event.cause == Event::Cause::Query) {
-    Reply reply = execute(step, event, {});
+    const Message query{.event = event};
+    Reply reply = conclude_call(step, query, step.run(query), {});
     if (step.has_read_time())
       step.effects.reply(agent::kListeners, {base::Bytes::of(time_notice_of(text))});
     return reply;
@@ -90,52 +96,70 @@ bool is_frozen(ShardStep& step) {
   return until.has_value();
 }
 
-/// Returns whether the partition has accepted the message, now or earlier.
-bool accept(ShardStep& step, Partition partition, const Message& message, Capacity capacity) {
+/// Returns the bytes that this shard frees when the send is acknowledged.
+std::size_t outbox_bytes_of(const ShardStep& step, const Message& send) {
+  const Partition sender = partition_of(send.from.key);
+  const auto record =
+      step.serves(sender) ? step.records.first(outbox_key(sender, send.sequence)) : std::nullopt;
+  return record ? table::Sequence::kEntryBytes + record->key.size() + record->value.size() : 0;
+}
+
+enum class Acceptance : std::uint8_t {
+  Accepted,  ///< now or earlier
+  NotYet,    ///< The relay's next request may succeed.
+  HeldBack,
+};
+
+Acceptance accept(ShardStep& step, Partition partition, const Message& message) {
   std::string lane = lane_key(Space::Received, partition, partition_of(message.from.key));
   const std::uint64_t received = step.records.get<std::uint64_t>(lane).value_or(0);
   if (message.number <= received) {
     step.effects.count_state("duplicate send ignored");
-    return true;
+    return Acceptance::Accepted;
   }
-  if (message.number > received + 1) return false;
+  if (message.number > received + 1) return Acceptance::NotYet;
   if (message.version > step.host.version) {
     step.effects.count_state("send from a later version deferred");
-    return false;
+    return Acceptance::HeldBack;
   }
-  if (!fire_expired_timeouts(step, message.event.entity) || !step.dispatch(message, capacity))
-    return false;
+  if (!run_earlier_events(step, message.event))
+    return step.is_exhausted() ? Acceptance::NotYet : Acceptance::HeldBack;
+  const auto dispatch = [&] { step.dispatch(message); };
+  if (step.admit({}, dispatch, outbox_bytes_of(step, message))) return Acceptance::HeldBack;
+  if (step.is_interrupted()) return Acceptance::NotYet;
+  stop_expecting(step, message);
   step.records.put(std::move(lane), message.number);
-  return true;
+  return Acceptance::Accepted;
 }
 
-/// Returns how many of the first messages would hold up an open workflow if a full shard left them.
-std::size_t count_in_the_way(const ShardStep& step, const Deliver& deliver) {
-  if (!step.host.limits.is_full(step.records.table())) return 0;
-  for (std::size_t count = deliver.messages.size(); count > 1; --count) {
-    const auto outgoing = cluster::decode<Outgoing>(deliver.messages[count - 1]);
-    const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
-    if (message && continues_workflow(step, *message)) return count - 1;
-  }
-  return 0;
+bool is_send_to(Partition partition, const Message& message) {
+  return message.event.cause == Event::Cause::Send &&
+         partition_of(message.event.entity.key) == partition;
+}
+
+std::optional<Message> offered_send(const Deliver& deliver, std::size_t index) {
+  auto outgoing = cluster::decode<Outgoing>(deliver.messages[index]);
+  Message* const message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
+  if (!message || !is_send_to(deliver.partition, *message)) return std::nullopt;
+  return std::move(*message);
 }
 
 Reply serve(ShardStep& step, const Deliver& deliver) {
-  if (is_frozen(step)) return {Status::Ok, "0"};
-  const std::size_t in_the_way = count_in_the_way(step, deliver);
+  Acceptance last = is_frozen(step) ? Acceptance::HeldBack : Acceptance::Accepted;
   std::size_t accepted = 0;
-  for (; accepted < deliver.messages.size() && !step.is_exhausted(); ++accepted) {
-    if (accept_tombstone(step, deliver.partition, deliver.messages[accepted])) continue;
-    const auto outgoing = cluster::decode<Outgoing>(deliver.messages[accepted]);
-    const Message* message = outgoing ? std::get_if<Message>(&*outgoing) : nullptr;
-    const bool uses_margin =
-        accepted < in_the_way && step.host.limits.has_margin(step.records.table());
-    if (!message || message->event.cause != Event::Cause::Send ||
-        partition_of(message->event.entity.key) != deliver.partition ||
-        !accept(step, deliver.partition, *message,
-                uses_margin ? Capacity::Waived : Capacity::Applies))
-      break;
+  while (last == Acceptance::Accepted && accepted < deliver.messages.size() &&
+         !step.is_exhausted()) {
+    if (!accept_tombstone(step, deliver.partition, deliver.messages[accepted])) {
+      const auto send = offered_send(deliver, accepted);
+      last = send ? accept(step, deliver.partition, *send) : Acceptance::NotYet;
+    }
+    if (last == Acceptance::Accepted) ++accepted;
   }
+  if (last == Acceptance::HeldBack)
+    for (std::size_t each = accepted; each < deliver.messages.size(); ++each)
+      if (const auto send = offered_send(deliver, each)) expect_event(step, *send);
+  for (const Message& send : deliver.waiting)
+    if (is_send_to(deliver.partition, send)) expect_event(step, send);
   return {Status::Ok, std::to_string(accepted)};
 }
 
@@ -164,6 +188,9 @@ Reply serve(ShardStep& step, const Freeze& freeze) {
 }
 
 Reply serve(ShardStep& step, const Visit& visit) {
+  // A drop or a retry may end the obstacle of an expected event.
+  if (visit.subject == Visit::Subject::Parked && visit.action != Visit::Action::List)
+    step.host.obstructed_at.reset();
   return visit_records(step, visit);
 }
 
@@ -181,14 +208,12 @@ void fire_timer(ShardStep& step, const std::string& index) {
   const Event event = timer_in(key);
   if (event.method == kTimeoutMethod) return fire_timeout(step, key);
   if (event.method == kAdmitMethod) return admit_signals(step, event.entity);
-  step.remove_timer(key);
-  if (forgets_too_early(step, event)) return step.set_timer(key, kForgetRetryDelay);
-  if (step.dispatch({.event = event, .from = event.entity}, Capacity::Applies)) return;
-  if (step.is_interrupted()) return step.put_timer(key, *timer);
-  const base::Duration now = step.effects.step_time().elapsed;
-  base::Duration& retry = step.host.last_timer_retry;
-  retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
-  step.set_timer(key, retry - now);
+  if (event.method == kExpectMethod) return review_expected_event(step, key);
+  if (forgets_too_early(step, event)) {
+    step.remove_timer(key);
+    return step.set_timer(key, kForgetRetryDelay);
+  }
+  if (!step.dispatch_timer(key)) step.postpone_timer(key);
 }
 
 /// Fires the due timers, earliest first, while the step has room. Returns the time until the next
@@ -221,43 +246,10 @@ base::Duration fire_timers(ShardStep& step) {
   return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
 }
 
-/// Runs the parked events that this code has not tried, or that an operator has released. Returns
-/// the time until it has to be called again.
-base::Duration retry_parked(ShardStep& step) {
-  HostState& host = step.host;
-  const std::string space = prefix_of(Space::Parked);
-  if (!step.records.table().first(space)) return kNoDeadline;
-  std::bitset<kPartitions> served;
-  bool awaits_move = false;
-  for (std::size_t each = 0; each < kPartitions; ++each) {
-    const auto partition = static_cast<Partition>(each);
-    served[each] = step.serves(partition);
-    awaits_move |= !served[each] && step.records.table().first(prefix_of(Space::Parked, partition));
-  }
-  if (std::exchange(host.retry_partitions, served) != served) host.retry_from = space;
-  if (!host.retry_from && host.reviews_at && step.effects.step_time().elapsed >= *host.reviews_at) {
-    host.reviews_at.reset();
-    host.retry_from = space;
-  }
-  for (int left = kParkedVisitsPerStep; host.retry_from; --left) {
-    if (left == 0 || step.is_exhausted()) return {};
-    const auto entry = step.records.table().first(space, *host.retry_from);
-    if (!entry) break;
-    // The cursor never points into a queue, so this event is the first of its queue.
-    const std::string key(entry->key);
-    std::string queue(without_sequence(key));
-    auto parked = cluster::decode_stored<Parked>(entry->value);
-    const bool is_blocked = !served[partition_in(key)] || parked.code == host.code ||
-                            forgets_too_early(step, parked.message.event) ||
-                            !step.retry(key, std::move(parked));
-    host.retry_from = is_blocked ? after_prefix(std::move(queue)) : std::move(queue);
-  }
-  host.retry_from.reset();
-  return awaits_move ? kMovePollInterval : kSleepMax;
-}
-
 void wake(ShardStep& step) {
   step.wakes_at = kNoDeadline;
+  if (!step.host.obstructed_at || !has_margin(step))
+    step.host.obstructed_at = step.effects.step_time().elapsed;
   // Either chore may exhaust the step, so they take turns at going first.
   std::array chores{fire_timers, retry_parked};
   if (step.host.wakes % 2 == 1) std::ranges::reverse(chores);
@@ -325,6 +317,7 @@ void Host::imported(std::string_view page, base::Duration shift, agent::Effects&
     step.records.put(std::string(entry.key), header);
     return true;
   });
+  state_.obstructed_at.reset();  // The other shard may have been full.
   step.wake_within(kMovePollInterval);
   step.commit();
 }

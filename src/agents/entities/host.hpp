@@ -21,10 +21,19 @@
 
 namespace ovid::entities {
 
+/// The progress of the search for parked events that can run (parked_search.hpp).
+struct ParkedSearch {
+  std::optional<std::string> from{};  ///< It continues at this prefix; nullopt once it is complete.
+  std::uint64_t arrival = 0;          ///< It has tried the earlier events with that prefix.
+  std::bitset<kPartitions> partitions{};  ///< those that were served when it began
+  /// At this elapsed time it begins again, for the events that have met an obstacle.
+  std::optional<base::Duration> repeats_at{};
+};
+
 /// What a host keeps in memory, besides the table. Only the first four members are the same on a
 /// new leader. The others are not replicated, so no guarantee may depend on their values surviving.
-/// A step that is postponed or discarded is not rolled back here. So `wakes_at` changes only when a
-/// step commits, and `retry_from` passes only events that the step has left as they were.
+/// A step that is postponed or discarded is not rolled back here, so `wakes_at` and `search` change
+/// only when a step commits.
 struct HostState {
   std::shared_ptr<Application> application;
   std::uint32_t version;
@@ -35,11 +44,10 @@ struct HostState {
   std::optional<base::Duration> wakes_at{};
   std::optional<base::Duration> frozen_until{};
   base::Duration last_timer_retry{};  ///< the latest deadline of a timer that a limit has delayed
-  /// Where the search for parked events that can run continues; nullopt once it is complete.
-  std::optional<std::string> retry_from{};
-  std::bitset<kPartitions> retry_partitions{};  ///< those that were served when that search began
-  /// The elapsed time at which that search begins again, for events that were Suspended.
-  std::optional<base::Duration> reviews_at{};
+  ParkedSearch search{};
+  /// An obstacle of any expected event may have lasted until this elapsed time. If that is unknown,
+  /// the timer's next step takes its own time.
+  std::optional<base::Duration> obstructed_at{};
   base::Duration warns_of_capacity_at{};  ///< No earlier step logs that the shard is full.
   std::uint64_t wakes = 0;                ///< counts the steps of the timer
   std::set<std::string> large_types{};    ///< The log has warned of a large state of each.

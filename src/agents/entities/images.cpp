@@ -208,7 +208,8 @@ class ImageDecoder {
       const std::string error = decoding_error_in_parts(application_, entity, std::move(state));
       if (!error.empty()) pending_.add(entity.type, text_of(schema_.shown(entity)) + ": " + error);
     } else if (space == Space::Timer) {
-      if (const Event timer = timer_in(record.key); timer.method != kAdmitMethod)
+      if (const Event timer = timer_in(record.key);
+          timer.method != kAdmitMethod && timer.method != kExpectMethod)
         read_event(timer, pending_);
     } else if (space == Space::Parked || space == Space::WaitingSignal) {
       const auto parked = cluster::decode_stored<Parked>(record.value);

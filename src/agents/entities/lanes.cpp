@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <unordered_set>
 
+#include "agents/entities/transaction.hpp"
 #include "core/base/check.hpp"
 #include "core/base/numbers.hpp"
 
@@ -13,6 +15,9 @@ namespace {
 constexpr std::size_t kOfferedMessagesMin = 4;
 /// Only a delivery of a single message is larger.
 constexpr std::size_t kDeliveryBytesMax = std::size_t{128} << 10;
+/// These bound what one delivery announces, and what it reads for that.
+constexpr std::size_t kAnnouncedBytesMax = std::size_t{32} << 10;
+constexpr std::size_t kAnnouncementReadBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kAcknowledgementsMax = 4096;
 /// Nothing waits for an acknowledgement, so they are collected for this long.
 constexpr base::Duration kAcknowledgementDelay = std::chrono::milliseconds(100);
@@ -33,13 +38,13 @@ bool Lanes::Requester::close(bool has_succeeded, bool has_entries) {
   return has_entries;
 }
 
-void Lanes::add(OutboxId message, Partition receiver) {
+void Lanes::add(OutboxId message, Partition receiver, std::uint64_t topic) {
   base::check(message.sequence > last_added_[message.partition],
               "the messages of a partition are added once, in the order of their sequence numbers");
   last_added_[message.partition] = message.sequence;
   Undelivered& queue = undelivered_[receiver];
   const bool was_empty = queue.lanes.empty();
-  queue.lanes[message.partition].push_back(message.sequence);
+  queue.lanes[message.partition].push_back({message.sequence, topic});
   if (queue.requester.schedule(was_empty)) deliveries_.set(receiver, box_.now());
 }
 
@@ -64,8 +69,8 @@ std::vector<OutboxId> Lanes::offer(Undelivered& queue, const table::Table& commi
     auto& [sender, sequences] = *lane;
     const std::size_t end = offered.size() + (queue.offered_max - offered.size() + left - 1) / left;
     for (auto each = sequences.begin(); each != sequences.end() && offered.size() < end;) {
-      auto message = committed.find(outbox_key(sender, *each));
-      if (!message) message = committed.find(tombstone_key(sender, *each));
+      auto message = committed.find(outbox_key(sender, each->sequence));
+      if (!message) message = committed.find(tombstone_key(sender, each->sequence));
       if (!message) {  // Another relay has acknowledged it.
         each = sequences.erase(each);
         continue;
@@ -73,11 +78,39 @@ std::vector<OutboxId> Lanes::offer(Undelivered& queue, const table::Table& commi
       bytes += message->size();
       if (bytes > kDeliveryBytesMax && !offered.empty()) return offered;
       request.messages.push_back(*message);
-      offered.push_back({sender, *each++});
+      offered.push_back({sender, (each++)->sequence});
     }
     lane = sequences.empty() ? queue.lanes.erase(lane) : std::next(lane);
   }
   return offered;
+}
+
+std::vector<Message> Lanes::announce(Undelivered& queue, const table::Table& committed) {
+  std::vector<Message> waiting;
+  std::size_t read = 0;
+  std::size_t bytes = 0;
+  const OutboxId from = std::exchange(queue.announces_from, {});
+  for (auto lane = queue.lanes.lower_bound(from.partition); lane != queue.lanes.end(); ++lane) {
+    std::unordered_set<std::uint64_t> topics;
+    for (const auto& [sequence, topic] : lane->second) {
+      const OutboxId id{lane->first, sequence};
+      if (topic == 0 || !topics.insert(topic).second || id < from) continue;
+      if (bytes >= kAnnouncedBytesMax || read >= kAnnouncementReadBytesMax) {
+        queue.announces_from = id;
+        return waiting;
+      }
+      auto outgoing = read_record<Outgoing>(committed, outbox_key(id.partition, sequence));
+      if (!outgoing) {  // An operator has dropped it, so the topic's next message is the first.
+        topics.erase(topic);
+        continue;
+      }
+      Event& event = waiting.emplace_back(std::get<Message>(*std::move(outgoing))).event;
+      read += event.arguments.size();
+      event.arguments = event.method == kReplyMethod ? "[null," + member_of(event) + "]" : "[]";
+      bytes += cluster::encode(waiting.back()).size();
+    }
+  }
+  return waiting;
 }
 
 void Lanes::deliver(Partition receiver, const table::Table& committed) {
@@ -88,8 +121,10 @@ void Lanes::deliver(Partition receiver, const table::Table& committed) {
   base::check(offered.empty() == queue.lanes.empty(), "each lane has a message to offer");
   queue.requester.state = offered.empty() ? State::Idle : State::Open;
   if (offered.empty()) return;
+  if (queue.is_blocked) request.waiting = announce(queue, committed);
   calls_.call(request, [this, receiver, offered](const std::optional<std::string>& reply) {
     const std::size_t accepted = reply ? base::numbers::whole<std::size_t>(*reply).value_or(0) : 0;
+    undelivered_[receiver].is_blocked = reply && accepted == 0;
     delivered(receiver, offered, std::min(accepted, offered.size()));
   });
 }
@@ -101,7 +136,7 @@ void Lanes::delivered(Partition receiver, const std::vector<OutboxId>& offered,
     const auto [sender, sequence] = offered[i];
     const auto lane = queue.lanes.find(sender);
     // The shard may have lost the sender's partition since the request.
-    if (lane == queue.lanes.end() || lane->second.front() != sequence) continue;
+    if (lane == queue.lanes.end() || lane->second.front().sequence != sequence) continue;
     lane->second.pop_front();
     if (lane->second.empty()) queue.lanes.erase(lane);
     Unacknowledged& done = unacknowledged_[sender];

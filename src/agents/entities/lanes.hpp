@@ -23,7 +23,8 @@ class Lanes {
   Lanes(const cluster::Relay::Parts& box, PartitionCalls& calls) : box_(box), calls_(calls) {}
 
   /// The messages of each partition must be added in the order of their sequence numbers.
-  void add(OutboxId message, Partition receiver);
+  /// Those that could end the same waits of a workflow have the same `topic`, and others have 0.
+  void add(OutboxId message, Partition receiver, std::uint64_t topic = 0);
   /// Forgets the messages of a partition that the shard no longer serves.
   void forget(Partition sender);
   void work(const table::Table& committed);
@@ -47,13 +48,19 @@ class Lanes {
     State state = State::Idle;
     std::uint32_t failures = 0;
   };
+  struct Queued {
+    std::uint64_t sequence;
+    std::uint64_t topic;
+  };
   /// The messages for one receiver. Its lanes take turns, so that a long or blocked one stops no
   /// other.
   struct Undelivered {
-    std::map<Partition, std::deque<std::uint64_t>> lanes{};  // by sender; none is empty
+    std::map<Partition, std::deque<Queued>> lanes{};  // by sender; none is empty
     Partition next_sender = 0;
     /// The log holds the whole request, so it should not be much more than the receiver accepts.
     std::size_t offered_max = kDeliveryMessagesMax;
+    bool is_blocked = false;    // The receiver has accepted nothing of the last delivery.
+    OutboxId announces_from{};  // Deliver::waiting continues here.
     Requester requester{};
   };
   struct Unacknowledged {
@@ -64,6 +71,8 @@ class Lanes {
   /// Fills the request, and returns the ids of its messages.
   static std::vector<OutboxId> offer(Undelivered& queue, const table::Table& committed,
                                      Deliver& request);
+  /// Returns the next part of Deliver::waiting, with the first message of each topic in each lane.
+  static std::vector<Message> announce(Undelivered& queue, const table::Table& committed);
   void deliver(Partition receiver, const table::Table& committed);
   void delivered(Partition receiver, const std::vector<OutboxId>& offered, std::size_t accepted);
   void acknowledge(Partition sender);

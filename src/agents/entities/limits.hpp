@@ -1,13 +1,11 @@
 #pragma once
 
-// The attributes of an application. Most limit what one shard holds.
+// The attributes of an application. Most limit what one shard holds (admission.hpp).
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "agents/entities/records.hpp"
@@ -59,32 +57,6 @@ struct Limits {
       handler_deadline = std::chrono::seconds(attributes.number(kHandlerTime));
   }
 
-  static std::size_t reply_bytes(const table::Table& table) {
-    return usage_of(table, Space::Reply).bytes + usage_of(table, Space::ReplyIndex).bytes +
-           usage_of(table, Space::CompactReply).bytes +
-           usage_of(table, Space::ReplyGeneration).bytes;
-  }
-  /// Recorded replies have a limit of their own. The counters of partitions and lanes are bounded
-  /// by their number, and never shrink, so they do not count either.
-  static std::size_t used_bytes(const table::Table& table) {
-    return table.bytes() - reply_bytes(table) - usage_of(table, Space::Header).bytes -
-           usage_of(table, Space::Sent).bytes - usage_of(table, Space::Received).bytes;
-  }
-
-  bool is_full(const table::Table& table) const { return used_bytes(table) >= capacity; }
-  bool has_margin(const table::Table& table) const { return used_bytes(table) < capacity + margin; }
-  /// Waiting signals leave half of the margin to the events that let a workflow receive them.
-  bool may_keep_signal(const table::Table& table) const {
-    return used_bytes(table) < capacity + margin / 2;
-  }
-  bool is_backlogged(const table::Table& table) const {
-    return usage_of(table, Space::Outbox).bytes >= backlog;
-  }
-  bool may_park(const table::Table& table) const {
-    return usage_of(table, Space::Parked).bytes < parked;
-  }
-  bool may_record_reply(const table::Table& table) const { return reply_bytes(table) < replies; }
-
   std::size_t capacity = std::size_t{1} << 30;
   /// Accepted work may exceed the capacity by this much. Without a bound, a result that starts the
   /// next task could fill the memory.
@@ -95,9 +67,5 @@ struct Limits {
   base::Duration reply_lifetime = std::chrono::hours(1);
   std::optional<base::Duration> handler_deadline;  ///< The default depends on the language.
 };
-
-inline Reply limit_reached(std::string_view what, std::string_view attribute) {
-  return {Status::Unavailable, std::string(what) + "; see the attribute " + std::string(attribute)};
-}
 
 }  // namespace ovid::entities

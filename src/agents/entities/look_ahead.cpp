@@ -41,9 +41,9 @@ class Forecast {
     auto resolved = event_of(*call, step_.host.application->schema());
     Event* event = std::get_if<Event>(&resolved);
     if (!event) return true;
-    const bool is_executed = event->cause == Event::Cause::Query ||
-                             (!step_.access.is_read() && !step_.is_backlogged() &&
-                              KeyedCall(step_, *event, call->idempotency_key).is_new());
+    const bool is_executed =
+        event->cause == Event::Cause::Query ||
+        (!step_.access.is_read() && KeyedCall(step_, *event, call->idempotency_key).is_new());
     return !is_executed || add_event(std::move(*event));
   }
 

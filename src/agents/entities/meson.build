@@ -1,4 +1,5 @@
 entities_files = files(
+  'admission.cpp',
   'application.cpp',
   'attempts.cpp',
   'blake2b.cpp',
@@ -11,6 +12,7 @@ entities_files = files(
   'check/settle.cpp',
   'check/timer_order.cpp',
   'event_order.cpp',
+  'expected_events.cpp',
   'handler_runs.cpp',
   'host.cpp',
   'images.cpp',
@@ -22,6 +24,7 @@ entities_files = files(
   'lanes.cpp',
   'look_ahead.cpp',
   'lost_replies.cpp',
+  'parked_search.cpp',
   'partition_calls.cpp',
   'records.cpp',
   'relay.cpp',

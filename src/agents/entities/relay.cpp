@@ -4,12 +4,14 @@
 #include <array>
 #include <utility>
 
+#include "agents/entities/admission.hpp"
 #include "agents/entities/census.hpp"
+#include "agents/entities/event_order.hpp"
 #include "agents/entities/lanes.hpp"
-#include "agents/entities/limits.hpp"
 #include "agents/entities/task_queue.hpp"
 #include "agents/entities/transaction.hpp"
 #include "core/base/check.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -67,6 +69,7 @@ class ShardRelay final : public cluster::Relay {
   cluster::KeyedStatus status(const table::Table& committed,
                               const config::Attributes& attributes) const override {
     const Limits limits(attributes);
+    const ShardUsage usage = ShardUsage::of(committed, limits);
     const table::Table::Usage& outbox = usage_of(committed, Space::Outbox);
     const std::size_t tasks =
         std::min(usage_of(committed, Space::TaskIndex).entries, outbox.entries);
@@ -78,20 +81,16 @@ class ShardRelay final : public cluster::Relay {
         .parked = usage_of(committed, Space::Parked).entries + tasks_.parked(),
         .backlog_bytes = outbox.bytes,
         .oldest_task = tasks_.oldest(committed),
-        .is_backlogged = limits.is_backlogged(committed),
+        .is_backlogged = usage.backlog >= limits.backlog,
+        .exhausted = reached_limits(limits, usage),
         .parked_tasks = tasks_.parked()};
-    if (limits.is_full(committed)) status.exhausted.emplace_back(Limits::kCapacity);
-    if (status.is_backlogged) status.exhausted.emplace_back(Limits::kBacklog);
-    if (!limits.may_park(committed)) status.exhausted.emplace_back(Limits::kParked);
-    if (!limits.may_record_reply(committed)) status.exhausted.emplace_back(Limits::kReplies);
-    status.capacities = {
-        {Limits::kCapacity, {Limits::used_bytes(committed), limits.capacity}},
-        {Limits::kBacklog, {outbox.bytes, limits.backlog}},
-        {Limits::kParked, {usage_of(committed, Space::Parked).bytes, limits.parked}},
-        {Limits::kReplies, {Limits::reply_bytes(committed), limits.replies}}};
+    status.capacities = {{Limits::kCapacity, {usage.data, limits.capacity}},
+                         {Limits::kBacklog, {usage.backlog, limits.backlog}},
+                         {Limits::kParked, {usage.parked, limits.parked}},
+                         {Limits::kReplies, {usage.replies, limits.replies}}};
     // A census begins well before operators are warned, so that it has a result by then.
     backlog_.set_wanted(2 * outbox.bytes >= limits.backlog, box_.now());
-    data_.set_wanted(Limits::used_bytes(committed) >= limits.capacity / 4 * 3, box_.now());
+    data_.set_wanted(usage.data >= limits.capacity / 4 * 3, box_.now());
     backlog_.work(committed, box_.now());
     data_.work(committed, box_.now());
     status.backlog_shares = backlog_.shares();
@@ -163,11 +162,16 @@ class ShardRelay final : public cluster::Relay {
     }
   }
 
+  std::uint64_t topic_of(const Event& event) const {
+    if (!may_end_a_wait(application_->schema(), event)) return 0;
+    return base::text_hash(member_of(event), base::text_hash(text_of(event.entity))) | 1;
+  }
+
   void add(OutboxId id, std::string_view record) {
     base::check(serves(id.partition), "a relay acts only for partitions that its shard serves");
     const auto outgoing = cluster::decode_stored<Outgoing>(record);
     if (const auto* message = std::get_if<Message>(&outgoing))
-      return lanes_.add(id, partition_of(message->event.entity.key));
+      return lanes_.add(id, partition_of(message->event.entity.key), topic_of(message->event));
     if (!is_draining_) tasks_.add(id, std::get<OpenTask>(outgoing));
   }
 

@@ -162,10 +162,6 @@ std::optional<Reply> KeyedCall::earlier_reply() const {
   return Reply{Status::Conflict, "the idempotency key was used with another method or arguments"};
 }
 
-bool KeyedCall::has_room() const {
-  return key_.empty() || step_.host.limits.may_record_reply(step_.records.table());
-}
-
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
   const std::uint64_t request = step_.rules.keeps_exact_numbers

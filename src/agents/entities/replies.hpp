@@ -28,8 +28,6 @@ class KeyedCall {
   /// Returns the reply that the call gets without running, if its key has been used.
   std::optional<Reply> earlier_reply() const;
   bool is_new() const { return key_.empty() || !find(); }
-  /// Returns whether the shard's capacity for keys allows this call.
-  bool has_room() const;
   /// Records the reply if it is a result or a refusal.
   void record(const Reply& reply);
 

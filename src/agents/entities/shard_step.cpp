@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/event_order.hpp"
+#include "agents/entities/expected_events.hpp"
 #include "agents/entities/task_steps.hpp"
 #include "agents/entities/waiting_signals.hpp"
 #include "agents/entities/workflow_runs.hpp"
@@ -23,6 +24,13 @@ constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLogLineBytesMax = 16384;
 constexpr std::size_t kWaitBytesMax = 400;
 constexpr base::Duration kCapacityWarningInterval = std::chrono::minutes(10);
+/// Postponed timers are this far apart, so that any number of them leaves time for other work.
+constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
+
+/// Returns whether the failure may end without a change of the code.
+bool is_transient(const Outcome& failure) {
+  return failure.end == Outcome::End::Failed && failure.obstacle != Outcome::Obstacle::None;
+}
 
 std::string error_of(const Outcome& failure) {
   return failure.end == Outcome::End::Refused ? std::string(Parked::kRefusalPrefix) + failure.text
@@ -67,7 +75,8 @@ ShardStep::ShardStep(HostState& host_state, HandlerRuns& handler_runs, agent::Ef
       access(dynamic_cast<table::Access&>(step_effects)),
       rules(rules_of(access.level())),
       records(step_effects, access),
-      wakes_at(host.wakes_at) {}
+      wakes_at(host.wakes_at),
+      search(host.search) {}
 
 std::optional<Outcome> ShardStep::run(const Message& message, std::uint64_t arrival) {
   const Event& event = message.event;
@@ -76,17 +85,10 @@ std::optional<Outcome> ShardStep::run(const Message& message, std::uint64_t arri
   base::check(!is_interrupted(), "an interrupted step runs no further handler");
   asked_time_.reset();
   if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
-  if (const char* why = order_objection(*this, event, arrival)) {
-    effects.count_state(event.method == kTimeoutMethod ? "timeout held back by an earlier event"
-                                                       : "event held back by an earlier timeout");
-    is_suspended_ = true;
-    return Outcome{
-        .end = Outcome::End::Failed, .text = why, .obstacle = Outcome::Obstacle::Timeout};
-  }
+  if (auto obstacle = order_obstacle(*this, message, arrival)) return obstacle;
   HandlerResult handled = handle(message, arrival);
-  auto* const suspended = std::get_if<Suspended>(&handled);
-  is_suspended_ = suspended != nullptr;
-  if (suspended) handled = Outcome{Outcome::End::Failed, std::move(suspended->why)};
+  if (auto* const suspended = std::get_if<Suspended>(&handled))
+    handled = obstructed(Outcome::Obstacle::Suspension, std::move(suspended->why));
   if (auto* outcome = std::get_if<Outcome>(&handled)) {
     ++handlers_;
     return std::move(*outcome);
@@ -118,6 +120,8 @@ HandlerResult ShardStep::handle(const Message& message, std::uint64_t arrival) {
   }
   if (asks_for_open_result(host.application->schema(), event, state))
     return Outcome{Outcome::End::NotYet};
+  if (state && state->wait && event.cause != Event::Cause::Query && rules.reports_pending_events)
+    state->pending = pending_members(*this, message, arrival);
   StepEnvironment environment(*this, partition_of(event.entity.key));
   HandlerResult handled = runs.handle(event, std::move(state), environment, access.is_read());
   if (const auto* outcome = std::get_if<Outcome>(&handled))
@@ -141,18 +145,6 @@ std::string ShardStep::level_objection(const Outcome& outcome) const {
                                                            : needs("tables", agent::kTablesLevel);
 }
 
-bool ShardStep::has_room_for(const Message& message) {
-  if (!host.limits.is_full(records.table())) return true;
-  const base::Duration now = access.peek_time().elapsed;
-  if (!access.is_read() && now >= host.warns_of_capacity_at) {
-    host.warns_of_capacity_at = now + kCapacityWarningInterval;
-    effects.write_log(base::Severity::Warning,
-                      "the shard has reached its capacity, and refuses new work; `ovid status` "
-                      "says what fills it");
-  }
-  return host.limits.has_margin(records.table()) && continues_workflow(*this, message);
-}
-
 void ShardStep::run_ahead(Event event) {
   auto state = state_of(event.entity);
   if (asks_for_open_result(host.application->schema(), event, state)) return;
@@ -165,29 +157,90 @@ void ShardStep::discard() {
   access.discard_effects();
   records = Transaction(effects, access);
   wakes_at = host.wakes_at;
+  search = host.search;
 }
 
 void ShardStep::commit() {
   records.commit();
   host.wakes_at = wakes_at;
+  host.search = search;
 }
 
-bool ShardStep::apply(const Message& message, const Outcome& outcome, Capacity capacity,
+ShardUsage ShardStep::usage() const {
+  ShardUsage usage = ShardUsage::of(records.table(), host.limits);
+  usage.hears_of_backlog = access.is_backlogged();
+  return usage;
+}
+
+std::optional<Limit> ShardStep::admit(Demand demand, const std::function<void()>& change,
+                                      std::size_t freed_bytes) {
+  base::check(!tentative_effects_, "a change is admitted as a whole");
+  const ShardUsage before = usage();
+  const auto limit_if = [&](bool grows) {
+    demand.grows = grows;
+    return refusing_limit(host.limits, before, demand);
+  };
+  if (!limit_if(true)) {
+    change();
+    return std::nullopt;
+  }
+  if (const auto limit = limit_if(false)) return limit;
+  Transaction unchanged = records;
+  tentative_effects_.emplace();
+  change();
+  const auto tentative = std::exchange(tentative_effects_, std::nullopt).value();
+  const auto limit = limit_if(usage().data > before.data + freed_bytes);
+  if (limit) {
+    records = std::move(unchanged);
+    note_refusal(*limit);
+  } else {
+    for (const auto& effect : tentative) effect();
+  }
+  return limit;
+}
+
+void ShardStep::note_refusal(Limit limit) {
+  if (limit == Limit::Backlog) return effects.count_state("call refused by the backlog");
+  effects.count_state("full shard refused to grow");
+  if (limit == Limit::Margin) {
+    effects.count_state("accepted work waits at the end of the margin");
+    host.obstructed_at = effects.step_time().elapsed;
+  }
+  const base::Duration now = access.peek_time().elapsed;
+  if (now < host.warns_of_capacity_at) return;
+  host.warns_of_capacity_at = now + kCapacityWarningInterval;
+  log(base::Severity::Warning,
+      "the shard has reached its capacity, and refuses new work; `ovid status` says what fills it");
+}
+
+Outcome ShardStep::no_room() {
+  return obstructed(Outcome::Obstacle::Capacity, "the shard has no room for it");
+}
+
+template <typename Effect>
+void ShardStep::emit(Effect effect) {
+  if (tentative_effects_)
+    tentative_effects_->emplace_back(std::move(effect));
+  else
+    effect();
+}
+
+void ShardStep::notify(const std::string& notice) {
+  emit([this, bytes = base::Bytes::of(notice)] { effects.reply(agent::kListeners, {bytes}); });
+}
+
+void ShardStep::log(base::Severity severity, std::string text) {
+  emit([this, severity, line = std::move(text)] { effects.write_log(severity, line); });
+}
+
+void ShardStep::apply(const Message& message, const Outcome& outcome,
                       const std::string& idempotency_key) {
   base::check(outcome.end == Outcome::End::Returned, "only a handler that returns has effects");
   const Event& event = message.event;
-  std::optional<Transaction> before;
-  if (capacity == Capacity::Applies && !has_room_for(message)) before = records;
   const std::uint64_t sequence = event.cause == Event::Cause::Query ? 0 : write(message, outcome);
-  if (before && Limits::used_bytes(records.table()) > Limits::used_bytes(before->table())) {
-    records = *std::move(before);
-    effects.count_state("full shard refused to grow");
-    return false;
-  }
   write_log(event, outcome);
   if (access.is_observed())
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, sequence, asked_time_});
-  return true;
 }
 
 std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
@@ -205,7 +258,7 @@ std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
   for (const Task& task : outcome.tasks) write_task(entity, task, sequence++);
   if (outcome.deletes) {
     remove_entity(entity);
-    effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
+    notify(notice_of(entity));
   } else {
     for (const TimerChange& timer : outcome.timers) write_timer(entity, timer);
     if (!outcome.keeps_state) write_state(entity, before, outcome, names);
@@ -231,17 +284,18 @@ void ShardStep::write_state(const EntityId& entity, const std::optional<StoredSt
   if (state.wait) names.store_in(*state.wait);
   if (before == state && !outcome.awaited) return;
   records.put(prefix_of(Space::Entity, entity), state);
-  effects.reply(agent::kListeners, {base::Bytes::of(notice_of(entity))});
+  notify(notice_of(entity));
   if (state.wait && !had_wait) records.add(prefix_of(Space::OpenWorkflow, entity));
   if ((outcome.awaited || had_wait) && !state.wait) {
     records.erase(prefix_of(Space::OpenWorkflow, entity));
-    effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(entity))});
+    remove_timers(expected_prefix(entity));
+    notify(end_notice_of(entity));
   }
   // A workflow has no tables, and its library warns of a long journal.
   if (state.json.size() > kLargeStateBytes && !state.wait &&
       host.large_types.insert(entity.type).second)
-    effects.write_log(base::Severity::Warning, text_of(host.application->schema().shown(entity)) +
-                                                   " " + large_state_warning(state.json.size()));
+    log(base::Severity::Warning, text_of(host.application->schema().shown(entity)) + " " +
+                                     large_state_warning(state.json.size()));
 }
 
 void ShardStep::write_entry(const EntityId& entity, const TableChange& change) {
@@ -299,12 +353,23 @@ void ShardStep::remove_timer(const std::string& key) {
   records.erase(key);
 }
 
+void ShardStep::remove_timers(const std::string& prefix) {
+  while (const auto timer = records.first(prefix)) remove_timer(std::string(timer->key));
+}
+
+void ShardStep::postpone_timer(const std::string& key) {
+  const base::Duration now = effects.step_time().elapsed;
+  base::Duration& retry = host.last_timer_retry;
+  retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
+  remove_timer(key);
+  set_timer(key, retry - now);
+}
+
 void ShardStep::remove_entity(const EntityId& entity) {
   const auto state = records.get<StoredState>(prefix_of(Space::Entity, entity));
   records.erase_all(prefix_of(Space::Entity, entity));
   if (state && state->wait) records.erase(prefix_of(Space::OpenWorkflow, entity));
-  while (const auto timer = records.table().first(prefix_of(Space::Timer, entity)))
-    remove_timer(std::string(timer->key));
+  remove_timers(prefix_of(Space::Timer, entity));
   records.erase_all(parked_prefix(entity, Event::Cause::Timer));
   records.erase_all(parked_prefix(entity, Event::Cause::Result));
   const table::Table before = records.table();
@@ -317,33 +382,42 @@ void ShardStep::remove_entity(const EntityId& entity) {
   if (state && state->revision != 0) records.erase_range(prefix_of(Space::Entry, entity));
 }
 
-bool ShardStep::dispatch(const Message& message, Capacity capacity, const Task* task) {
+void ShardStep::dispatch(const Message& message, const Task* task) {
   base::check(!message.event.has_caller(), "a call is answered, and never parked");
-  const auto may_park = [&] {
-    return capacity == Capacity::Waived || host.limits.may_park(records.table());
-  };
   if (records.first(queue_of(message))) {
-    if (!may_park()) return false;
     effects.count_state("send queued behind a parked one");
-    park(message, nullptr, task);
-    return true;
+    return park(message, nullptr, task);
   }
   const std::optional<Outcome> outcome = run(message);
-  if (!outcome) return false;
-  if (outcome->end == Outcome::End::Returned) return apply(message, *outcome, capacity);
-  if (waits_for_room(*outcome)) {
-    if (capacity == Capacity::Applies && !has_room_for(message)) return false;
-    keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
-    return true;
-  }
-  if (!may_park()) return false;
+  if (!outcome) return;
+  if (outcome->end == Outcome::End::Returned) return apply(message, *outcome);
+  if (waits_for_room(*outcome))
+    return keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
   report_failure(message, *outcome);
   park(message, &*outcome, task);
-  return true;
+}
+
+bool ShardStep::dispatch_timer(const std::string& key) {
+  const StoredTimer timer = records.get<StoredTimer>(key).value();
+  const Event event = timer_in(key);
+  return !admit({}, [&] {
+    remove_timer(key);
+    dispatch({.event = event, .from = event.entity});
+    if (is_interrupted()) put_timer(key, timer);
+  });
 }
 
 void ShardStep::park(const Message& message, const Outcome* failure, const Task* task) {
-  const std::uint64_t sequence = records.take_sequences(partition_of(message.event.entity.key), 1);
+  const EntityId& entity = message.event.entity;
+  // An event keeps the place that it has reserved, unless it might pass an earlier send there.
+  const auto reserved = reserved_arrival(*this, message);
+  const auto passes = [&] {
+    const std::string queue = queue_of(message);
+    return records.table().first(queue, with_sequence(queue, *reserved)) ||
+           (message.event.cause == Event::Cause::Send && has_waiting_signal(*this, entity));
+  };
+  const std::uint64_t sequence =
+      reserved && !passes() ? *reserved : records.take_sequences(partition_of(entity.key), 1);
   Parked parked{.message = message, .unix_time = records.unix_time()};
   if (failure) record_failure(parked, *failure);
   if (task) parked.task = digest_of_task(task->name, task->arguments);
@@ -351,10 +425,11 @@ void ShardStep::park(const Message& message, const Outcome* failure, const Task*
   wake_within(kSleepMax);  // A leader with other code looks at parked events when the timer fires.
 }
 
-void ShardStep::defer(const Message& message, std::string why) {
-  is_suspended_ = true;
-  const Outcome failure{Outcome::End::Failed, std::move(why)};
-  park(message, &failure, nullptr);
+void ShardStep::defer_timer(const std::string& key, const Outcome& obstacle) {
+  base::check(is_transient(obstacle), "every search for parked events tries a deferred timer");
+  const Event event = timer_in(key);
+  remove_timer(key);
+  park({.event = event, .from = event.entity}, &obstacle, nullptr);
 }
 
 bool ShardStep::waits_for_room(const Outcome& outcome) const {
@@ -369,12 +444,29 @@ void ShardStep::keep_waiting(const Message& signal, std::uint64_t arrival) {
 
 void ShardStep::record_failure(Parked& parked, const Outcome& failure) {
   parked.is_refused = failure.end == Outcome::End::Refused;
-  parked.code = is_suspended_ ? Parked::kNotRun : host.code;
+  parked.code = is_transient(failure) ? Parked::kNotRun : host.code;
   parked.error = error_of(failure);
-  if (is_suspended_ && !host.reviews_at) host.reviews_at = effects.step_time().elapsed + kSleepMax;
+  if (is_transient(failure) && !search.repeats_at)
+    search.repeats_at = effects.step_time().elapsed + kSleepMax;
 }
 
-bool ShardStep::retry(const std::string& key, Parked parked) {
+bool ShardStep::apply_kept(const std::string& key, const Message& message, const Outcome& outcome) {
+  // A timeout is parked whatever the limits say, so its record must not pay for growth. A workflow
+  // that loops would otherwise grow without a bound.
+  std::optional<Transaction> with_timeout;
+  if (message.event.method == kTimeoutMethod) {
+    with_timeout = records;
+    records.erase(key);
+  }
+  const auto limit = admit({}, [&] {
+    records.erase(key);
+    apply(message, outcome);
+  });
+  if (limit && with_timeout) records = *std::move(with_timeout);
+  return !limit;
+}
+
+Retried ShardStep::retry(const std::string& key, Parked parked) {
   const Message& message = parked.message;
   const std::uint64_t arrival = sequence_in(key);
   const std::string parked_key = with_sequence(queue_of(message), arrival);
@@ -386,35 +478,31 @@ bool ShardStep::retry(const std::string& key, Parked parked) {
   };
   if (const auto first = records.first(queue_of(message)); first && first->key < parked_key) {
     keep_parked();
-    return true;
+    return Retried::Moved;
   }
   std::optional<Outcome> outcome = run(message, arrival);
-  if (!outcome) return true;
+  if (!outcome) return Retried::Stayed;
   if (waits_for_room(*outcome)) {
-    if (was_waiting) return false;
+    if (was_waiting) return Retried::Stayed;
     records.erase(key);
     keep_waiting(message, arrival);
-    return true;
+    return Retried::Moved;
   }
   if (outcome->end == Outcome::End::Returned) {
-    records.erase(key);
-    // A workflow that loops would otherwise grow without a bound, by one timeout after the other.
-    if (apply(message, *outcome,
-              message.event.method == kTimeoutMethod ? Capacity::Applies : Capacity::Waived)) {
+    if (apply_kept(key, message, *outcome)) {
       effects.count_state(was_waiting ? "waiting signal admitted" : "parked event succeeded");
-      return true;
+      return Retried::Ran;
     }
-    records.put(key, parked);
-    is_suspended_ = true;
-    outcome = {Outcome::End::Failed, "the shard has no room for it"};
+    if (was_waiting) return Retried::NoRoom;
+    outcome = no_room();
   }
-  const bool is_news = !is_suspended_ || parked.code != Parked::kNotRun;
+  const bool is_news = !is_transient(*outcome) || parked.code != Parked::kNotRun;
   record_failure(parked, *outcome);
   if (is_news) {
     report_failure(message, *outcome);
     keep_parked();
   }
-  return was_waiting;
+  return was_waiting ? Retried::Moved : Retried::Stayed;
 }
 
 void ShardStep::wake_within(base::Duration delay) {
@@ -429,14 +517,13 @@ void ShardStep::wake_within(base::Duration delay) {
 }
 
 void ShardStep::review_parked() {
-  // The host undoes a stalled step, but the search would have lost its place.
-  if (stall<Pending>() || stall<Unavailable>()) return;
-  host.retry_from = prefix_of(Space::Parked);
+  search.from = prefix_of(Space::Parked);
   wake_within({});
 }
 
-bool ShardStep::is_backlogged() const {
-  return access.is_backlogged() || host.limits.is_backlogged(records.table());
+bool ShardStep::continues_workflow(const Event& event) const {
+  return may_end_a_wait(host.application->schema(), event) &&
+         records.first(prefix_of(Space::OpenWorkflow, event.entity));
 }
 
 bool ShardStep::is_exhausted() const {
@@ -453,13 +540,13 @@ void ShardStep::report_failure(const Message& message, const Outcome& outcome,
   const std::uint64_t count = write_log(event, outcome);
   const std::string repetition = count > 1 ? fmt::format(" (same traceback, {} times)", count) : "";
   if (!event.has_caller() || outcome.end == Outcome::End::Failed)
-    effects.write_log(
-        base::Severity::Error,
+    log(outcome.obstacle == Outcome::Obstacle::EarlierEvent ? base::Severity::Info
+                                                            : base::Severity::Error,
         fmt::format("{} {}: {}{}", shown_handler(host.application->schema(), event),
                     event.has_caller() ? "failed" : "is parked", error_of(outcome), repetition));
   // An event that only has to wait for its turn has not been handled, unless a client is told so.
-  if (access.is_observed() &&
-      (event.has_caller() || outcome.obstacle != Outcome::Obstacle::Timeout))
+  if (access.is_observed() && (event.has_caller() || !is_transient(outcome) ||
+                               outcome.obstacle == Outcome::Obstacle::Suspension))
     observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
 }
 
@@ -475,14 +562,16 @@ std::uint64_t ShardStep::write_log(const Event& event, const Outcome& outcome) {
     count = is_discarded ? 1 : host.tracebacks.add(traceback, access.peek_time().elapsed);
   for (const LogLine& line : outcome.log)
     if (!line.is_traceback || count == 1)
-      effects.write_log(line.severity, text_of(host.application->schema().shown(event.entity)) +
-                                           ": " + base::truncated(line.text, kLogLineBytesMax));
+      log(line.severity, text_of(host.application->schema().shown(event.entity)) + ": " +
+                             base::truncated(line.text, kLogLineBytesMax));
   return count;
 }
 
 void ShardStep::observe(const Observation& observation) {
   if (access.is_observed() && !access.is_read())
-    effects.reply(table::kObservers, {base::Bytes::of(cluster::encode(observation))});
+    emit([this, bytes = base::Bytes::of(cluster::encode(observation))] {
+      effects.reply(table::kObservers, {bytes});
+    });
 }
 
 }  // namespace ovid::entities

@@ -9,11 +9,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
+#include "agents/entities/admission.hpp"
 #include "agents/entities/host.hpp"
 #include "agents/entities/observation.hpp"
 #include "agents/entities/rules.hpp"
@@ -28,6 +31,27 @@ inline constexpr base::Duration kSleepMax = std::chrono::seconds(5);
 
 /// This is the arrival (event_order.hpp) of an event that the shard has not kept.
 inline constexpr std::uint64_t kJustArrived = std::numeric_limits<std::uint64_t>::max();
+
+/// A shard gains slots without a step, so it polls while it holds work that it does not serve.
+inline constexpr base::Duration kMovePollInterval = std::chrono::milliseconds(100);
+/// A timer that cannot run yet is tried again after this time.
+inline constexpr base::Duration kTimerRetryDelay = std::chrono::seconds(1);
+
+/// What has become of a parked event or a waiting signal that a step has tried.
+enum class Retried : std::uint8_t {
+  Ran,
+  Moved,  ///< A parked event has become a waiting signal, or the reverse.
+  Stayed,
+  NoRoom,  ///< It has stayed, because the shard must not grow.
+};
+inline bool has_left_queue(Retried retried) {
+  return retried == Retried::Ran || retried == Retried::Moved;
+}
+
+/// Returns the outcome of an event whose handler has had no effect because of this obstacle.
+inline Outcome obstructed(Outcome::Obstacle obstacle, std::string why) {
+  return {.end = Outcome::End::Failed, .text = std::move(why), .obstacle = obstacle};
+}
 
 class RunNames;
 
@@ -53,23 +77,30 @@ class ShardStep {
   /// Hands the changes to the group.
   void commit();
 
-  enum class Capacity : std::uint8_t { Applies, Waived };
-  /// Performs the outcome of a handler that has returned. Returns false, and changes nothing, if
-  /// the shard would grow although it has no room for the event.
-  bool apply(const Message& message, const Outcome& outcome, Capacity capacity,
+  /// Makes a change, and keeps it unless a limit forbids that (admission.hpp), which it then
+  /// returns. It works out `demand.grows`, for which `freed_bytes` count as already removed.
+  [[nodiscard]] std::optional<Limit> admit(Demand demand, const std::function<void()>& change,
+                                           std::size_t freed_bytes = 0);
+  static Outcome no_room();
+
+  /// Performs the outcome of a handler that has returned.
+  void apply(const Message& message, const Outcome& outcome,
              const std::string& idempotency_key = {});
   /// Runs and applies an event that nobody waits for, or parks it if that fails or its queue is not
-  /// empty. A signal may instead wait for room. Returns false, and changes nothing, if a limit
-  /// forbids that, or if it interrupts the step. `task` is the one whose end has caused the event,
-  /// if any.
-  bool dispatch(const Message& message, Capacity capacity, const Task* task = nullptr);
+  /// empty. A signal may instead wait for room. Changes nothing if it interrupts the step. `task`
+  /// is the one whose end has caused the event, if any.
+  void dispatch(const Message& message, const Task* task = nullptr);
+  /// Dispatches the timer with this key. Returns false, and keeps it, if the shard has no room.
+  bool dispatch_timer(const std::string& key);
   /// Without a failure, the event may run as soon as it is first in its queue.
   void park(const Message& message, const Outcome* failure, const Task* task);
-  /// Parks an event that has not run, and that every search for parked events tries.
-  void defer(const Message& message, std::string why);
+  /// Parks the timer with this key, which has met an obstacle.
+  void defer_timer(const std::string& key, const Outcome& obstacle);
+  /// Sets a due timer again, for about kTimerRetryDelay.
+  void postpone_timer(const std::string& key);
   /// Runs the parked event or the waiting signal with this key, which is the first of its queue.
-  /// Returns false if it stays where it is. Changes nothing if it interrupts the step.
-  bool retry(const std::string& key, Parked parked);
+  /// The event stays if it interrupts the step.
+  Retried retry(const std::string& key, Parked parked);
   /// Removes the pending timer with this key, if there is one.
   void remove_timer(const std::string& key);
   void set_timer(const std::string& key, base::Duration delay);
@@ -81,13 +112,16 @@ class ShardStep {
   /// Starts the search for parked events that can run from the beginning.
   void review_parked();
   bool serves(Partition partition) const { return access.serves(slot_of(partition)); }
-  bool is_backlogged() const;
+  /// Returns whether the event is a signal, a cancellation or a reply for an open workflow.
+  bool continues_workflow(const Event& event) const;
+  ShardUsage usage() const;
   /// Returns whether the step should leave further handlers to the next one.
   bool is_exhausted() const;
   /// Tells observers, and the log, of a handler that has not returned.
   void report_failure(const Message& message, const Outcome& outcome,
                       const std::string& idempotency_key = {});
   void observe(const Observation& observation);
+  void log(base::Severity severity, std::string text);
 
   HostState& host;
   HandlerRuns& runs;
@@ -95,7 +129,9 @@ class ShardStep {
   table::Access& access;
   const Rules rules;
   Transaction records;
-  std::optional<base::Duration> wakes_at;  ///< becomes that of `host` when the step commits
+  // These two become those of `host` when the step commits.
+  std::optional<base::Duration> wakes_at;
+  ParkedSearch search;
 
  private:
   class StepEnvironment;
@@ -106,8 +142,14 @@ class ShardStep {
   HandlerResult handle(const Message& message, std::uint64_t arrival);
   /// Returns why the outcome needs a later level; empty if the shard's level suffices.
   std::string level_objection(const Outcome& outcome) const;
-  /// Returns whether the event may make the shard grow. It logs when the shard becomes full.
-  bool has_room_for(const Message& message);
+  /// Has the effect now, or within admit() once the change is admitted.
+  template <typename Effect>
+  void emit(Effect effect);
+  void notify(const std::string& notice);
+  void note_refusal(Limit limit);
+  /// Applies the outcome of the kept event with this key. Returns false if there is no room.
+  bool apply_kept(const std::string& key, const Message& message, const Outcome& outcome);
+  void remove_timers(const std::string& prefix);
   bool waits_for_room(const Outcome& outcome) const;
   void keep_waiting(const Message& signal, std::uint64_t arrival);
   /// Returns the first sequence number that the sends and tasks have got.
@@ -125,8 +167,8 @@ class ShardStep {
   std::uint64_t write_log(const Event& event, const Outcome& outcome);
 
   int handlers_ = 0;  // that have finished
-  // The current handler has failed for a reason that may end without a change of the code.
-  bool is_suspended_ = false;
+  // This has a value while admit() may still undo a change.
+  std::optional<std::vector<std::function<void()>>> tentative_effects_;
   bool has_read_time_ = false;
   std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers

@@ -12,6 +12,7 @@
 
 #include "agents/entities/blake2b.hpp"
 #include "agents/entities/event_order.hpp"
+#include "agents/entities/expected_events.hpp"
 #include "agents/entities/json_parts.hpp"
 #include "agents/entities/partition_calls.hpp"
 #include "agents/entities/workflow_record.hpp"
@@ -85,7 +86,7 @@ class TaskStep {
                        id_.sequence);
   }
   void log(base::Severity severity, const std::string& text) {
-    step_.effects.write_log(severity, text_of(schema_.shown(open_.entity)) + ": " + text);
+    step_.log(severity, text_of(schema_.shown(open_.entity)) + ": " + text);
   }
 
   Reply park(std::string reason) {
@@ -159,13 +160,16 @@ class TaskStep {
   }
 
   Reply end(const TaskResult& result, Observation::Kind kind) {
-    if (!step_.host.limits.has_margin(step_.records.table()))
-      return limit_reached("the shard is full", Limits::kCapacity);
-    // The step is not repeated if a timeout has run in it, and only this handler is late.
-    if (const auto message = remove(result, kind);
-        message && !step_.dispatch(*message, ShardStep::Capacity::Waived, &open_.task))
-      run_later(*message);
-    return {};
+    std::optional<Message> message;
+    const auto limit = step_.admit({}, [&] {
+      message = remove(result, kind);
+      if (message) step_.dispatch(*message, &open_.task);
+      // The step is not repeated if a timeout has run in it, and only this handler is late.
+      if (message && step_.is_interrupted()) run_later(*message);
+    });
+    if (message && limit) expect_event(step_, *message);
+    if (message && !limit) stop_expecting(step_, *message);
+    return limit ? reply_at(*limit) : Reply{};
   }
 
   void run_later(const Message& result) {
@@ -216,8 +220,13 @@ Reply finish_attempt(ShardStep& step, const Finish& finish) {
   const OutboxId id{finish.partition, finish.sequence};
   auto open = open_task(step.records, id);
   if (open && open->task.then && open->task.then->method == kReplyMethod) {
-    if (!fire_expired_timeouts(step, open->entity))
-      return {Status::Unavailable, "the workflow's expired timeout had to run first"};
+    const Event reply =
+        event_after(open->entity, open->task, {TaskResult::End::Returned, "null"}).value();
+    if (!run_earlier_events(step, reply)) {
+      if (finish.result.ends_task() && event_at_finish(step.records, finish))
+        expect_event(step, {reply, open->entity, finish.sequence});
+      return {Status::Unavailable, "an earlier event of the workflow had to run first"};
+    }
     open = open_task(step.records, id);  // A timeout may have cancelled it.
   }
   if (open && (finish.task_id.empty() || finish.task_id == open->id))

@@ -1,8 +1,10 @@
 #include "agents/entities/waiting_signals.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "agents/entities/workflow_record.hpp"
 #include "agents/entities/workflow_text.hpp"
@@ -10,37 +12,57 @@
 namespace ovid::entities {
 namespace {
 
-/// Returns the key of the oldest waiting signal. With a wait, only those that could end it count.
-std::optional<std::string> oldest_signal(const ShardStep& step, const EntityId& entity,
-                                         const OpenWait* wait) {
-  std::optional<std::string> oldest;
+/// The oldest waiting signal of one method.
+struct SignalHead {
+  std::string member;
+  std::string key;
+  std::uint64_t arrival;
+};
+
+std::vector<SignalHead> signal_heads(const ShardStep& step, const EntityId& entity) {
+  std::vector<SignalHead> heads;
   const std::string prefix = prefix_of(Space::WaitingSignal, entity);
-  for (std::string from; const auto first = step.records.table().first(prefix, from);) {
-    const std::string_view queue = without_sequence(first->key);
-    const std::string method(queue.substr(prefix.size(), queue.size() - prefix.size() - 1));
-    if ((!wait || wait->may_end_with({Event::Cause::Send, entity, method})) &&
-        (!oldest || sequence_in(first->key) < sequence_in(*oldest)))
-      oldest = first->key;
-    from = after_prefix(std::string(queue));
+  for (auto first = step.records.first(prefix); first;) {
+    const std::string queue(without_sequence(first->key));
+    heads.push_back({"@" + queue.substr(prefix.size(), queue.size() - prefix.size() - 1),
+                     std::string(first->key), sequence_in(first->key)});
+    first = step.records.table().first(prefix, after_prefix(queue));
   }
-  return oldest;
+  std::ranges::sort(heads, {}, &SignalHead::arrival);
+  return heads;
 }
+
+Retried admit_signal(ShardStep& step, const SignalHead& head) {
+  return step.retry(head.key, step.records.get<Parked>(head.key).value());
+}
+
+}  // namespace
 
 bool has_waiting_signal(const ShardStep& step, const EntityId& entity) {
   return step.records.first(prefix_of(Space::WaitingSignal, entity)).has_value();
 }
 
-/// Returns false if the signal has found no room.
-bool admit(ShardStep& step, const std::optional<std::string>& key) {
-  return key && step.retry(*key, step.records.get<Parked>(*key).value());
+bool has_earlier_signal(const ShardStep& step, const EntityId& entity,
+                        std::span<const std::string> members, std::uint64_t arrival) {
+  return std::ranges::any_of(signal_heads(step, entity), [&](const SignalHead& head) {
+    return head.arrival < arrival && std::ranges::count(members, head.member) > 0;
+  });
 }
 
-}  // namespace
+std::set<std::string> waiting_members(const ShardStep& step, const EntityId& entity,
+                                      std::uint64_t except) {
+  std::set<std::string> members;
+  for (const auto& [member, key, arrival] : signal_heads(step, entity))
+    if (arrival != except || step.records.table().first(without_sequence(key), key + '\0'))
+      members.insert(member);
+  return members;
+}
 
-bool has_earlier_signal(const ShardStep& step, const EntityId& entity, const OpenWait* wait,
-                        std::uint64_t arrival) {
-  const auto oldest = oldest_signal(step, entity, wait);
-  return oldest && sequence_in(*oldest) < arrival;
+bool passes_awaited_signal(const ShardStep& step, const Event& event) {
+  if (!has_waiting_signal(step, event.entity)) return false;
+  const OpenWait wait = step.wait_of(event.entity);
+  return wait.may_end_with(event) && !follows_waiting_signal(step, event, kJustArrived) &&
+         has_earlier_signal(step, event.entity, wait.members(), kJustArrived);
 }
 
 bool follows_waiting_signal(const ShardStep& step, const Event& event, std::uint64_t arrival) {
@@ -49,8 +71,10 @@ bool follows_waiting_signal(const ShardStep& step, const Event& event, std::uint
   const OpenWait wait = step.wait_of(event.entity);
   // A caller would be refused, although a finished workflow has a reply for it.
   if (wait.has_ended() && (event.has_caller() || event.reply_to)) return false;
-  return has_earlier_signal(step, event.entity, wait.may_end_with(event) ? &wait : nullptr,
-                            arrival);
+  const auto own = std::ranges::find(wait.members(), member_of(event));
+  if (own == wait.members().end())
+    return signal_heads(step, event.entity).front().arrival < arrival;
+  return has_earlier_signal(step, event.entity, {wait.members().begin(), own + 1}, arrival);
 }
 
 void schedule_admission(ShardStep& step, const EntityId& entity) {
@@ -60,15 +84,25 @@ void schedule_admission(ShardStep& step, const EntityId& entity) {
 }
 
 void admit_signals(ShardStep& step, const EntityId& entity) {
-  while (!step.is_exhausted())
-    if (!admit_awaited_signal(step, entity) && !admit(step, oldest_signal(step, entity, nullptr)))
-      return step.remove_timer(timer_key(entity, kAdmitMethod, "[]"));
+  const std::string timer = timer_key(entity, kAdmitMethod, "[]");
+  while (!step.is_exhausted()) {
+    Retried retried = admit_awaited_signal(step, entity);
+    if (retried == Retried::Stayed && !step.is_interrupted() && has_waiting_signal(step, entity))
+      retried = admit_signal(step, signal_heads(step, entity).front());
+    if (retried == Retried::NoRoom) return step.postpone_timer(timer);
+    if (retried == Retried::Stayed && !step.is_interrupted()) return step.remove_timer(timer);
+  }
 }
 
-bool admit_awaited_signal(ShardStep& step, const EntityId& entity) {
-  if (!has_waiting_signal(step, entity)) return false;
+Retried admit_awaited_signal(ShardStep& step, const EntityId& entity) {
+  const std::vector<SignalHead> heads = signal_heads(step, entity);
+  if (heads.empty()) return Retried::Stayed;
   const OpenWait wait = step.wait_of(entity);
-  return admit(step, oldest_signal(step, entity, &wait));
+  for (const std::string& member : wait.members())
+    if (const auto head = std::ranges::find(heads, member, &SignalHead::member);
+        head != heads.end())
+      return admit_signal(step, *head);
+  return Retried::Stayed;
 }
 
 }  // namespace ovid::entities

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "agents/entities/requests.hpp"
-#include "agents/entities/waiting_signals.hpp"
 #include "agents/entities/workflow_record.hpp"
 #include "agents/entities/workflow_text.hpp"
 #include "core/agent/callers.hpp"
@@ -38,7 +37,7 @@ void release_parked_events(ShardStep& step, const EntityId& entity) {
 
 void refuse_dropped_call(ShardStep& step, const Message& call) {
   const Send reply = reply_to_caller(call.event.reply_to.value(), refusal(kDropReason));
-  step.apply(call, {.sends = {reply}, .keeps_state = true}, ShardStep::Capacity::Waived);
+  step.apply(call, {.sends = {reply}, .keeps_state = true});
 }
 
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason) {
@@ -52,7 +51,7 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
       .deletes = true,
       .log = {{base::Severity::Warning, "it has been terminated: " + base::on_one_line(reason)}}};
   if (record.parent) deletion.sends = {reply_to_caller(*record.parent, end)};
-  step.apply({.event = {Event::Cause::Send, workflow}}, deletion, ShardStep::Capacity::Waived);
+  step.apply({.event = {Event::Cause::Send, workflow}}, deletion);
   // The fields keep their version, because they may still need an upgrade.
   step.records.put(key, StoredState{state.version, refused_workflow_state(state.json, end.text)});
   if (state.wait.value().run != 0 ||
@@ -78,21 +77,6 @@ bool asks_for_open_result(const Schema& schema, const Event& event,
          schema.stored_type(event.entity.type)->is_workflow;
 }
 
-bool continues_workflow(const ShardStep& step, const Message& message) {
-  const Event& event = message.event;
-  if (event.reply_to) return true;
-  if (!step.host.limits.may_keep_signal(step.records.table()) &&
-      follows_waiting_signal(step, event, kJustArrived))
-    return false;
-  if (step.records.first(prefix_of(Space::OpenWorkflow, event.entity))) return true;
-  // A workflow's send that had to wait would hold up the calls and replies in its lane.
-  const Schema& schema = step.host.application->schema();
-  const Schema::Type* const sender = schema.stored_type(message.from.type);
-  const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
-  return event.cause == Event::Cause::Send && sender && sender->is_workflow &&
-         !(method && method->starts_workflow);
-}
-
 bool forgets_too_early(const ShardStep& step, const Event& event) {
   return event.method == kForgetMethod &&
          (step.records.first(parked_prefix(event.entity, Event::Cause::Send)) ||
@@ -104,8 +88,7 @@ void forget_workflow(ShardStep& step, const EntityId& workflow) {
   const Schema::Type* const type = step.host.application->schema().stored_type(workflow.type);
   // New code may have made a plain entity of it, whose state is in use.
   if (!state || state->wait || (type && !type->is_workflow)) return;
-  step.apply({.event = {Event::Cause::Send, workflow}}, {.deletes = true},
-             ShardStep::Capacity::Waived);
+  step.apply({.event = {Event::Cause::Send, workflow}}, {.deletes = true});
 }
 
 }  // namespace ovid::entities

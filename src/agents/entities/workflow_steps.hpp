@@ -23,8 +23,6 @@ void release_key(ShardStep& step, const EntityId& workflow);
 /// Returns whether the event is the query `result` of an open workflow, whose answer is "not yet".
 bool asks_for_open_result(const Schema& schema, const Event& event,
                           const std::optional<StoredState>& state);
-/// Returns whether an open workflow needs the event in order to finish, as opposed to new work.
-bool continues_workflow(const ShardStep& step, const Message& message);
 /// Returns whether this is the timer that forgets a workflow, and a send to that one has yet to
 /// run. A start or a signal would then reach the key's next run.
 bool forgets_too_early(const ShardStep& step, const Event& event);

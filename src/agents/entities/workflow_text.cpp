@@ -55,6 +55,11 @@ std::string hidden_invocation_text(std::string_view method, std::string_view arg
   if (method == kCancelMethod)
     return parts.size() < 2 ? "a cancellation by the parent"
                             : "a cancellation by " + text_of(EntityId{text_at(0), text_at(1)});
+  if (method == kExpectMethod) {
+    const std::string member = parts.empty() ? "" : text_at(0);
+    return "timeouts wait for a retry of " +
+           (member.starts_with('@') ? member.substr(1) : "a result");
+  }
   if (method == kAdmitMethod) return "the admission of waiting signals";
   return method == kForgetMethod ? "the end of the retention" : std::string(method);
 }

@@ -51,11 +51,12 @@ BytesByCapacity estimated_use(const GridHealth& health, cluster::GroupId group) 
 /// Returns what a shard does at the capacity, with the verb in its base form.
 std::string effect_of(const std::string& capacity, bool is_of_application) {
   if (!is_of_application) return "refuse writes that add data";
-  if (capacity == Limits::kBacklog) return "make all shards refuse the writes of clients";
-  if (capacity == Limits::kParked) return "hold back the messages behind whatever fails next";
-  if (capacity == Limits::kReplies) return "refuse new idempotency keys";
-  return "refuse calls, messages and timers that would make it grow, unless an open workflow needs "
-         "them";
+  if (capacity == Limits::kBacklog) return "make all shards refuse new work that adds data";
+  if (capacity == Limits::kParked) return "count further parked events towards its capacity";
+  if (capacity == Limits::kReplies) return "refuse new work with an idempotency key";
+  if (capacity == Limits::kMargin)
+    return "hold back every step that would make it grow, also those of open workflows";
+  return "refuse new work that adds data";
 }
 
 std::string share_text(const cluster::BacklogShare& share) {
@@ -98,7 +99,8 @@ std::string remedy_for(const std::string& capacity, const cluster::KeyedStatus& 
     first = fmt::format("resolve the events in `ovid entities FILE {} parked`", agent);
   if (capacity == Limits::kReplies)
     first = fmt::format("lower {}, add shards", Limits::kReplyLifetime);
-  return fmt::format("{}, or raise {} with `ovid apply`", first, capacity);
+  return fmt::format("{}, or raise {} with `ovid apply`", first,
+                     capacity == Limits::kMargin ? Limits::kCapacity : capacity);
 }
 
 }  // namespace
@@ -123,7 +125,7 @@ std::map<std::string, std::uint64_t> capacity_by_box(const cluster::Spec& spec) 
   const cluster::Layout layout = cluster::initial_layout(spec);
   for (const auto& [group, plan] : layout.groups) {
     if (plan.agent == cluster::kController) continue;
-    // The backlog and the parked events are parts of `capacity`.
+    // The backlog is a part of `capacity`.
     BytesByCapacity limits = limits_of(spec.agents.at(plan.agent));
     for (const cluster::BoxNumber box : plan.boxes)
       bytes.at(layout.box_name(box)) += limits[Limits::kCapacity] + limits[Limits::kReplies];

@@ -94,11 +94,38 @@ TEST_F(TimeoutOrder, AnEarlierResultThatIsParkedHoldsItBackAcrossAMove) {
   EXPECT_EQ(handled, "#reply ");
 }
 
-TEST_F(TimeoutOrder, BeforeTheDeadlineAParkedSignalHoldsBackNoCancellation) {
+TEST_F(TimeoutOrder, BeforeTheDeadlineAParkedSignalHoldsBackWhatCouldEndItsWait) {
   wait_at(kReceive);
   bugs["take"] = bug;
+  send("take", "[1]", "z");
+  bugs.clear();
+  EXPECT_TRUE(shard.request("Box/a/cancel").starts_with("unavailable"));
+  send("cancel", "[]", "y");
+  send("take", "[2]", "x");
+  send("note", "[]", "w");
+  shard.start(2);
+  shard.advance(1s);
+  EXPECT_EQ(handled, "note take[1] cancel take[2] ");
+}
+
+TEST_F(TimeoutOrder, SignalsOfOneMethodKeepTheirOrderBeforeTheyAreAwaited) {
+  wait_at(kWithin);
+  bugs["note"] = bug;
+  send("note", "[1]", "z");
+  bugs.clear();
+  send("note", "[2]", "y");
+  send("cancel");
+  EXPECT_EQ(shard.application->last_pending, std::vector<std::string>{"@note"});
+  correct_the_code();
+  EXPECT_EQ(handled, "cancel note[1] note[2] ");
+}
+
+TEST_F(TimeoutOrder, ARefusedSendHoldsBackNoCancellation) {
+  wait_at(kReceive);
+  bugs["take"] = {Outcome::End::Refused, "no"};
   send("take");
-  EXPECT_TRUE(shard.request("Box/a/cancel").starts_with("ok"));
+  EXPECT_EQ(shard.request("Box/a/cancel"), "ok null");
+  EXPECT_TRUE(shard.application->last_pending.empty());
 }
 
 TEST_F(TimeoutOrder, ASignalThatCannotEndTheWaitHoldsNothingBack) {

@@ -187,11 +187,12 @@ TEST(EntityHost, NoSendRunsBetweenThePagesOfADrop) {
 }
 
 TEST(EntityHost, TimersThatCannotBeParkedAreRetriedAtABoundedRate) {
-  TestShard shard(attribute(Limits::kParked, 1));
+  TestShard shard;
+  shard.use_up_margin();
   int runs = 0;
   shard.application->behaviors["ring"] = [&](const Event&, Environment&, Outcome& outcome) {
     ++runs;
-    outcome.end = Outcome::End::Failed;
+    outcome = {Outcome::End::Failed, std::string(200, 'x')};
   };
   shard.application->on_act([](Outcome& outcome) {
     for (int i = 0; i < 1000; ++i)
@@ -218,12 +219,29 @@ TEST(EntityHost, ResultsExceedTheCapacityOnlyByTheirReserve) {
   EXPECT_EQ(results, 9U);
 }
 
-TEST(EntityHost, ALaneWaitsOnceTheParkedEventsHaveReachedTheirLimit) {
+TEST(EntityHost, ParkedEventsBeyondTheirLimitCountTowardsTheCapacity) {
   TestShard shard(attribute(Limits::kParked, 1));
   shard.application->throws_in("bad");
   EXPECT_EQ(offer(shard, "x", "a", 1, "bad"), "ok 1");
-  EXPECT_EQ(offer(shard, "y", "a", 2, "bad"), "ok 0");
-  EXPECT_EQ(shard.visit(Visit::Subject::Parked).size(), 1U);
+  EXPECT_EQ(offer(shard, "x", "a", 2, "bad"), "ok 1");
+  EXPECT_EQ(shard.usage().data, shard.usage().parked - 1);
+  EXPECT_EQ(shard.request("Box/b/act"), "ok null");
+  shard.use_up_margin();
+  EXPECT_EQ(offer(shard, "x", "a", 3, "bad"), "ok 0");
+}
+
+TEST(EntityHost, AtTheEndOfTheMarginATimerThatOnlySetsItselfAgainKeepsItsRate) {
+  TestShard shard;
+  shard.elapsed = 1h;
+  int runs = 0;
+  shard.application->behaviors["ring"] = [&](const Event&, Environment&, Outcome& outcome) {
+    ++runs;
+    outcome = {.text = "null", .state = "{}", .timers = {{"ring", "[]", 10s}}};
+  };
+  set_timer(shard, "[]", 10s);
+  shard.use_up_margin();
+  shard.advance(55s);
+  EXPECT_EQ(runs, 5);
 }
 
 TEST(EntityHost, CancellingAParkedTimerRemovesIt) {
@@ -260,6 +278,7 @@ TEST(EntityHost, AFullShardRefusesToGrowButCanBeDrained) {
   TestShard shard(attribute(Limits::kCapacity, 1));
   EXPECT_EQ(shard.request("Box/a/act"), "ok null");
   EXPECT_TRUE(shard.request("Box/b/act").starts_with("unavailable "));
+  shard.use_up_margin();
   EXPECT_EQ(offer(shard, "x", "b", 1, "take"), "ok 0");
   shard.application->on_act([](Outcome& outcome) { outcome.deletes = true; });
   EXPECT_EQ(shard.request("Box/a/act"), "ok null");

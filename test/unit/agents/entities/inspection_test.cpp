@@ -100,7 +100,7 @@ TEST_F(EntityDrops, WorkInAFullShardAndShrinkIt) {
   TestShard full(attribute("capacity", 1));
   full.stored = shard.stored;
   EXPECT_EQ(full.visit(Visit::Subject::Messages, Visit::Action::Drop).size(), 4U);
-  EXPECT_LT(Limits::used_bytes(full.stored), Limits::used_bytes(shard.stored));
+  EXPECT_LT(full.usage().data, shard.usage().data);
   const std::string tombstone(*full.stored.find(tombstone_key(partition_of("a"), 1)));
   EXPECT_EQ(full.request(Deliver{partition_of("b"), {tombstone}}), "ok 1");
 }

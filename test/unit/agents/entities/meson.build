@@ -5,6 +5,7 @@ unit_entities = files(
   'check/settle_test.cpp',
   'check/timer_order_test.cpp',
   'event_order_test.cpp',
+  'expected_events_test.cpp',
   'handler_runs_test.cpp',
   'host_test.cpp',
   'hosted_tables_test.cpp',

@@ -127,6 +127,37 @@ TEST_F(EntityRelay, ALongLaneDelaysNoOtherToTheSameReceiver) {
   EXPECT_EQ(std::ranges::count(shard.state("b"), ';'), 1001);
 }
 
+TEST_F(EntityRelay, AtTheEndOfItsMarginAShardDeliversTheSendsThatFillIt) {
+  act("b", {});
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.sends.assign(20, {{"Box", "b"}, "take", "[]"});
+  });
+  shard.request("Box/a/act");
+  shard.use_up_margin();
+  run_for(1s);
+  EXPECT_EQ(shard.usage().backlog, 0U);
+}
+
+TEST_F(EntityRelay, ASignalFarBehindInABlockedLaneHoldsBackItsTimeout) {
+  shard.application->type().is_workflow = true;
+  shard.application->behaviors["grow"] = [](const Event&, Environment&, Outcome& outcome) {
+    outcome.state += std::string(500, ' ');
+  };
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.state = R"({"#workflow":{"journal":[{"kind":"receive","name":"take"}]}})";
+    outcome.awaited = "take";
+    outcome.timers = {{"#timeout", "[]", 5s}};
+    outcome.sends.assign(300, {{"Box", "a"}, "grow", "[]"});
+    outcome.sends.push_back({{"Box", "a"}, "take", "[]"});
+  });
+  shard.request("Box/a/act");
+  shard.use_up_margin();
+  run_for(100s);
+  shard.apply({});
+  run_for(20s);
+  EXPECT_TRUE(shard.state("a").ends_with("take[];#timeout[];"));
+}
+
 TEST_F(EntityRelay, ABlockedLaneDelaysNoOtherToTheSameReceiver) {
   shard.application->on_act([](Outcome& outcome) {
     outcome.sends = {{{"Box", "b"}, "take", "[]"}};

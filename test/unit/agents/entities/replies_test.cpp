@@ -46,7 +46,7 @@ std::size_t stored_keys(const TestShard& shard) {
 }
 
 void expect_no_keys(TestShard& shard) {
-  EXPECT_EQ(Limits::reply_bytes(shard.stored), 0U);
+  EXPECT_EQ(shard.usage().replies, 0U);
   shard.advance(1min);
   EXPECT_EQ(shard.wakes_at, std::nullopt);
 }
@@ -141,9 +141,9 @@ TEST(CompactReplies, TakeOneSmallRecordAndDoNotAskForTheTime) {
   shard.advance(1s);
   shard.time_requests = 0;
   use_key(shard, "first");
-  const std::size_t bytes = Limits::reply_bytes(shard.stored);
+  const std::size_t bytes = shard.usage().replies;
   use_key(shard, std::string(255, 'k'));
-  EXPECT_EQ(Limits::reply_bytes(shard.stored) - bytes, 40 + std::string("null").size());
+  EXPECT_EQ(shard.usage().replies - bytes, 40 + std::string("null").size());
   EXPECT_EQ(shard.time_requests, 0);
   shard.advance(kKeyIsGone);
   expect_no_keys(shard);

@@ -22,7 +22,7 @@ class ScriptedRunner final : public HandlerRunner {
     started.push_back(input.event.entity.key + "/" + input.event.method);
     last_deadline = deadline;
     Run& run = runs_[++last_id_];
-    if (is_down || is_suspending) {
+    if (is_down || is_suspending || input.event.method == suspended_method) {
       run.end = is_down ? Progress(Unavailable{"down"}) : Suspended{"it has hung"};
       return last_id_;
     }
@@ -45,6 +45,9 @@ class ScriptedRunner final : public HandlerRunner {
   }
   bool is_unavailable() const override { return is_down; }
   std::size_t runs_ahead_max() const override { return ahead_max; }
+  std::optional<base::Duration> suspension_of(const Event&, base::Duration) const override {
+    return suspension ? std::optional(suspension()) : std::nullopt;
+  }
   void reset_breakers() override { ++resets; }
 
   /// Ends all late runs.
@@ -57,6 +60,8 @@ class ScriptedRunner final : public HandlerRunner {
   std::size_t kept() const { return runs_.size(); }
 
   std::function<bool(const Event&)> is_slow;
+  std::string suspended_method;
+  std::function<base::Duration()> suspension;
   bool is_down = false;
   bool is_suspending = false;
   std::size_t ahead_max = 0;

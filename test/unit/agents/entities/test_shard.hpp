@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "agents/entities/admission.hpp"
 #include "agents/entities/host.hpp"
 #include "agents/entities/requests.hpp"
 #include "core/agent/callers.hpp"
@@ -29,6 +30,7 @@ class ScriptedApplication final : public Application {
   const Schema& schema() const override { return schema_; }
   Outcome handle(const Event& event, const StoredState* state, Environment& environment) override {
     last_tables = state ? state->tables : Tables();
+    last_pending = state ? state->pending : std::vector<std::string>();
     Outcome outcome{.text = "null", .state = state ? state->json : ""};
     if (event.cause == Event::Cause::Query) {
       if (on_query) on_query(environment);
@@ -64,6 +66,7 @@ class ScriptedApplication final : public Application {
   std::function<void(Environment&)> on_query;
   std::function<std::string(const StoredArguments&)> check_arguments;
   std::function<std::string(const StoredState&)> check_state;
+  std::vector<std::string> last_pending;
   Tables last_tables;  ///< those that the latest handler was shown
 
  private:
@@ -92,6 +95,16 @@ class TestShard final : public agent::AsValues, public table::Access {
   std::vector<Item> visit(Visit::Subject subject, Visit::Action action = Visit::Action::List) {
     const std::string page = request(Visit{.subject = subject, .action = action}).substr(3);
     return cluster::decode_stored<Page>(page).items;
+  }
+  ShardUsage usage() const { return ShardUsage::of(stored, Limits(attributes)); }
+  /// Restarts the host with other attributes, as `ovid apply` does.
+  void apply(const std::map<std::string, std::int64_t>& numbers) {
+    attributes = {};
+    for (const auto& [name, value] : numbers) attributes.set(name, value);
+    start();
+  }
+  void use_up_margin() {
+    apply({{Limits::kCapacity, 1}, {Limits::kMargin, 1}, {Limits::kParked, 1}});
   }
   void advance(base::Duration duration) {
     const base::Duration end = elapsed + duration;
@@ -149,7 +162,7 @@ class TestShard final : public agent::AsValues, public table::Access {
     reply_ = "postponed";
   }
 
-  const config::Attributes attributes;
+  config::Attributes attributes;
   const std::shared_ptr<ScriptedApplication> application = std::make_shared<ScriptedApplication>();
   std::unique_ptr<Host> host;
   table::Table stored;

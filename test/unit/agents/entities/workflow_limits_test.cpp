@@ -79,6 +79,25 @@ TEST_F(FullQueue, ASignalThatFailsWhenItIsAdmittedStaysBeforeTheLaterOnes) {
   EXPECT_EQ(handled, "cancel note[1] cancel take[2] note[3] ");
 }
 
+TEST_F(FullQueue, AHandlerLearnsWhichSignalsWaitFromLevel7On) {
+  wait_at(kWithin);
+  send("note");
+  send("cancel");
+  EXPECT_EQ(shard.application->last_pending, std::vector<std::string>{"@note"});
+  shard.log_level = 6;
+  send("cancel");
+  EXPECT_TRUE(shard.application->last_pending.empty());
+}
+
+TEST_F(FullQueue, TheLeftmostWaitingSignalEndsARaceBeforeALaterEventDoes) {
+  wait_at(kWithin);
+  send("note");
+  send("take");
+  wait_at(R"({"kind":"first","name":"@cancel,@take,@note"})");
+  shard.request("Box/a/cancel");
+  EXPECT_EQ(handled, "take cancel ");
+}
+
 TEST_F(FullQueue, ATerminationReleasesTheWaitingSignals) {
   wait_at(kWithin);
   send("note");
@@ -131,29 +150,7 @@ TEST_F(LargeWorkflow, AResultThatIsTooLargeForItsReplyIsGivenUp) {
 
 class FullShard : public WorkflowShard {
  protected:
-  static constexpr std::size_t kSignalBytes = kJsonBytesMax / 2;
-
   FullShard() : WorkflowShard(attribute("capacity", 100)) {}
-
-  static std::string sent(const std::string& key, const char* method, std::uint64_t number) {
-    return cluster::encode(Outgoing{Message{
-        {Event::Cause::Send, {"Box", key}, method, "[]"}, {"Box", "p"}, number, number, 1}});
-  }
-  /// Returns another key in the partition of Box/a.
-  static std::string neighbor() {
-    int key = 0;
-    while (partition_of(std::to_string(key)) != partition_of("a")) ++key;
-    return std::to_string(key);
-  }
-  /// Lets Box/a await a task with a full queue. Returns how many signals the shard then accepts.
-  std::uint64_t flood() {
-    wait_for_task();
-    bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
-    const std::string large = "[\"" + std::string(kSignalBytes, 'x') + "\"]";
-    std::uint64_t count = 0;
-    while (count * kSignalBytes < 2 * Limits({}).margin && send("note", large)) ++count;
-    return count;
-  }
 };
 
 TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
@@ -169,32 +166,32 @@ TEST_F(FullShard, RefusesAStartButLetsAnOpenWorkflowGrow) {
   EXPECT_GT(shard.state("a").size(), 3 * 999U);
 }
 
-TEST_F(FullShard, TakesASendThatIsInTheWayOfAnOpenWorkflow) {
+TEST_F(FullShard, TakesEverySendWithinItsMargin) {
   wait_at(kReceive);
-  const std::string start = sent(neighbor(), "act", 1);
-  const std::string note = sent("a", "note", 2);
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start}}), "ok 0");
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 2");
+  const std::string start = cluster::encode(
+      Outgoing{Message{{Event::Cause::Send, {"Box", "b"}, "act", "[]"}, {"Box", "p"}, 1, 1, 1}});
+  EXPECT_EQ(shard.request(Deliver{partition_of("b"), {start}}), "ok 1");
 }
 
-TEST_F(FullShard, WaitingSignalsLeaveRoomForTheResultThatLetsTheirWorkflowGoOn) {
-  EXPECT_GT(flood() * kSignalBytes, Limits({}).margin / 4);
-  finish_task();
-  EXPECT_EQ(handled, "#reply ");
-}
-
-TEST_F(FullShard, ASignalThatItRefusesClearsTheWayForNoOtherSend) {
-  const std::uint64_t last = flood();
-  const std::string start = sent(neighbor(), "act", last + 1);
-  const std::string note = sent("a", "note", last + 2);
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {start, note}}), "ok 0");
-}
-
-TEST_F(FullShard, TakesAWaitingSignalThatIsInTheWayOfAReply) {
-  const std::uint64_t last = flood();
-  const std::string note = sent("a", "note", last + 1);
-  const std::string reply = sent("a", kReplyMethod, last + 2);
-  EXPECT_EQ(shard.request(Deliver{partition_of("a"), {note, reply}}), "ok 2");
+TEST_F(FullShard, EachLimitRefusesAStartByItsNameButNoSignalOrCancellation) {
+  wait_for_task();
+  on_event = [this](const Event&, Outcome& outcome) { outcome.state = state += "  "; };
+  int keys = 0;
+  const auto call = [&](const char* key, const char* method) {
+    const Call keyed{{"Box", key}, method, "{}", std::to_string(++keys)};
+    return shard.request(std::string_view(text_of(keyed)));
+  };
+  for (const char* limit : {Limits::kCapacity, Limits::kBacklog, Limits::kReplies}) {
+    shard.apply({{limit, 1}});
+    EXPECT_EQ(call("a", "note"), "ok null");
+    EXPECT_EQ(call("a", "cancel"), "ok null");
+    EXPECT_TRUE(call("b", "act").ends_with(std::string(" ") + limit)) << limit;
+    EXPECT_TRUE(call("b", "note").starts_with("unavailable")) << limit;
+  }
+  on_event = nullptr;
+  shard.apply({{Limits::kReplies, 1}, {Limits::kCapacity, 1}, {Limits::kMargin, 1}});
+  EXPECT_EQ(shard.request("Box/a/note"), "ok null");
+  EXPECT_TRUE(call("a", "note").starts_with("unavailable")) << "its key alone is growth";
 }
 
 TEST_F(FullShard, ItsCensusTellsFinishedWorkflowsFromOpenOnes) {

@@ -1,0 +1,59 @@
+#include "agents/entities/admission.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace ovid::entities {
+
+ShardUsage ShardUsage::of(const table::Table& table, const Limits& limits) {
+  const auto bytes = [&](auto... spaces) { return (usage_of(table, spaces).bytes + ...); };
+  ShardUsage usage{.backlog = bytes(Space::Outbox),
+                   .parked = bytes(Space::Parked),
+                   .replies = bytes(Space::Reply, Space::ReplyIndex, Space::CompactReply,
+                                    Space::ReplyGeneration)};
+  // The counters of partitions and lanes are bounded by their number, and never shrink.
+  usage.data = table.bytes() - bytes(Space::Header, Space::Sent, Space::Received) -
+               std::min(usage.parked, limits.parked) - std::min(usage.replies, limits.replies);
+  return usage;
+}
+
+std::optional<Limit> refusing_limit(const Limits& limits, const ShardUsage& usage, Demand demand) {
+  if (demand.is_new_work) {
+    if (demand.has_new_key && usage.replies >= limits.replies) return Limit::Replies;
+    if (demand.grows && usage.data >= limits.capacity) return Limit::Capacity;
+    if (demand.grows && (usage.hears_of_backlog || usage.backlog >= limits.backlog))
+      return Limit::Backlog;
+  }
+  if (demand.grows && usage.data >= limits.capacity + limits.margin) return Limit::Margin;
+  return std::nullopt;
+}
+
+Reply reply_at(Limit limit) {
+  const auto reply = [](const char* what, const char* attribute) {
+    return Reply{Status::Unavailable, fmt::format("{}; see the attribute {}", what, attribute)};
+  };
+  switch (limit) {
+    case Limit::Capacity:
+      return reply("the shard is full", Limits::kCapacity);
+    case Limit::Margin:
+      return reply("the shard is full, and has used up its margin", Limits::kCapacity);
+    case Limit::Backlog:
+      return reply("too many messages and tasks are waiting", Limits::kBacklog);
+    case Limit::Replies:
+      break;
+  }
+  return reply("the shard holds too many idempotency keys", Limits::kReplies);
+}
+
+std::vector<std::string> reached_limits(const Limits& limits, const ShardUsage& usage) {
+  std::vector<std::string> names;
+  if (usage.data >= limits.capacity) names.emplace_back(Limits::kCapacity);
+  if (refusing_limit(limits, usage, {})) names.emplace_back(Limits::kMargin);
+  if (usage.backlog >= limits.backlog) names.emplace_back(Limits::kBacklog);
+  if (usage.parked >= limits.parked) names.emplace_back(Limits::kParked);
+  if (usage.replies >= limits.replies) names.emplace_back(Limits::kReplies);
+  return names;
+}
+
+}  // namespace ovid::entities

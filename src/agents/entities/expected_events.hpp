@@ -1,0 +1,44 @@
+#pragma once
+
+// The events that a shard has turned away from an open workflow, and that will come again. Each is
+// a timer `#expect` of its workflow, so it survives failovers and moves, and ends by itself.
+// No limit applies to these timers. There is at most one for each undelivered send, each open task,
+// and each method of an open workflow.
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agents/entities/shard_step.hpp"
+
+namespace ovid::entities {
+
+/// An event is expected for this long after its obstacle has ended.
+inline constexpr base::Duration kRetryWindow = std::chrono::minutes(1);
+
+/// The arguments of the timer are a JSON array of these members, which is a stored format.
+struct ExpectedEvent {
+  std::string member;  ///< see member_of()
+  Event::Cause cause = Event::Cause::Call;
+  Partition lane = 0;        ///< the sender's partition; 0 unless it is a send
+  std::uint64_t number = 0;  ///< of a send in its lane, or the sequence of a task; 0 for a call
+  /// This is its place in the order (event_order.hpp). A call has 0 for none, because its client
+  /// knows that it has failed.
+  std::uint64_t arrival = 0;
+};
+
+/// Notes an event that the shard has turned away, if it could end a wait of an open workflow.
+void expect_event(ShardStep& step, const Message& message);
+/// Notes that the shard has accepted the event.
+void stop_expecting(ShardStep& step, const Message& message);
+/// Does the work of the `#expect` timer with this key, which is due.
+void review_expected_event(ShardStep& step, const std::string& key);
+
+std::vector<ExpectedEvent> expected_events(const ShardStep& step, const EntityId& workflow);
+/// Returns the arrival that a send or a result got when it was first turned away.
+std::optional<std::uint64_t> reserved_arrival(const ShardStep& step, const Message& message);
+std::string expected_prefix(const EntityId& workflow);
+
+}  // namespace ovid::entities
