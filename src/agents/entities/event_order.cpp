@@ -151,6 +151,7 @@ void fire_timeout(ShardStep& step, const std::string& key) {
 }
 
 bool run_earlier_events(ShardStep& step, const Event& event) {
+  step.end_grace_period(event);
   if (!fire_expired_timeouts(step, event.entity)) return false;
   while (passes_awaited_signal(step, event)) {
     if (step.is_exhausted()) return false;

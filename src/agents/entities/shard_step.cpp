@@ -24,6 +24,8 @@ constexpr std::size_t kStepBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLogLineBytesMax = 16384;
 constexpr std::size_t kWaitBytesMax = 400;
 constexpr base::Duration kCapacityWarningInterval = std::chrono::minutes(10);
+/// A finished workflow stays this long, so that the clients that wait for it get its result.
+constexpr base::Duration kResultLifetimeMin = std::chrono::seconds(2);
 /// Postponed timers are this far apart, so that any number of them leaves time for other work.
 constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
 
@@ -331,7 +333,29 @@ void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
   // A timer whose handler has failed has not taken effect, so it is replaced like a pending one.
   records.erase_all(queue_of({.event = timer_in(key)}));
   remove_timer(key);
-  if (timer.delay) set_timer(key, *timer.delay);
+  if (!timer.delay) return;
+  const bool has_grace = timer.method == kForgetMethod;
+  set_timer(key, *timer.delay + (has_grace ? grace_period_of(entity) : base::Duration()));
+}
+
+base::Duration ShardStep::grace_period_of(const EntityId& entity) const {
+  const Schema::Type* const type = host.application->schema().stored_type(entity.type);
+  if (!type || !type->retention) return {};
+  return std::max(kResultLifetimeMin - *type->retention, base::Duration());
+}
+
+void ShardStep::end_grace_period(const Event& event) {
+  const base::Duration grace = grace_period_of(event.entity);
+  if (grace == base::Duration() || is_hidden(event.method) || is_cancellation(event.method)) return;
+  const std::string key = timer_key(event.entity, kForgetMethod, "[]");
+  const auto timer = records.get<StoredTimer>(key);
+  if (!timer) return;
+  const Event forget = timer_in(key);
+  asked_time_ = records.now(partition_in(key));
+  if (*asked_time_ < timer->deadline - grace || forgets_too_early(*this, forget)) return;
+  // No handler runs, because the call that follows is turned away if it is a step's second, and
+  // late.
+  apply({.event = forget, .from = event.entity}, {.deletes = true});
 }
 
 void ShardStep::set_timer(const std::string& key, base::Duration delay) {

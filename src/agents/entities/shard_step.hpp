@@ -105,6 +105,8 @@ class ShardStep {
   void remove_timer(const std::string& key);
   void set_timer(const std::string& key, base::Duration delay);
   void put_timer(const std::string& key, const StoredTimer& timer);
+  /// Forgets a workflow that has outlived its retention, if the event is meant for its next run.
+  void end_grace_period(const Event& event);
   OpenWait wait_of(const EntityId& workflow) const;
 
   /// Makes the host's timer fire after at most this time.
@@ -149,6 +151,8 @@ class ShardStep {
   void note_refusal(Limit limit);
   /// Applies the outcome of the kept event with this key. Returns false if there is no room.
   bool apply_kept(const std::string& key, const Message& message, const Outcome& outcome);
+  /// Returns how long a workflow outlives a short retention, for its queries alone.
+  base::Duration grace_period_of(const EntityId& entity) const;
   void remove_timers(const std::string& prefix);
   bool waits_for_room(const Outcome& outcome) const;
   void keep_waiting(const Message& signal, std::uint64_t arrival);

@@ -124,6 +124,22 @@ TEST_F(OpenWorkflow, NothingOvertakesItsParkedTimeout) {
   EXPECT_LT(state.find(kTimeoutMethod), state.find(kReplyMethod));
 }
 
+TEST_F(OpenWorkflow, OutlivesAShortRetentionUntilItsKeyIsNeeded) {
+  shard.application->type().retention = std::chrono::milliseconds(500);
+  shard.application->on_act([](Outcome& outcome) {
+    outcome.state = R"({"#workflow":{"format":1,"end":{"result":1}}})";
+    outcome.timers = {{kForgetMethod, "[]", std::chrono::milliseconds(500)}};
+    outcome.awaited = "";
+  });
+  shard.request("Box/a/act");
+  shard.application->throws_in("act");
+  shard.request("Box/a/act");
+  shard.advance(std::chrono::seconds(1));
+  EXPECT_EQ(shard.visit(Subject::Entities).size(), 1U);
+  shard.request("Box/a/act");
+  EXPECT_TRUE(shard.visit(Subject::Entities).empty());
+}
+
 TEST_F(OpenWorkflow, IsNotForgottenWhileASendToItIsParked) {
   shard.application->on_act([](Outcome& outcome) {
     outcome.state = R"({"#workflow":{"format":1,"end":{"result":1}}})";

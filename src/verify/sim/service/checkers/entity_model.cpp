@@ -181,7 +181,8 @@ void EntityModel::follow(const Step& step) {
 }
 
 void EntityModel::check_input(const entities::Event& event, const Step& step) {
-  if (!step.inputs) return;
+  // The host may forget a workflow without its handler.
+  if (!step.inputs || event.method == entities::kForgetMethod) return;
   const EntityPartition& partition = partition_of(event.entity);
   const auto found = partition.states.find(event.entity);
   const auto* const state = found == partition.states.end() ? nullptr : &found->second;
