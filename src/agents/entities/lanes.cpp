@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
-#include <unordered_set>
+#include <set>
 
 #include "agents/entities/transaction.hpp"
 #include "core/base/check.hpp"
@@ -91,7 +91,7 @@ std::vector<Message> Lanes::announce(Undelivered& queue, const table::Table& com
   std::size_t bytes = 0;
   const OutboxId from = std::exchange(queue.announces_from, {});
   for (auto lane = queue.lanes.lower_bound(from.partition); lane != queue.lanes.end(); ++lane) {
-    std::unordered_set<std::uint64_t> topics;
+    std::set<std::uint64_t> topics;
     for (const auto& [sequence, topic] : lane->second) {
       const OutboxId id{lane->first, sequence};
       if (topic == 0 || !topics.insert(topic).second || id < from) continue;
