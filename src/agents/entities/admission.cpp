@@ -11,7 +11,8 @@ ShardUsage ShardUsage::of(const table::Table& table, const Limits& limits) {
   ShardUsage usage{.backlog = bytes(Space::Outbox),
                    .parked = bytes(Space::Parked),
                    .replies = bytes(Space::Reply, Space::ReplyIndex, Space::CompactReply,
-                                    Space::ReplyGeneration)};
+                                    Space::ReplyGeneration),
+                   .waiting_signals = bytes(Space::WaitingSignal)};
   // The counters of partitions and lanes are bounded by their number, and never shrink.
   usage.data = table.bytes() - bytes(Space::Header, Space::Sent, Space::Received) -
                std::min(usage.parked, limits.parked) - std::min(usage.replies, limits.replies);
@@ -25,7 +26,10 @@ std::optional<Limit> refusing_limit(const Limits& limits, const ShardUsage& usag
     if (demand.grows && (usage.hears_of_backlog || usage.backlog >= limits.backlog))
       return Limit::Backlog;
   }
-  if (demand.grows && usage.data >= limits.capacity + limits.margin) return Limit::Margin;
+  // Waiting signals must not take the room of the steps that let their workflows receive them.
+  const std::size_t exempt =
+      demand.adds_waiting_signal ? 0 : std::min(usage.waiting_signals, limits.margin);
+  if (demand.grows && usage.data - exempt >= limits.capacity + limits.margin) return Limit::Margin;
   return std::nullopt;
 }
 
@@ -49,7 +53,8 @@ Reply reply_at(Limit limit) {
 std::vector<std::string> reached_limits(const Limits& limits, const ShardUsage& usage) {
   std::vector<std::string> names;
   if (usage.data >= limits.capacity) names.emplace_back(Limits::kCapacity);
-  if (refusing_limit(limits, usage, {})) names.emplace_back(Limits::kMargin);
+  if (refusing_limit(limits, usage, {.adds_waiting_signal = true}))
+    names.emplace_back(Limits::kMargin);
   if (usage.backlog >= limits.backlog) names.emplace_back(Limits::kBacklog);
   if (usage.parked >= limits.parked) names.emplace_back(Limits::kParked);
   if (usage.replies >= limits.replies) names.emplace_back(Limits::kReplies);

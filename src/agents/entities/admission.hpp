@@ -20,7 +20,8 @@ struct ShardUsage {
   std::size_t backlog = 0;
   std::size_t parked = 0;
   std::size_t replies = 0;
-  bool hears_of_backlog = false;  ///< Some shard has reported that its backlog is full.
+  std::size_t waiting_signals = 0;  ///< They are a part of `data`.
+  bool hears_of_backlog = false;    ///< Some shard has reported that its backlog is full.
 
   static ShardUsage of(const table::Table& table, const Limits& limits);
 };
@@ -31,6 +32,7 @@ struct Demand {
   bool is_new_work = false;
   bool has_new_key = false;
   bool grows = true;  ///< It increases ShardUsage::data.
+  bool adds_waiting_signal = false;
 };
 
 enum class Limit : std::uint8_t { Capacity, Margin, Backlog, Replies };

@@ -122,7 +122,14 @@ bool follows_parked_timeout(const ShardStep& step, const Event& event, const Kep
 }
 
 bool follows_rival(const ShardStep& step, const Event& event, const KeptEvents& kept) {
-  if (kept.wait.may_end_with(event)) return kept.any_ends_the_wait(kept.arrival);
+  const std::vector<std::string>& members = kept.wait.members();
+  if (const auto own = std::ranges::find(members, member_of(event)); own != members.end()) {
+    // A client keeps no place, so a flood of signals would shut its cancellation out.
+    const bool follows_signals = is_cancellation(event.method) && !event.has_caller();
+    return kept.any_ends_the_wait(kept.arrival) ||
+           (follows_signals &&
+            has_earlier_signal(step, event.entity, {members.begin(), own}, kept.arrival));
+  }
   // Any later wait that one signal can end, another of the same method can end too.
   return is_signal(step.host.application->schema(), event) && !kept.wait.has_ended() &&
          kept.any_parked(kept.arrival, std::bind_front(std::equal_to(), member_of(event)));
@@ -175,20 +182,20 @@ std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& mess
                                       std::uint64_t arrival) {
   using Obstacle = Outcome::Obstacle;
   const Event& event = message.event;
-  if (event.method == kTimeoutMethod) {
-    if (!KeptEvents::exist(step, event.entity) && !has_waiting_signal(step, event.entity))
-      return std::nullopt;
-    const KeptEvents kept(step, message, arrival);
+  const bool is_timeout = event.method == kTimeoutMethod;
+  if (!is_timeout && !may_end_a_wait(step.host.application->schema(), event)) return std::nullopt;
+  const bool may_follow_signal = is_timeout || is_cancellation(event.method);
+  if (!KeptEvents::exist(step, event.entity) &&
+      !(may_follow_signal && has_waiting_signal(step, event.entity)))
+    return std::nullopt;
+  const KeptEvents kept(step, message, arrival);
+  if (is_timeout) {
     if (!kept.hold_back_timeout(arrival)) return std::nullopt;
     step.effects.count_state("timeout held back by an earlier event");
     return obstructed(
         Obstacle::Timeout,
         "an event that has come before its deadline is parked, and has to take effect first");
   }
-  if (!may_end_a_wait(step.host.application->schema(), event) ||
-      !KeptEvents::exist(step, event.entity))
-    return std::nullopt;
-  const KeptEvents kept(step, message, arrival);
   if (follows_parked_timeout(step, event, kept)) {
     step.effects.count_state("event held back by an earlier timeout");
     return obstructed(Obstacle::Timeout,

@@ -43,6 +43,10 @@ std::optional<std::string> find_expected(const ShardStep& step, const Message& m
   return timer ? std::optional<std::string>(timer->key) : std::nullopt;
 }
 
+Message expected_call(const EntityId& workflow, const ExpectedEvent& event) {
+  return {{Event::Cause::Call, workflow, event.member.substr(1)}};
+}
+
 /// A send may have been dropped, and a task cancelled.
 bool may_still_come(const ShardStep& step, const EntityId& workflow, const ExpectedEvent& event) {
   if (event.cause == Event::Cause::Call) return true;
@@ -86,6 +90,11 @@ void stop_expecting(ShardStep& step, const Message& message) {
   if (step.records.first(prefix_of(Space::Parked, message.event.entity))) step.review_parked();
 }
 
+void renew_expected_events(ShardStep& step, const EntityId& workflow) {
+  for (const ExpectedEvent& event : expected_events(step, workflow))
+    if (event.cause == Event::Cause::Call) expect_event(step, expected_call(workflow, event));
+}
+
 void review_expected_event(ShardStep& step, const std::string& key) {
   step.remove_timer(key);
   const EntityId workflow = entity_in(key);
@@ -94,7 +103,7 @@ void review_expected_event(ShardStep& step, const std::string& key) {
   // The obstacle lasts this much longer, which is negative once it has ended.
   base::Duration lasts = step.host.obstructed_at.value() - step.effects.step_time().elapsed;
   if (event.cause == Event::Cause::Call) {
-    const Message call{{Event::Cause::Call, workflow, event.member.substr(1)}};
+    const Message call = expected_call(workflow, event);
     lasts = std::max(lasts, step.runs.suspension_of(call.event).value_or(lasts));
     if (order_obstacle(step, call, kJustArrived)) lasts = {};
   }

@@ -33,6 +33,8 @@ struct ExpectedEvent {
 void expect_event(ShardStep& step, const Message& message);
 /// Notes that the shard has accepted the event.
 void stop_expecting(ShardStep& step, const Message& message);
+/// Notes that a parked event, which may have been their obstacle, has given way.
+void renew_expected_events(ShardStep& step, const EntityId& workflow);
 /// Does the work of the `#expect` timer with this key, which is due.
 void review_expected_event(ShardStep& step, const std::string& key);
 

@@ -62,7 +62,7 @@ Reply serve_write(ShardStep& step, const Event& event, const std::string& idempo
     keyed.record(reply);
   });
   if (limit) reply = reply_at(*limit);
-  if (reply.status == Status::Unavailable || outcome->obstacle == Outcome::Obstacle::Suspension)
+  if (reply.status == Status::Unavailable || is_transient(*outcome))
     expect_event(step, call);
   else if (reply.status == Status::Ok || (outcome->is_answer() && has_margin(step)))
     stop_expecting(step, call);
@@ -188,9 +188,6 @@ Reply serve(ShardStep& step, const Freeze& freeze) {
 }
 
 Reply serve(ShardStep& step, const Visit& visit) {
-  // A drop or a retry may end the obstacle of an expected event.
-  if (visit.subject == Visit::Subject::Parked && visit.action != Visit::Action::List)
-    step.host.obstructed_at.reset();
   return visit_records(step, visit);
 }
 

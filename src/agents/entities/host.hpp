@@ -45,7 +45,7 @@ struct HostState {
   std::optional<base::Duration> frozen_until{};
   base::Duration last_timer_retry{};  ///< the latest deadline of a timer that a limit has delayed
   ParkedSearch search{};
-  /// An obstacle of any expected event may have lasted until this elapsed time. If that is unknown,
+  /// The margin may have been used up until this elapsed time. If that is unknown,
   /// the timer's next step takes its own time.
   std::optional<base::Duration> obstructed_at{};
   base::Duration warns_of_capacity_at{};  ///< No earlier step logs that the shard is full.

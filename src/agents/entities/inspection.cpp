@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/expected_events.hpp"
 #include "agents/entities/task_steps.hpp"
 #include "agents/entities/tombstones.hpp"
 #include "agents/entities/workflow_steps.hpp"
@@ -333,6 +334,7 @@ class Visitor {
     if (visit_.action == Action::Drop) {
       step_.records.erase(std::move(key));
       step_.observe({Observation::Kind::Dropped, parked.message});
+      renew_expected_events(step_, item.entity);
       if (item.is_awaited) refuse_dropped_call(step_, parked.message);
       if (item.method == kForgetMethod) forget_workflow(step_, item.entity);
     } else if (std::exchange(parked.code, 0) != 0) {
@@ -383,7 +385,7 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!is_applicable(visit))
     return {Status::Invalid, "this action does not apply to these records"};
   if (visit.action != Action::List && visit.subject == Subject::Messages &&
-      step.access.level() < agent::kTombstoneLevel)
+      !step.rules.has_tombstones)
     return {Status::Unavailable,
             fmt::format("dropping sends needs level {}, and the shard is at level {}; run `ovid "
                         "upgrade` once every box has this release",

@@ -29,11 +29,6 @@ constexpr base::Duration kResultLifetimeMin = std::chrono::seconds(2);
 /// Postponed timers are this far apart, so that any number of them leaves time for other work.
 constexpr base::Duration kTimerRetrySpacing = std::chrono::milliseconds(2);
 
-/// Returns whether the failure may end without a change of the code.
-bool is_transient(const Outcome& failure) {
-  return failure.end == Outcome::End::Failed && failure.obstacle != Outcome::Obstacle::None;
-}
-
 std::string error_of(const Outcome& failure) {
   return failure.end == Outcome::End::Refused ? std::string(Parked::kRefusalPrefix) + failure.text
                                               : failure.text;
@@ -178,20 +173,23 @@ std::optional<Limit> ShardStep::admit(Demand demand, const std::function<void()>
                                       std::size_t freed_bytes) {
   base::check(!tentative_effects_, "a change is admitted as a whole");
   const ShardUsage before = usage();
-  const auto limit_if = [&](bool grows) {
+  const auto limit_if = [&](bool grows, bool adds_waiting_signal) {
     demand.grows = grows;
+    demand.adds_waiting_signal = adds_waiting_signal;
     return refusing_limit(host.limits, before, demand);
   };
-  if (!limit_if(true)) {
+  if (!limit_if(true, true)) {
     change();
     return std::nullopt;
   }
-  if (const auto limit = limit_if(false)) return limit;
+  if (const auto limit = limit_if(false, false)) return limit;
   Transaction unchanged = records;
   tentative_effects_.emplace();
   change();
   const auto tentative = std::exchange(tentative_effects_, std::nullopt).value();
-  const auto limit = limit_if(usage().data > before.data + freed_bytes);
+  const ShardUsage after = usage();
+  const auto limit = limit_if(after.data > before.data + freed_bytes,
+                              after.waiting_signals > before.waiting_signals);
   if (limit) {
     records = std::move(unchanged);
     note_refusal(*limit);
@@ -438,7 +436,7 @@ void ShardStep::park(const Message& message, const Outcome* failure, const Task*
   const auto passes = [&] {
     const std::string queue = queue_of(message);
     return records.table().first(queue, with_sequence(queue, *reserved)) ||
-           (message.event.cause == Event::Cause::Send && has_waiting_signal(*this, entity));
+           has_later_signal_of_sender(*this, message, *reserved);
   };
   const std::uint64_t sequence =
       reserved && !passes() ? *reserved : records.take_sequences(partition_of(entity.key), 1);
@@ -515,12 +513,15 @@ Retried ShardStep::retry(const std::string& key, Parked parked) {
   if (outcome->end == Outcome::End::Returned) {
     if (apply_kept(key, message, *outcome)) {
       effects.count_state(was_waiting ? "waiting signal admitted" : "parked event succeeded");
+      if (!was_waiting) renew_expected_events(*this, message.event.entity);
       return Retried::Ran;
     }
     if (was_waiting) return Retried::NoRoom;
     outcome = no_room();
   }
   const bool is_news = !is_transient(*outcome) || parked.code != Parked::kNotRun;
+  if (outcome->end == Outcome::End::Refused && !parked.is_refused.value())
+    renew_expected_events(*this, message.event.entity);
   record_failure(parked, *outcome);
   if (is_news) {
     report_failure(message, *outcome);

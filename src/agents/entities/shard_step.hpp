@@ -53,6 +53,11 @@ inline Outcome obstructed(Outcome::Obstacle obstacle, std::string why) {
   return {.end = Outcome::End::Failed, .text = std::move(why), .obstacle = obstacle};
 }
 
+/// Returns whether the outcome is such a failure, which may end without a change of the code.
+inline bool is_transient(const Outcome& outcome) {
+  return outcome.end == Outcome::End::Failed && outcome.obstacle != Outcome::Obstacle::None;
+}
+
 class RunNames;
 
 /// Borrows its arguments, and lives for one step.
@@ -78,7 +83,7 @@ class ShardStep {
   void commit();
 
   /// Makes a change, and keeps it unless a limit forbids that (admission.hpp), which it then
-  /// returns. It works out `demand.grows`, for which `freed_bytes` count as already removed.
+  /// returns. It works out the growth, for which `freed_bytes` count as already removed.
   [[nodiscard]] std::optional<Limit> admit(Demand demand, const std::function<void()>& change,
                                            std::size_t freed_bytes = 0);
   static Outcome no_room();

@@ -49,6 +49,17 @@ bool has_earlier_signal(const ShardStep& step, const EntityId& entity,
   });
 }
 
+bool has_later_signal_of_sender(const ShardStep& step, const Message& send, std::uint64_t arrival) {
+  bool is_found = false;
+  step.records.table().scan(
+      prefix_of(Space::WaitingSignal, send.event.entity), {}, [&](table::Table::Entry entry) {
+        is_found = sequence_in(entry.key) > arrival &&
+                   cluster::decode_stored<Parked>(entry.value).message.from == send.from;
+        return !is_found;
+      });
+  return is_found;
+}
+
 std::set<std::string> waiting_members(const ShardStep& step, const EntityId& entity,
                                       std::uint64_t except) {
   std::set<std::string> members;

@@ -17,6 +17,8 @@ bool has_waiting_signal(const ShardStep& step, const EntityId& entity);
 /// Returns whether a waiting signal is one of these members, and has come before this arrival.
 bool has_earlier_signal(const ShardStep& step, const EntityId& entity,
                         std::span<const std::string> members, std::uint64_t arrival);
+/// Returns whether the sender of this send has a waiting signal with a higher arrival.
+bool has_later_signal_of_sender(const ShardStep& step, const Message& send, std::uint64_t arrival);
 /// Returns member_of() each waiting signal, but for the one with this arrival.
 std::set<std::string> waiting_members(const ShardStep& step, const EntityId& entity,
                                       std::uint64_t except);

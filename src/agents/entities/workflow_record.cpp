@@ -117,17 +117,23 @@ OpenWait::OpenWait(std::string_view state) {
   if (last.kind == "sleep") members_ = {kCancelMember};
   if (last.kind == "receive") members_ = {"@" + last.name, kCancelMember};
   if (last.kind != "first") return;
+  const std::vector<JsonPart> signals = json_parts(json_member(members, "signals"));
+  const auto is_ready = [&](std::string_view member) {
+    if (const auto at = base::numbers::whole<std::size_t>(member))
+      return *at < journal.size() &&
+             !json_member(json_parts(journal[*at].value), "outcome").empty();
+    if (member == kCancelMember) return json_member(members, "cancelled") == "true";
+    return std::ranges::any_of(signals, [&](const JsonPart& queued) {
+      return member == "@" + string_member(json_parts(queued.value), "name");
+    });
+  };
   for (std::string_view rest = last.name; !rest.empty();) {
     const auto [member, others] = base::halves_of(rest, ',');
+    has_ready_member_ = is_ready(member);
+    if (has_ready_member_) return;  // Only a member further left can still win.
     members_.emplace_back(member);
     rest = others;
-    if (const auto at = base::numbers::whole<std::size_t>(member); at && *at < journal.size())
-      has_ready_member_ |= !json_member(json_parts(journal[*at].value), "outcome").empty();
   }
-  has_ready_member_ |= json_member(members, "cancelled") == "true" && may_end_with(kCancelMember);
-  for (const JsonPart& queued : json_parts(json_member(members, "signals")))
-    has_ready_member_ =
-        has_ready_member_ || may_end_with("@" + string_member(json_parts(queued.value), "name"));
 }
 
 bool OpenWait::may_end_with(std::string_view member) const {

@@ -129,6 +129,9 @@ std::optional<base::Duration> HandlerWorker::suspension_of(const entities::Event
     end = spent->second - kDeadlinesOfCredit * deadline;
   if (const auto breaker = breakers_.find({event.entity, event.method}); breaker != breakers_.end())
     end = std::max(end, std::optional(breaker->second.open_until));
+  if (const auto reset = reset_at_.find({event.entity.type, event.method});
+      reset != reset_at_.end())
+    end = std::max(end, std::optional(reset->second));
   return end ? std::optional(*end - parts_.now()) : std::nullopt;
 }
 
@@ -149,7 +152,8 @@ std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const 
 }
 
 void HandlerWorker::reset_breakers() {
-  spent_until_.clear();
+  for (const auto& [method, spent] : std::exchange(spent_until_, {}))
+    reset_at_[method] = parts_.now();
   if (parts_.on_reset) parts_.on_reset();
   for (auto& [handler, breaker] : breakers_)
     breaker.open_until = std::min(breaker.open_until, parts_.now());

@@ -92,6 +92,8 @@ class HandlerWorker : public entities::HandlerRunner {
   std::map<Handler, Breaker> breakers_;
   /// By type and method, this has the time until which the timeouts so far have used up its share.
   std::map<std::pair<std::string, std::string>, base::Time> spent_until_;
+  /// This has the time at which an operator has last removed a method from `spent_until_`.
+  std::map<std::pair<std::string, std::string>, base::Time> reset_at_;
   base::Duration mean_run_time_{};  // a moving average
   RequestQueue queue_;
 };

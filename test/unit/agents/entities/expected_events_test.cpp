@@ -113,6 +113,8 @@ TEST_F(TurnedAway, ASendHoldsNothingBackOnceTheWorkflowHasRefusedIt) {
 
 TEST_F(TurnedAway, ASendKeepsItsPlaceBeforeACancellationEvenIfABugThenParksIt) {
   wait_at(kReceive);
+  bugs["note"] = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};
+  send("note", "[]", "bystander");
   shard.use_up_margin();
   EXPECT_FALSE(send("take"));
   EXPECT_TRUE(shard.request("Box/a/cancel").starts_with("unavailable"));
@@ -128,6 +130,28 @@ TEST_F(TurnedAway, ASendKeepsItsPlaceBeforeACancellationEvenIfABugThenParksIt) {
   shard.advance(1s);
   EXPECT_EQ(winner(), "take");
   EXPECT_TRUE(shard.visit(Visit::Subject::Parked).empty());
+}
+
+TEST_F(TurnedAway, ACallBehindAParkedTimeoutHoldsTheNextOne) {
+  wait_at(R"({"kind":"sleep"})");
+  bugs[kTimeoutMethod] = {Outcome::End::Failed, "boom"};
+  shard.advance(61s);
+  shard.request("Box/a/take");
+  bugs.clear();
+  wait_at(kReceive, [](Outcome& outcome) { outcome.timers.at(0).delay = 1s; });
+  expect_timeout_after_a_minute();
+}
+
+TEST_F(TurnedAway, RegularRetriesByAnOperatorHoldNoTimeoutForEver) {
+  wait_at(kReceive);
+  shard.use_up_margin();
+  shard.request("Box/a/take");
+  shard.apply({});
+  for (int left = 4; left > 0; --left) {
+    shard.visit(Visit::Subject::Parked, Visit::Action::Retry);
+    shard.advance(20s);
+  }
+  EXPECT_EQ(winner(), kTimeoutMethod);
 }
 
 TEST_F(TurnedAway, BelowLevel7NothingIsRecorded) {

@@ -98,6 +98,37 @@ TEST_F(FullQueue, TheLeftmostWaitingSignalEndsARaceBeforeALaterEventDoes) {
   EXPECT_EQ(handled, "take cancel ");
 }
 
+TEST_F(FullQueue, ARaceThatWaitsForAParkedSignalTakesNoMoreOfOneThatIsReady) {
+  wait_at(kWithin);
+  send("note");
+  bugs["take"] = {Outcome::End::Failed, "boom"};
+  send("take", "[]", "another");
+  wait_at(R"({"kind":"first","name":"@take,@note"}],"signals":[{"name":"note"})");
+  shard.advance(5min);
+  EXPECT_EQ(handled, "");
+  shard.visit(Visit::Subject::Parked, Visit::Action::Drop);
+  shard.advance(10s);
+  EXPECT_EQ(handled, "#timeout ");
+}
+
+TEST_F(FullQueue, ASentCancellationFollowsTheSignalsThatALoopReceives) {
+  wait_at(kWithin);
+  for (const char* each : {"[1]", "[2]", "[3]"}) send("take", each);
+  wait_at(kReceive);
+  send("cancel");
+  shard.advance(11s);
+  EXPECT_EQ(handled, "take[1] take[2] take[3] cancel ");
+}
+
+TEST_F(FullQueue, WaitingSignalsLeaveRoomForTheResultThatLetsTheirWorkflowGoOn) {
+  wait_for_task();
+  shard.apply({{Limits::kCapacity, 1}, {Limits::kMargin, 10'000}});
+  for (int left = 1000; left > 0 && send("note");) --left;
+  EXPECT_NEAR(static_cast<double>(shard.usage().data), 10'000, 500);
+  state += std::string(1000, ' ');
+  EXPECT_EQ(finish_task(), "ok ");
+}
+
 TEST_F(FullQueue, ATerminationReleasesTheWaitingSignals) {
   wait_at(kWithin);
   send("note");
