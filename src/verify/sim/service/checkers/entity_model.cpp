@@ -198,6 +198,7 @@ void EntityModel::check_input(const Observation& seen, const Step& step) {
       (seen.outcome.keeps_state && seen.outcome.sends.empty()))
     return;
   const entities::Event& event = seen.message.event;
+  if (event.method == entities::kForgetMethod) return;  // The host may do that without a handler.
   const EntityPartition& partition = partition_of(event.entity);
   const auto found = partition.states.find(event.entity);
   const auto* const state = found == partition.states.end() ? nullptr : &found->second;
