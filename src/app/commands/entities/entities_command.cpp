@@ -153,7 +153,8 @@ class EntitiesCommand {
       case EntitiesAction::Retry:
         return retry();
       case EntitiesAction::Drop:
-        if (options_.sends || options_.timers) return drop_pending(options_.timers, options_.sends);
+        if (options_.sends || options_.timers || options_.tasks)
+          return drop_pending(options_.timers, options_.sends);
         return filter_.sequence == 0 ? drop_parked() : drop_by_id();
       case EntitiesAction::Refuse:
         return refuse_tasks();
@@ -262,6 +263,8 @@ class EntitiesCommand {
     return request;
   }
 
+  bool selects_open_tasks() const { return options_.tasks || filter_.sequence != 0; }
+
   Visit parked_tasks() const {
     Visit request = request_for(Visit::Subject::Tasks);
     request.only_parked = true;
@@ -274,14 +277,15 @@ class EntitiesCommand {
     return request;
   }
 
-  /// Returns the request for one task. Tasks change only by their ids, because a box of 0.5.0 that
-  /// leads some other shard would reject a wider request, or drop tasks that are not parked.
+  /// Returns the request for one task. Tasks change only by their ids, because a wider request
+  /// would also end those that its own first pages have caused, such as refunds. Besides, a box of
+  /// 0.5.0 would reject it, or drop tasks that are not parked.
   Visit request_for(const Item& task, Visit::Action action) const {
     return {.partition = entities::partition_of(task.entity.key),
             .subject = Visit::Subject::Tasks,
             .action = action,
             .sequence = task.sequence,
-            .only_parked = filter_.sequence == 0,
+            .only_parked = !selects_open_tasks(),
             .reason = options_.reason.empty() ? kDefaultRefusal : options_.reason};
   }
 
@@ -483,8 +487,9 @@ class EntitiesCommand {
     discard(request_for(Visit::Subject::Parked, Visit::Action::Drop));
     for (const Item& task : tasks) discard(request_for(task, Visit::Action::Drop));
     if (const std::size_t open = count_of(Visit::Subject::Tasks); open > 0)
-      print_error(fmt::format("warning: keeping {}; refuse or drop a task by its id\n",
-                              base::counted(open, "open task")));
+      print_error(
+          fmt::format("warning: keeping {}; refuse or drop a task by its id, or all with --tasks\n",
+                      base::counted(open, "open task")));
     return end_discarding();
   }
 
@@ -507,31 +512,49 @@ class EntitiesCommand {
   }
 
   int refuse_tasks() {
-    const bool has_id = filter_.sequence != 0;
     const std::vector<Item> tasks =
-        items(has_id ? request_for(Visit::Subject::Tasks) : parked_tasks());
-    if (!has_id && !options_.yes && !tasks.empty())
-      require_confirmation(fmt::format("Refuse {}?", parked_work(0, tasks.size())));
-    for (const Item& task : tasks) discard(request_for(task, Visit::Action::Refuse));
-    if (printer_.count() > 0)
-      print_error(
-          "warning: the work of a refused task may have happened, or may still happen; check the "
-          "outside service\n");
+        items(selects_open_tasks() ? request_for(Visit::Subject::Tasks) : parked_tasks());
+    if (filter_.sequence == 0 && !options_.yes && !tasks.empty())
+      require_confirmation(fmt::format("Refuse {}?", options_.tasks
+                                                         ? base::counted(tasks.size(), "open task")
+                                                         : parked_work(0, tasks.size())));
+    stop_tasks(tasks, Visit::Action::Refuse);
     return end_discarding();
   }
 
-  int end_discarding() const {
+  void stop_tasks(const std::vector<Item>& tasks, Visit::Action action) {
+    std::size_t stopped = 0;
+    for (const Item& task : tasks) stopped += discard(request_for(task, action));
+    if (stopped > 0)
+      print_error(fmt::format(
+          "warning: the work of a {} task may have happened, or may still happen; check the "
+          "outside service\n",
+          action == Visit::Action::Refuse ? "refused" : "dropped"));
+    if (const std::size_t left = options_.tasks ? count_of(Visit::Subject::Tasks) : 0; left > 0)
+      print_error(with_complete_commands(
+          fmt::format("warning: keeping {} that started meanwhile, perhaps to compensate; see "
+                      "`ovid entities FILE {} tasks`\n",
+                      base::counted(left, "task"), options_.agent),
+          options_));
+  }
+
+  void warn_of_waiting_entities() const {
     unanswered_.warn(options_);
     if (answered_ > 0)
       print_error(fmt::format(
           "warning: workflows awaited {} of these; a task raises GaveUp there, and a call is "
           "refused\n",
           answered_));
+  }
+
+  int end_discarding() const {
+    warn_of_waiting_entities();
     if (kept_ > 0) return end_keeping();
     if (printer_.count() == 0 && !options_.all) throw base::CannotStart(nothing_found());
     if (printer_.count() == 0 && !options_.json)
-      print_result(options_.action == EntitiesAction::Refuse ? "no task is parked\n"
-                                                             : "nothing is parked\n");
+      print_result(options_.tasks                              ? "no open task matches\n"
+                   : options_.action == EntitiesAction::Refuse ? "no task is parked\n"
+                                                               : "nothing is parked\n");
     return end_items();
   }
 
@@ -546,17 +569,30 @@ class EntitiesCommand {
     return end_items();
   }
 
-  int drop_pending(bool timers, bool sends) {
-    if (filter_.sequence == 0 && !options_.yes) {
-      const std::size_t due = timers ? count_of(Visit::Subject::Timers) : 0;
-      const std::size_t unsent = sends ? count_of(Visit::Subject::Messages) : 0;
-      // What arises after the count has not been confirmed.
-      if (due + unsent == 0) return end_drop(timers, sends);
-      require_confirmation(fmt::format("Drop {}{}{} for good, and any that arise meanwhile?",
+  /// Returns false if there is nothing to ask about. Throws unless the operator agrees.
+  bool confirm_drop(bool timers, bool sends, const std::vector<Item>& tasks) {
+    const std::size_t due = timers ? count_of(Visit::Subject::Timers) : 0;
+    const std::size_t unsent = sends ? count_of(Visit::Subject::Messages) : 0;
+    if (due + unsent + tasks.size() == 0) return false;
+    if (std::ranges::any_of(tasks, [](const Item& task) { return !task.otherwise.empty(); }))
+      print_error("warning: a drop calls no `otherwise` method, but `refuse --tasks` does\n");
+    const std::string open = base::counted(tasks.size(), "open task");
+    if (timers || sends)
+      require_confirmation(fmt::format("Drop {}{}{} for good, and any that arise meanwhile{}?",
                                        timers ? base::counted(due, "timer") : "",
                                        timers && sends ? " and " : "",
-                                       sends ? base::counted(unsent, "send") : ""));
-    }
+                                       sends ? base::counted(unsent, "send") : "",
+                                       options_.tasks ? ", as well as " + open : ""));
+    else
+      require_confirmation(fmt::format("Drop {} for good?", open));
+    return true;
+  }
+
+  int drop_pending(bool timers, bool sends) {
+    const auto tasks = options_.tasks ? items(Visit::Subject::Tasks) : std::vector<Item>();
+    // What arises after an empty count has not been confirmed.
+    if (filter_.sequence == 0 && !options_.yes && !confirm_drop(timers, sends, tasks))
+      return end_drop(timers, sends);
     if (sends && timers) require_droppable_sends();
     if (sends) pause_.emplace(client_, options_.agent);
     // Timers go first, because one that fires meanwhile may send.
@@ -570,6 +606,12 @@ class EntitiesCommand {
       if (const std::size_t left = count_of(Visit::Subject::Messages); left > 0)
         print_error(fmt::format("warning: {} arose meanwhile; if a loop survives, drop again\n",
                                 base::counted(left, "matching send")));
+    // Tasks go last, so that the sends and timers of a compensation remain.
+    if (options_.tasks) {
+      answered_ = 0;  // The awaited sends that were dropped had no open workflow.
+      stop_tasks(tasks, Visit::Action::Drop);
+      warn_of_waiting_entities();
+    }
     return end_drop(timers, sends);
   }
 
@@ -585,7 +627,9 @@ class EntitiesCommand {
   int end_drop(bool timers, bool sends) const {
     if (kept_ > 0) return end_keeping();
     if (printer_.count() > 0) return end_items();
-    const char* const what = timers && sends ? "timer or send" : timers ? "timer" : "send";
+    if (!timers && !sends) return end_discarding();
+    std::string what = timers && sends ? "timer or send" : timers ? "timer" : "send";
+    if (options_.tasks) what += " or task";
     if (!options_.all)
       throw base::CannotStart(fmt::format(
           "no pending {} matches; if its handler has failed, see `ovid entities FILE {} parked`",
@@ -599,13 +643,17 @@ class EntitiesCommand {
     const bool has_id = filter_.sequence != 0;
     if (options_.action == EntitiesAction::Retry)
       return fmt::format("no parked event or task matches {}", subject);
-    if (options_.action == EntitiesAction::Refuse)
-      return has_id ? "no open task matches " + subject
-                    : fmt::format("no parked task matches {}; refuse another by its id", subject);
+    if (options_.tasks && !options_.method.empty())
+      return fmt::format("no open task named {} matches", base::shown(options_.method));
+    const bool refuses = options_.action == EntitiesAction::Refuse;
+    if (options_.tasks || (refuses && has_id)) return "no open task matches " + subject;
+    if (refuses)
+      return fmt::format("no parked task matches {}; refuse another by its id, or all with --tasks",
+                         subject);
     if (has_id) return "no task, send, timer or parked event matches " + subject;
     return fmt::format(
         "no parked event or task matches {}; to drop pending sends or timers, pass --sends or "
-        "--timers",
+        "--timers, and for open tasks --tasks",
         subject);
   }
 
@@ -640,9 +688,13 @@ std::string entities_usage_error(const OperatorOptions& options) {
   const bool drops_pending = options.sends || options.timers;
   if (drops_pending && options.action != EntitiesAction::Drop)
     return "--sends and --timers apply only to drop";
-  if (!options.method.empty() && !drops_pending && options.action != EntitiesAction::Sends &&
-      options.action != EntitiesAction::Timers)
-    return "--method applies only to sends, timers, drop --sends and drop --timers";
+  if (options.tasks && !refuses && options.action != EntitiesAction::Drop)
+    return "--tasks applies only to refuse and drop";
+  const bool lists_methods = options.action == EntitiesAction::Sends ||
+                             options.action == EntitiesAction::Timers ||
+                             options.action == EntitiesAction::Tasks;
+  if (!options.method.empty() && !drops_pending && !options.tasks && !lists_methods)
+    return "--method applies only to sends, timers, tasks, --sends, --timers and --tasks";
   if (changes && (options.subject.empty() ? !options.all && options.method.empty() : options.all))
     return "name an id, TYPE/KEY or TYPE, or else pass --all";
   if (!changes && options.all) return "--all applies only to retry, refuse and drop";

@@ -33,8 +33,9 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
            "the reason for refusing a task, or for terminating a workflow");
   add_flag(command, "--sends", options.sends, "drop pending sends instead of parked events");
   add_flag(command, "--timers", options.timers, "drop pending timers instead of parked events");
+  add_flag(command, "--tasks", options.tasks, "refuse or drop open tasks, parked or not");
   add_text(command, "--method", "NAME", options.method,
-           "only the sends or timers of this METHOD or TYPE.METHOD");
+           "only the sends or timers of this METHOD or TYPE.METHOD, or the tasks of this name");
   add_text(command, "--table", "NAME", options.table, "show only this table of the entity");
   add_text(command, "--start", "KEY", options.start,
            "with --table: begin at this key, which is JSON or plain text");

@@ -13,6 +13,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
 
 namespace ovid::app {
 namespace {
@@ -54,6 +55,28 @@ void warn_of_taken_key(const OperatorOptions& options) {
       options));
 }
 
+/// Counts what the recommended command would stop, which includes the tasks of ended workflows.
+void warn_of_open_tasks(const OperatorOptions& options, entities::Visit selection,
+                        const WorkflowShards& shards) {
+  selection.subject = entities::Visit::Subject::Tasks;
+  selection.only_open = false;
+  std::string tasks;
+  try {
+    const std::size_t count = count_items(shards, selection);
+    if (count == 0) return;
+    tasks = "has " + base::counted(count, "open task");
+  } catch (const base::CannotStart&) {
+    tasks = "may have open tasks";  // The count must not decide the exit status.
+  }
+  const std::string subject =
+      selection.key.empty() ? selection.type : entities::path_of({selection.type, selection.key});
+  print_error(with_complete_commands(
+      fmt::format("warning: {} {}; tasks go on after a termination, and may still take effect, "
+                  "unless you then run `ovid entities FILE {} drop --tasks {}`\n",
+                  base::shown(subject), tasks, options.agent, shell_word(subject)),
+      options));
+}
+
 entities::Visit termination_of(entities::Visit open, const OperatorOptions& options) {
   open.action = entities::Visit::Action::Refuse;
   open.reason = options.reason.empty() ? kDefaultTermination : options.reason;
@@ -79,8 +102,10 @@ void terminate_one(const OperatorOptions& options, entities::Visit open,
     open.only_open = false;
     return report_ended(options, open, shards);
   }
-  if (!options.yes)
+  if (!options.yes) {
+    warn_of_open_tasks(options, open, shards);
     require_confirmation(fmt::format("End {} for good, without its compensation?", subject));
+  }
   std::vector<entities::Item> ended;
   try {
     ended = items_of(shards, termination_of(open, options));
@@ -94,6 +119,7 @@ void terminate_one(const OperatorOptions& options, entities::Visit open,
   print_error(
       "warning: nothing was undone, and its open tasks, calls and children go on; undo its steps "
       "by hand\n");
+  warn_of_open_tasks(options, open, shards);
   if (ended[0].unix_time == base::Duration()) warn_of_taken_key(options);
 }
 
@@ -105,10 +131,12 @@ int terminate_type(const OperatorOptions& options, const entities::Visit& open,
                                .type = open.type};
   std::size_t left = count_items(shards, open);
   if (left == 0) throw base::CannotStart(type + " has no open workflow");
-  if (!options.yes)
+  if (!options.yes) {
+    warn_of_open_tasks(options, open, shards);
     require_confirmation(fmt::format(
         "End {} of {} for good, and any that start meanwhile, without their compensation?",
         base::counted(left, "open workflow"), type));
+  }
   ItemPrinter printer(options.json);
   for (int round = 0; left > 0 && round < kTerminationRoundsMax; ++round) {
     shards.pause(true);
@@ -123,6 +151,7 @@ int terminate_type(const OperatorOptions& options, const entities::Visit& open,
   print_error(
       "warning: nothing was undone, and their open tasks, calls and children of other types go "
       "on; undo their steps by hand\n");
+  warn_of_open_tasks(options, open, shards);
   if (left == 0) return 0;
   print_error(
       fmt::format("ovid: {} of {} started meanwhile; stop what starts them, and terminate again\n",

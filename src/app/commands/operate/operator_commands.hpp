@@ -62,6 +62,7 @@ struct OperatorOptions {
   bool all = false;
   bool sends = false;
   bool timers = false;
+  bool tasks = false;
   std::string table{};
   std::string start{};
   std::optional<int> limit{};
