@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import pytest
 from clients_test import NOT_YET, Driver, driver  # noqa: F401
-from mock_gateways import Gateways, foreign, late, ok, problem, silent
+from mock_gateways import (Gateways, events, foreign, gathered, late, ok, problem, problem_event,
+                           raw, silent)
 
 ADD = {"op": "call", "method": "add", "arguments": {"count": 1}}
 TOTAL = {"op": "call", "method": "total", "arguments": {"least": 0}}
@@ -22,9 +23,20 @@ def rejected(retry_after):
     return problem(503, "not-executed", **{"Retry-After": retry_after})
 
 
-def first_server_is_frozen(handler):
-    is_first = handler.server.server_port == handler.server.owner.requests[0].server
-    (silent if is_first else ok(1))(handler)
+def by_server(first, others):
+    def step(handler):
+        is_first = handler.server.server_port == handler.server.owner.requests[0].server
+        (first if is_first else others)(handler)
+    return step
+
+
+def if_held(step):
+    return lambda handler: (step if "wait=" in handler.path else NOT_YET)(handler)
+
+
+STOPPING = late(1, rejected(1))
+ALL_WAIT = if_held(gathered(50, ok(1), NOT_YET))
+ALL_LISTEN = events(problem_event(202, "not-yet"), gathered(50, raw(b"data: 1\n\n"), raw(b"")))
 
 
 class Row(NamedTuple):
@@ -61,11 +73,23 @@ POLICY = {
     "few of many rejected calls are repeated":
         Row(3, [rejected(1)], BURST | {"timeout": 4}, 0, range(1, 81)),
     "all calls get away from a frozen box":
-        Row(2, [first_server_is_frozen], BURST | {"timeout": 30}, 50, range(51, 121)),
+        Row(2, [by_server(silent, ok(1))], BURST | {"timeout": 30}, 50, range(51, 121)),
     "all calls outlast a short outage":
         Row(1, [rejected(1)] * 60 + [ok(1)], BURST | {"timeout": 30}, 50, range(110, 121)),
     "all calls outlast an outage that empties the budget":
         Row(1, [rejected(1)] * 63 + [ok(1)], BURST | {"timeout": 30}, 50, range(113, 124)),
+    "all waits get away from a box that stops":
+        Row(2, [by_server(if_held(STOPPING), ALL_WAIT)], BURST | {"wait": 20}, 50,
+            range(100, 301)),
+    "all waits resume after an outage that empties the budget":
+        Row(1, [if_held(STOPPING)] * 100 + [rejected(1)] * 13 + [ALL_WAIT],
+            BURST | {"wait": 20}, 50, range(163, 301)),
+    "few of many rejected waits are repeated":
+        Row(3, [if_held(rejected(1))] * 50 + [rejected(1)], BURST | {"wait": 2, "timeout": 2}, 0,
+            range(1, 161)),
+    "all streams get away from a box that stops":
+        Row(2, [by_server(STOPPING, ALL_LISTEN)], BURST | {"streams": True, "timeout": 20}, 50,
+            range(51, 201)),
     "a wait ends with a read that begins after its end":
         Row(1, [late(1, NOT_YET), ok(1)], TOTAL | {"wait": 0.5}, 1, exactly(2)),
     "a start gets its result in one request":

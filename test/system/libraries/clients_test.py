@@ -8,6 +8,7 @@ answers with one line on its standard output. The member `op` selects the comman
 - `call` has `method`, `key`, and `arguments` by name. It may have `idempotency_key`, and `wait` and
   `timeout` in seconds. The call is typed, unless `by_name` is true. The answer is {"result": ...}.
   With `cancel`, the caller cancels the call after that many seconds, and any error is right.
+  With `streams`, the result is the first one of a new stream.
 - `burst` makes `count` such calls at once. Its result is the number of successes.
 - `start` starts the workflow Nap, and waits. Its result has `is_open`, and `result` or `error`.
 - `stream` has the same members, and replaces the stream. Its method is `total`. The answer is {}.

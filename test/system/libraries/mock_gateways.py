@@ -111,6 +111,19 @@ def pause(handler):
     resumed.wait(TIMEOUT)
 
 
+def gathered(count, step, otherwise):
+    """Holds each request for one slice of a wait, or until `count` of them are held together."""
+    def hold(handler):
+        owner = handler.server.owner
+        owner.holding.add(handler)
+        if len(owner.holding) >= count:
+            owner.gathered.set()
+        is_complete = owner.gathered.wait(10)
+        owner.holding.remove(handler)
+        (step if is_complete else otherwise)(handler)
+    return hold
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -151,6 +164,7 @@ class Gateways(contextlib.ExitStack):
         self.script, self.requests, self.addresses = script, [], []
         self.lock, self.paused = threading.Lock(), queue.Queue()
         self.hung_up, self.ended = threading.Event(), threading.Event()
+        self.holding, self.gathered = set(), threading.Event()
         self.callback(self.ended.set)
         for _ in range(count):
             server = self.enter_context(Server(("127.0.0.1", 0), Handler))

@@ -39,6 +39,12 @@ func (b *retryBudget) refund(retries float64) {
 	}
 }
 
+func (b *retryBudget) isEmpty() bool {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.spent+1 > retriesMax
+}
+
 func (b *retryBudget) take() bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -133,9 +139,14 @@ func (s *schedule) start(now time.Time) *attempt {
 		s.backOff(now, now)
 		return nil
 	}
+	isProbe := s.isRejected && !isPaid
 	slice := longer(0, shorter(s.holdEnd.Sub(now), waitSliceMax))
+	// A held attempt would keep its retry from the other calls that wait for the budget.
+	if isPaid || isProbe && s.budget.isEmpty() {
+		slice = 0
+	}
 	next := &attempt{address: address, began: now, slice: slice, isPaid: isPaid,
-		isProbe: s.isRejected && !isPaid, end: now.Add(shorter(s.deadline.Sub(now), slice+s.timeout))}
+		isProbe: isProbe, end: now.Add(shorter(s.deadline.Sub(now), slice+s.timeout))}
 	s.open, s.address, s.isRejected = append(s.open, next), address+1, false
 	silence := shorter(patience, s.timeout/2)
 	if due := now.Add(slice + between(silence, silence*5/4)); due.Before(s.lastStart()) {

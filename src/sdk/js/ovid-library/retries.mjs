@@ -26,8 +26,12 @@ export class RetryBudget {
     this.#retries = Math.min(this.#retries + retries, RETRIES_MAX);
   }
 
+  get isEmpty() {
+    return this.#retries < 1;
+  }
+
   take() {
-    if (this.#retries < 1) return false;
+    if (this.isEmpty) return false;
     this.#retries--;
     return true;
   }
@@ -79,9 +83,12 @@ export class Schedule {
     if (this.#failed.has(url) && began < this.#retryAt) return this.#backOff(this.#retryAt);
     const isPaid = this.#isRejected ? !budget.takeProbe() : this.open.size > 0;
     if (isPaid && !budget.take()) return this.#backOff(began);
-    const slice = Math.max(0, Math.min(holdEnd - began, WAIT_SLICE_MAX));
+    const isProbe = this.#isRejected && !isPaid;
+    // A held attempt would keep its retry from the other calls that wait for the budget.
+    const owesRetry = isPaid || (isProbe && budget.isEmpty);
+    const slice = owesRetry ? 0 : Math.max(0, Math.min(holdEnd - began, WAIT_SLICE_MAX));
     const end = Math.min(deadline, began + slice + timeout);
-    const [heldUntil, isProbe] = [began + slice, this.#isRejected && !isPaid];
+    const heldUntil = began + slice;
     this.open.add(Object.assign(send(url, slice), { heldUntil, end, isPaid, isProbe }));
     [this.#place, this.#isRejected] = [urls.indexOf(url) + 1, false];
     const due = began + slice + Math.min(PATIENCE, timeout / 2) * between(1, 1.25);

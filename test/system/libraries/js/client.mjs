@@ -43,10 +43,13 @@ const commands = {
     client?.close();
     client = ovid.connect(addresses, { token });
   },
-  call({ method, key, arguments: args, by_name: isByName, cancel, ...others }) {
+  async call({ method, key, arguments: args, by_name: isByName, cancel, ...others }) {
     const signal = cancel && AbortSignal.timeout(Math.round(cancel * 1000));
     const { idempotency_key: idempotencyKey, wait, timeout } = others;
     const options = { idempotencyKey, wait, timeout, signal };
+    if (others.streams) {
+      for await (const first of client.stream(Counter, key, { timeout }).total(0)) return first;
+    }
     if (!isByName) return client.call(Counter, key, options)[method](...inOrder(method, args));
     return client[method === "add" ? "callByName" : "queryByName"](
       "Counter",

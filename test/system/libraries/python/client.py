@@ -82,6 +82,8 @@ class Driver:
     def _invoke(self, op: str, command: dict[str, Any]) -> Any:
         client = self._client_for(command)
         method, key, arguments = command["method"], command["key"], command["arguments"]
+        if command.get("streams"):
+            return client.stream(Counter.total, key, **arguments).next()
         if command.get("by_name"):
             return getattr(client, f"{op}_by_name")("Counter", key, method, **arguments)
         return getattr(client, op)(getattr(Counter, method), key, **arguments)

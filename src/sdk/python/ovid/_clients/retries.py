@@ -118,11 +118,13 @@ class Attempts(Generic[T]):
         is_paid = not budget.take_probe() if self._is_rejected else bool(self._open)
         if is_paid and not budget.take():
             return self._back_off(now, now)
-        left = self._wait_end - now if self._can_wait and self._may_hold else 0
+        is_probe = self._is_rejected and not is_paid
+        # A held attempt would keep its retry from the other calls that wait for the budget.
+        owes_retry = is_paid or (is_probe and budget.is_empty())
+        left = self._wait_end - now if self._can_wait and self._may_hold and not owes_retry else 0
         wait = min(max(left, 0), _SLICE_SECONDS_MAX)
         deadline = min(self._deadline, now + wait + self._timeout)
-        attempt = Attempt(self._request, place, wait, deadline, is_paid=is_paid,
-                          is_probe=self._is_rejected and not is_paid)
+        attempt = Attempt(self._request, place, wait, deadline, is_paid=is_paid, is_probe=is_probe)
         self._open[attempt], self._place, self._is_rejected = self._make(attempt), place + 1, False
         silence = min(_SILENCE_SECONDS_MAX, self._timeout / 2)
         due = now + wait + silence * chance.uniform(1, _SILENCE_SPREAD_MAX)

@@ -18,8 +18,11 @@ class RetryBudget:
     def refund(self, retries: float) -> None:
         self._retries = min(self._retries + retries, _RETRIES_MAX)
 
+    def is_empty(self) -> bool:
+        return self._retries < 1
+
     def take(self) -> bool:
-        if has_one := self._retries >= 1:
+        if has_one := not self.is_empty():
             self._retries -= 1
         return has_one
 

@@ -50,6 +50,7 @@ type command struct {
 	IdempotencyKey         *string `json:"idempotency_key"`
 	Wait, Timeout, Cancel  *float64
 	ByName                 bool `json:"by_name"`
+	Streams                bool
 }
 
 func argumentsOf[A any](c command) (args A) {
@@ -79,6 +80,10 @@ func (c command) call(ctx context.Context, client *ovid.Client) (any, error) {
 		time.AfterFunc(time.Duration(*c.Cancel*float64(time.Second)), cancel)
 	}
 	switch args := argumentsOf[ovid.Args](c); {
+	case c.Streams:
+		stream := c.stream(ctx, client)
+		defer stream.Close()
+		return stream.Next()
 	case c.ByName && c.Method == "add":
 		return ovid.RequestByName[any](ctx, client, "Counter", c.Key, c.Method, args)
 	case c.ByName:
