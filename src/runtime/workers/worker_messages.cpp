@@ -318,6 +318,14 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
     append_quoted(to, state->json);
   else
     to += "null";
+  if (state && !state->pending.empty()) {
+    to += R"(,"pending":[)";
+    for (const std::string& member : state->pending) {
+      append_quoted(to, member);
+      to += ',';
+    }
+    to.back() = ']';
+  }
   to += fmt::format(
       R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
       state ? state->version : 0, protocol_seconds(time.elapsed), protocol_seconds(time.unix_time),

@@ -273,7 +273,13 @@ export class Refused extends Error {
 }
 
 /** The timeout of a `receive`, `within` or `first` has passed, or a child has ended with this. */
-export class TimedOut extends Refused {}
+export class TimedOut extends Refused {
+  /**
+   * Whether this await's own timeout has passed. It is false if the awaited child has ended with
+   * this error, so that there is nothing left to wait for.
+   */
+  readonly isOwn: boolean;
+}
 
 /** The `sleep` and `receive` of a cancelled workflow throw this, and so does a cancelled child. */
 export class Cancelled extends Refused {}
@@ -650,7 +656,7 @@ export interface Handle<T = unknown> extends Awaitable<T> {
   succeeded(): Awaitable<boolean>;
   /**
    * Throws `TimedOut` after these seconds or at this date. The work then goes on. After a timeout,
-   * the handle is still unread.
+   * the handle is still unread. A child may also end with `TimedOut`, so a loop must check `isOwn`.
    */
   within(timeout: number | Date): Awaitable<T>;
   /**

@@ -143,7 +143,7 @@ class PythonApplication final : public entities::Application {
         (*handle_)(event.entity.type, event.entity.key, event.method, py::bytes(event.arguments),
                    json, state ? state->version : 0, *ask_,
                    entities::TableReader(state ? state->tables : entities::Tables(), true),
-                   reply_address_of(event));
+                   reply_address_of(event), state ? state->pending : std::vector<std::string>());
     // A box gets the same line from its worker, so every test also runs its encoder and its reader.
     const auto line = outcome.attr("line")().cast<std::string>();
     return workers::outcome_in(workers::reply_in(line), event.cause, worker_.checks_json);

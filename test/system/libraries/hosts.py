@@ -250,6 +250,7 @@ class Worker(contextlib.ExitStack):
         self._awaited = ""
         self._level = LEVEL
         self._in_test = False
+        self._pending: Fields = {}
 
     def _process(self, role: str) -> Process:
         return self._own_processes.get(role) or self._library.process(role)
@@ -319,7 +320,8 @@ class Worker(contextlib.ExitStack):
         reply = self._checked(self._process("handlers").ask(
             type="handle", cause=cause, **self._entity, method=method, arguments=arguments,
             state=self._state, state_version=self._state_version if self._state else 0, choices=[],
-            now=self._now, unix_time=self._now, level=self._level, in_test=self._in_test, **more))
+            now=self._now, unix_time=self._now, level=self._level, in_test=self._in_test,
+            **self._pending, **more))
         self._warnings += [each["text"] for each in reply.get("log", ())
                            if each["severity"] == "warning"]
         self._log += [each["text"] for each in reply.get("log", ()) if each["severity"] == "info"]
@@ -345,6 +347,11 @@ class Worker(contextlib.ExitStack):
 
     def level(self, number: str) -> Fields:
         self._level = int(number)
+        return {}
+
+    def pending(self, *members: str) -> Fields:
+        """Tells the further steps that these events have arrived, and have yet to run."""
+        self._pending = {"pending": members} if members else {}
         return {}
 
     def tested(self) -> Fields:

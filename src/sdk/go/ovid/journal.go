@@ -228,9 +228,29 @@ func (r *record) awaitsSignal(name string) bool {
 	return r.openWait() == entry{Kind: receiveEntry, Name: name} || r.races("@"+name)
 }
 
-func (r *record) races(member string) bool {
-	wait := r.openWait()
-	return wait.Kind == firstEntry && strings.Contains(","+wait.Name+",", ","+member+",")
+// members returns those of the open first, if there is one.
+func (r *record) members() []string {
+	if wait := r.openWait(); wait.Kind == firstEntry {
+		return strings.Split(wait.Name, ",")
+	}
+	return nil
+}
+
+func (r *record) races(member string) bool { return contains(r.members(), member) }
+
+// winner returns the leftmost ready member as an outcome, unless a pending one is further left.
+func (r *record) winner(pending []string) *outcome {
+	for _, each := range r.members() {
+		switch position, err := strconv.Atoi(each); {
+		case err == nil && r.Journal[position].Outcome != nil:
+			return numberOutcome(position)
+		case err != nil && r.isReady(each):
+			return &outcome{Result: must(json.Marshal(each))}
+		case contains(pending, each):
+			return nil
+		}
+	}
+	return nil
 }
 
 // isReady returns whether a signal is queued, or for cancelMember whether there is a cancellation.
@@ -384,6 +404,9 @@ type timedOutEnd struct{ Refused }
 
 func (e timedOutEnd) Unwrap() error      { return e.Refused }
 func (timedOutEnd) Is(target error) bool { return ErrTimedOut.(*sentinel).Is(target) }
+
+// EndedByTimeout is exported so that IsOwnTimeout finds it from every copy of this package.
+func (timedOutEnd) EndedByTimeout() {}
 
 // err returns the refusal, if the outcome is one.
 func (o *outcome) err() error {

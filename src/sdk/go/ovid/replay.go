@@ -34,6 +34,8 @@ type WorkflowContext struct {
 	restart    *restart
 	winner     string        // is the member that has won the latest First
 	wonAt      int           // is the number of that await
+	isTimed    bool          // whether that await had a timeout
+	spins      map[int]int   // by position; see resultOf
 	timedOut   func() string // describes what the latest timeout has waited for
 	stack      []uintptr     // is that of the current use
 
@@ -95,6 +97,7 @@ func (e *tracedError) Error() string { return e.text }
 const (
 	awaitsMax    = 20_000 // ends a loop over handles that have ended, which adds no entry
 	mutedUsesMax = 10_000 // ends a loop that ignores errStopped
+	spinsMax     = 2      // A loop that polls several handles may come to one again in its last round.
 	pollInterval = 20 * time.Millisecond
 	blockingMax  = time.Second
 )
@@ -287,12 +290,30 @@ func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
 	c.hasEntered = c.hasEntered || isNew
 	if isEffect := contains([]string{sendEntry, taskEntry, callEntry, childEntry}, wanted.Kind); isEffect &&
 		c.restart != nil && !c.restart.isAsked.Load() {
-		if err := c.step.reportHazard(fmt.Sprintf("it starts %s after ovid.Restart (%s); %s", found,
-			c.site(), restartHint)); err != nil {
-			c.step.hazard.CompareAndSwap(nil, &err)
-		}
+		c.noteHazard(fmt.Sprintf("starts %s after ovid.Restart", found), restartHint)
 	}
 	return found, isNew
+}
+
+func (c *WorkflowContext) noteHazard(deed, remedy string) {
+	if err := c.step.reportHazard(fmt.Sprintf("it %s (%s); %s", deed, c.site(), remedy)); err != nil {
+		c.step.hazard.CompareAndSwap(nil, &err)
+	}
+}
+
+// resultOf reads a handle that has ended, and which may have won the await with this number. A spin
+// is a wait with a timeout that gives the handle's ErrTimedOut in place of its own.
+func (c *WorkflowContext) resultOf(h *handle, racedAt int, target any) error {
+	if h.entry.Outcome.TimedOut && c.isTimed && c.wonAt == racedAt && c.winner == h.member() {
+		if c.spins == nil {
+			c.spins = map[int]int{}
+		}
+		if c.spins[h.position]++; c.spins[h.position] > spinsMax && c.awaits >= c.record.Awaits {
+			c.noteHazard("keeps waiting for a handle that has itself ended with ErrTimedOut",
+				"that is not the timeout of Within or First, so wait again only if ovid.IsOwnTimeout(err)")
+		}
+	}
+	return h.read(target)
 }
 
 // wait passes an entry that the workflow's timer can end, and returns its outcome with the error of
@@ -301,6 +322,9 @@ func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
 func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subject func() string,
 	poll func() *outcome) (*outcome, error) {
 	e, isNew := c.pass(wanted)
+	if e.Kind != firstEntry || e.Outcome != nil && e.Outcome.TimedOut {
+		c.spins = nil // A loop that pauses does not spin.
+	}
 	if e.Outcome != nil {
 		if e.Outcome.TimedOut {
 			c.timedOut = subject
@@ -318,6 +342,10 @@ func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subje
 		}
 		return e.Outcome, e.Outcome.err()
 	}
+	hasWinner := c.record.winner(nil) != nil // It wins if the pending events are refused.
+	if hasWinner {
+		c.step.setHiddenTimer(timeoutMethod, timer, 0)
+	}
 	var parts []string
 	if subject != nil {
 		parts = append(parts, subject())
@@ -327,7 +355,7 @@ func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subje
 			panic("a sleep or a timeout must end within 100 years")
 		}
 		seconds := math.Max(0, delay.Seconds())
-		if parts = append(parts, strconv.FormatFloat(seconds, 'f', -1, 64)+" s"); isNew {
+		if parts = append(parts, strconv.FormatFloat(seconds, 'f', -1, 64)+" s"); isNew && !hasWinner {
 			c.step.setHiddenTimer(timeoutMethod, timer, seconds)
 		}
 	}

@@ -73,6 +73,7 @@ type request struct {
 	Repeats  bool              `json:"repeats"`
 	Cause    string            `json:"cause"`
 	ReplyTo  *replyTo          `json:"reply_to"`
+	Pending  []string          `json:"pending"`
 	Now      float64           `json:"now"`
 	UnixTime float64           `json:"unix_time"`
 	Choices  []uint32          `json:"choices"`

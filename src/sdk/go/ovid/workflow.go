@@ -3,7 +3,6 @@ package ovid
 // This file has what the author of a workflow uses.
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -87,6 +86,12 @@ func (g GaveUp) Error() string { return string(g) }
 // IsRefused returns whether the error is or wraps a [Refused], as [ErrTimedOut] and [ErrCancelled]
 // do. It is false for a [GaveUp].
 func IsRefused(err error) bool { return refusalOutcome(err) != nil }
+
+// IsOwnTimeout returns whether an await has failed because its own timeout has passed. It is false
+// for a child that has ended with [ErrTimedOut], so that there is nothing left to wait for.
+func IsOwnTimeout(err error) bool {
+	return errors.Is(err, ErrTimedOut) && !errors.As(err, new(interface{ EndedByTimeout() }))
+}
 
 // NoTimeout is the timeout with which [First] waits for as long as it takes.
 const NoTimeout time.Duration = math.MaxInt64
@@ -265,7 +270,7 @@ func (s Started[R]) Await(ctx *WorkflowContext) (result R, err error) {
 		if err := ctx.join(ctx.own(s)); err != nil {
 			return err
 		}
-		return s.handle.read(&result)
+		return ctx.resultOf(s.handle, ctx.awaits-1, &result)
 	})
 	return result, err
 }
@@ -288,13 +293,14 @@ func (s Started[R]) Succeeded(ctx *WorkflowContext) (bool, error) {
 }
 
 // Within is like [Started.Await], but returns [ErrTimedOut] after the timeout. The work then goes
-// on, and the handle must still be read.
+// on, and the handle must still be read. A child may also end with that error, so a loop must ask
+// [IsOwnTimeout].
 func (s Started[R]) Within(ctx *WorkflowContext, timeout time.Duration) (result R, err error) {
 	err = ctx.await("Started.Within", func() error {
 		if _, err := ctx.race(timeout, ctx.own(s)); err != nil {
 			return err
 		}
-		return s.handle.read(&result)
+		return ctx.resultOf(s.handle, ctx.awaits, &result)
 	})
 	return result, err
 }
@@ -457,17 +463,9 @@ func (c *WorkflowContext) race(timeout time.Duration, handles []*handle) (int, e
 	}
 	end, err := c.wait(entry{Kind: firstEntry, Name: strings.Join(positions, ",")},
 		func() time.Duration { return timeout }, func() string { return labelsOf(handles, "or") },
-		func() *outcome {
-			for _, h := range handles {
-				if h.event != "" && c.record.isReady(h.event) {
-					return &outcome{Result: must(json.Marshal(h.event))}
-				} else if h.event == "" && h.hasEnded() {
-					return numberOutcome(h.position)
-				}
-			}
-			return nil
-		})
+		func() *outcome { return c.record.winner(c.step.pending) })
 	if err == nil {
+		c.isTimed = timeout != NoTimeout
 		if c.winner, c.wonAt = string(end.Result), c.awaits; end.Result[0] == '"' {
 			c.winner = unquoted(c.winner)
 		}

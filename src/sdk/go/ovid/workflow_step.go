@@ -150,10 +150,12 @@ type workflowStep struct {
 	*Context
 	record *record
 	fields string // has the JSON of the fields as of the latest await
+
+	pending []string // is as in the worker protocol
 }
 
 func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err error) {
-	s = &workflowStep{Context: ctx, record: *recordOf(workflow)}
+	s = &workflowStep{Context: ctx, record: *recordOf(workflow), pending: ctx.request.Pending}
 	ctx.workflow = s
 	if ctx.request.StateVersion < ctx.program.Version {
 		s.record.Gather = nil // New code may wait for other handles.
@@ -329,8 +331,9 @@ func (s *workflowStep) onReply(end outcome, position int, _ string) error {
 }
 
 func (s *workflowStep) onTimeout(position int, _ string) error {
+	end := orDefault(s.record.winner(nil), &outcome{TimedOut: true})
 	if s.record.settle(position, &outcome{Result: []byte("null")}, sleepEntry) ||
-		s.record.settle(position, &outcome{TimedOut: true}, receiveEntry, firstEntry) {
+		s.record.settle(position, end, receiveEntry, firstEntry) {
 		return s.advance()
 	}
 	return nil
@@ -427,6 +430,8 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	}
 	if hasRestarted {
 		s.record.begin(c.restart.arguments, s.fields, s.program.Version)
+		// The positions of the next run begin anew.
+		s.pending = without(s.pending, func(each string) bool { return !strings.HasPrefix(each, "@") })
 		sends := len(s.effects.Sends)
 		s.effects.SendsBeforeRestart = &sends
 		return true, nil
@@ -482,6 +487,7 @@ func (p *program) dryRun(workflow *loadedEntity, req *request, rep *reply) error
 		return nil
 	}
 	before, awaits := s.fields, s.record.Awaits
+	s.pending = s.record.members() // Only a real step decides an open First.
 	err = s.advance()
 	if rep.Traceback = discarded.Traceback; err != nil || s.record.Awaits != awaits {
 		return err

@@ -287,6 +287,7 @@ export class Application {
       random,
       names: this,
       replyTo: request.reply_to ?? undefined,
+      pending: request.pending,
       isTested: request.in_test,
     });
     if (step.isTested) installGuards();

@@ -54,6 +54,8 @@ export class Refused extends Error {
 export class TimedOut extends Refused {
   name = "TimedOut";
 }
+// This is no field, so that tests still find two errors with one message equal.
+Object.defineProperty(TimedOut.prototype, "isOwn", { value: false, writable: true });
 
 export class Cancelled extends Refused {
   name = "Cancelled";

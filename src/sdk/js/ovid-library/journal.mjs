@@ -97,7 +97,10 @@ export function resultOf(outcome, subject) {
   if ("gave_up" in outcome) throw new GaveUp(`${subject}: ${outcome.gave_up}`);
   const Class = outcome.cancelled ? Cancelled : outcome.timed_out ? TimedOut : Refused;
   const reason = outcome.cancelled ? "cancelled" : `timed out waiting for ${subject}`;
-  throw withClasses(new Class(outcome.refusal ?? reason), outcome.class);
+  const error = new Class(outcome.refusal ?? reason);
+  const isOwn = outcome.timed_out && outcome.refusal === undefined;
+  if (isOwn) Object.defineProperty(error, "isOwn", { value: true });
+  throw withClasses(error, outcome.class);
 }
 
 function described({ kind, name, key }) {
@@ -118,8 +121,8 @@ function checkQueue(signals) {
 export class Journal {
   mayGoOn = false; // An event may have ended the open await, so the step needs a replay.
 
-  /** `record` is absent for a workflow that does not exist. */
-  constructor(record = { format: FORMAT }) {
+  /** `record` is absent for a workflow that does not exist. `pending` is the request's. */
+  constructor(record = { format: FORMAT }, pending = []) {
     if (record.format !== FORMAT) {
       const hint = "renew the library with `ovid new --update`";
       fail(`the journal has format ${record.format}, but this library reads ${FORMAT}; ${hint}`);
@@ -134,6 +137,7 @@ export class Journal {
     this.signals = record.signals ?? [];
     this.isCancelled = record.cancelled ?? false;
     this.end = record.end;
+    this.pending = pending;
   }
 
   get isOpen() {
@@ -169,6 +173,7 @@ export class Journal {
   /** Begins the first run, or with `fields` a later one. */
   begin(args, version, fields = undefined) {
     Object.assign(this, { arguments: args, version, fields, entries: [], awaits: 0 });
+    this.pending = this.pending.filter((each) => each.startsWith("@")); // Positions begin anew.
     this.mayGoOn = true;
   }
 
@@ -191,7 +196,8 @@ export class Journal {
   recordTimeout(position) {
     const entry = this.entries[position];
     if (!WAIT_KINDS.includes(entry?.kind) || entry.outcome) return;
-    entry.outcome = entry.kind === "sleep" ? { result: null } : { timed_out: true };
+    if (entry.kind === "sleep") entry.outcome = { result: null };
+    else entry.outcome = this.winner() ?? { timed_out: true };
     this.mayGoOn = true;
   }
 
@@ -253,12 +259,11 @@ export class Journal {
 
   /**
    * Gives an open sleep, receive or first its outcome, if it can have one without its timer.
-   * A first has `members`. `hasWon` says that the previous await was a first, won by this signal.
+   * `hasWon` says that the previous await was a first, won by this signal.
    */
-  settle(entry, { members, hasWon }) {
+  settle(entry, { hasWon }) {
     if (entry.kind === "first") {
-      const winner = members.find((each) => this.#isReady(each));
-      if (winner !== undefined) entry.outcome = { result: winner };
+      entry.outcome = this.winner(this.pending);
     } else if (this.isCancelled && !hasWon) {
       entry.outcome = { cancelled: true };
     } else if (entry.kind === "receive") {
@@ -273,13 +278,25 @@ export class Journal {
     return contextOf(position, kind === "receive" ? name : kind);
   }
 
-  #races(member) {
+  /** These are the members of the open first, if there is one. */
+  get members() {
     const wait = this.#openWait;
-    return wait?.kind === "first" && `,${wait.name},`.includes(`,${member},`);
+    return wait?.kind === "first" ? wait.name.split(",") : [];
+  }
+
+  /** Returns the leftmost ready member as an outcome, unless a pending one is further left. */
+  winner(pending = []) {
+    const member = this.members.find((each) => this.#isReady(each) || pending.includes(each));
+    if (!member || !this.#isReady(member)) return undefined;
+    return { result: member.startsWith("@") ? member : Number(member) };
+  }
+
+  #races(member) {
+    return this.members.includes(`${member}`);
   }
 
   #isReady(member) {
-    if (typeof member === "number") return Boolean(this.entries[member].outcome);
+    if (!member.startsWith("@")) return Boolean(this.entries[member].outcome);
     if (member === "@cancel") return this.isCancelled;
     return this.signals.some(({ name }) => `@${name}` === member);
   }

@@ -21,6 +21,7 @@ import { runOf, Task } from "./task.mjs";
 import { decode, encode, withoutOmitted } from "./values.mjs";
 
 const LISTED_MAX = 4;
+const SPINS_MAX = 2; // A loop that polls several handles may come to one again in its last round.
 const RESTART = Symbol("what restart returns");
 const RETURN_RESTART = "write `return this.restart(...)`, and await nothing after it";
 const HINTS_OF_FIRST = {
@@ -140,7 +141,8 @@ export class Replay {
   #position = 0;
   #handles = new Map(); // This has the wait of each Handle.
   #restart; // This has the encoded `args` and the `site` of a call of restart.
-  #latestFirst; // This has the `entry` of the latest first, and the `awaits` that preceded it.
+  #latestFirst; // This has its `entry` and `timeout`, and the `awaits` that preceded it.
+  #spins = new Map(); // This counts by position; see #resultOf.
 
   constructor(type, step, { isTraced }) {
     this.#type = type;
@@ -303,7 +305,6 @@ export class Replay {
       }
       if (waits.some(({ isEvent }) => isEvent)) this.#requireLevel("first with a signal or cancel");
       const race = this.#race(waits, timeout ?? undefined);
-      this.#latestFirst = { entry: race.entry, awaits: this.thread.passed };
       const read = () => {
         const winner = race.read();
         const index = waits.findIndex(({ position }) => position === winner);
@@ -318,7 +319,7 @@ export class Replay {
       const [wait] = this.#waitsOf("within", [handle]);
       const race = this.#race([wait], timeout ?? fail("within needs seconds or a Date"));
       if (race.entry.outcome?.result === undefined) return race;
-      return { ...race, read: wait.read, onRead: wait.onRead };
+      return { ...race, read: () => this.#resultOf(wait, this.thread.passed), onRead: wait.onRead };
     });
   }
 
@@ -414,12 +415,31 @@ export class Replay {
       isRead: false,
       isReady: entry.outcome !== undefined,
       describe: () => text,
-      read: () => resultOf(entry.outcome, text),
+      read: () => this.#resultOf(started, this.thread.passed - 1),
       onRead: () => (wait.isRead = true),
     };
     const handle = new Handle(this, wait);
     this.#handles.set(handle, wait);
     return handle;
+  }
+
+  /**
+   * Reads a handle that has ended, and which may have won the first after so many awaits. A *spin*
+   * is a wait with a timeout that gives the handle's TimedOut in place of its own.
+   */
+  #resultOf({ entry: { outcome }, position, text }, racedAt) {
+    const { entry, timeout, awaits } = this.#latestFirst ?? {};
+    const hasWon = awaits === racedAt && entry.outcome?.result === position;
+    if (outcome.timed_out && timeout !== undefined && hasWon) {
+      this.#spins.set(position, (this.#spins.get(position) ?? 0) + 1);
+      if (this.#spins.get(position) > SPINS_MAX && this.thread.passed + 1 >= this.#journal.awaits) {
+        reportHazard(
+          "kept waiting for a handle that has itself ended with TimedOut",
+          "that is not the timeout of within or first, so wait again only if error.isOwn",
+        );
+      }
+    }
+    return resultOf(outcome, text);
   }
 
   #awaitable(waitOf) {
@@ -445,9 +465,10 @@ export class Replay {
   }
 
   #race(waits, timeout) {
-    const members = waits.map(({ position }) => position);
-    const wanted = { kind: "first", name: members.join() };
-    return this.#wait(wanted, timeout, () => listed(waits, "or"), { members });
+    const wanted = { kind: "first", name: waits.map(({ position }) => position).join() };
+    const race = this.#wait(wanted, timeout, () => listed(waits, "or"));
+    this.#latestFirst = { entry: race.entry, timeout, awaits: this.thread.passed };
+    return race;
   }
 
   /** Passes the entry of a sleep, a receive or a first, and sets or cancels its timer. */
@@ -456,11 +477,15 @@ export class Replay {
     const delay = isNew && timeout !== undefined ? delayUntil(this.#step, timeout) : undefined;
     if (!entry.outcome) {
       this.#journal.settle(entry, details);
-      if (entry.outcome ? !isNew : delay !== undefined) {
+      // A ready member wins if the pending events are refused.
+      const due = this.#journal.winner() ? 0 : delay;
+      if (entry.outcome ? !isNew : due !== undefined) {
         const args = this.#journal.timeoutOf(position);
-        this.#step.timers.push({ method: this.#type.timeout, args, delay });
+        this.#step.timers.push({ method: this.#type.timeout, args, delay: due });
       }
     }
+    // A loop that pauses does not spin.
+    if (entry.kind !== "first" || entry.outcome?.timed_out) this.#spins.clear();
     const parts = () => [subject(), delay !== undefined && `${delay} s`].filter(Boolean);
     return {
       entry,

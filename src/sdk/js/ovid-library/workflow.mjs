@@ -338,7 +338,7 @@ class WorkflowType extends EntityType {
   /** Returns the workflow with the fields of its latest await, and gives the step its journal. */
   decode(step, stored) {
     const { [RECORD_NAME]: record, ...fields } = JSON.parse(stored.state ?? "{}");
-    const journal = (step.journal = new Journal(record));
+    const journal = (step.journal = new Journal(record, step.pending));
     if (stored.oldVersion && journal.fields) {
       const upgraded = super.decode(new Step(step.key), stored, decodeParsed(journal.fields));
       journal.fields = JSON.parse(this.encode(upgraded));
@@ -368,6 +368,7 @@ class WorkflowType extends EntityType {
     const { awaits } = journal;
     const stored = JSON.parse(state);
     const before = JSON.parse(this.encode(workflow));
+    journal.pending = journal.members; // Only a real step decides an open first.
     const after = JSON.parse(await this.proceed(step));
     // A field that the stored state lacks is new, and may have any value.
     for (const { name, storedName } of this.fields.filter((each) => each.storedName in stored)) {

@@ -170,6 +170,9 @@ func (r *flowRun) perform(action []string) (err error) {
 		}
 	case "try":
 		return r.catch(r.perform(words))
+	case "whose":
+		isOwn := ovid.IsOwnTimeout(r.perform(words))
+		return r.note(map[bool]string{true: "own", false: "ended"}[isOwn], nil)
 	case "swallow":
 		defer func() { _ = recover() }()
 		_ = r.perform(words)

@@ -126,6 +126,7 @@ export class Flow extends ovid.Workflow {
     } else if (verb === "guarded") {
       if (this.version >= 2) await perform(words);
     } else if (verb === "try") await perform(words).catch((error) => note(caught(error)));
+    else if (verb === "whose") await perform(words).catch((e) => note(e.isOwn ? "own" : "ended"));
     else if (verb === "swallow") await perform(words).catch(() => {});
     else if (verb === "unawaited") this.sleep(1);
     else if (verb === "dropped") perform(words);

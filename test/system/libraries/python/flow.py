@@ -202,6 +202,11 @@ class Flow(ovid.Workflow, retention=600):
                     note(f"refused: {refusal.reason}")
                 except ovid.GaveUp as error:
                     note(f"lost: {error}")
+            case ["whose", *inner]:
+                try:
+                    await self._perform(inner, handles)
+                except ovid.TimedOut as error:
+                    note("own" if error.is_own else "ended")
             case ["swallow", *inner]:  # catches all that the language can; `recover` in Go
                 try:
                     await self._perform(inner, handles)

@@ -4,7 +4,7 @@ import json
 import os
 import sys
 import types
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from .._base.errors import explain, reason_of, text_of
@@ -192,12 +192,12 @@ class Application:
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
                version: int, environment: Environment, read: Read,
-               reply_to: dict[str, str] | None = None) -> Outcome:
+               reply_to: dict[str, str] | None = None, pending: Sequence[str] = ()) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
-        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested)
+        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested, pending)
         values = None
         try:
             if not kind or not handler:
@@ -238,17 +238,18 @@ class Application:
 
     def handle_watched(self, type_name: str, key: str, method: str, arguments: bytes,
                        state: str | None, version: int, environment: Environment, read: Read,
-                       reply_to: dict[str, str] | None = None) -> Outcome:
+                       reply_to: dict[str, str] | None = None,
+                       pending: Sequence[str] = ()) -> Outcome:
         """Also fails a workflow's step that would differ with the initial values of variables."""
         event = type_name, key, method, arguments, state, version
         # The first step of any class records the initial values.
         is_watched = self._variables and isinstance(self.types.get(type_name), WorkflowType)
         if not is_watched or not (changed := changed_among(self._variables)):
-            return self.handle(*event, environment, read, reply_to)
+            return self.handle(*event, environment, read, reply_to, pending)
         first, again = repeating_choices(environment)
-        outcome = self.handle(*event, first, read, reply_to)
+        outcome = self.handle(*event, first, read, reply_to, pending)
         with initial_values(changed):
-            other = self.handle(*event, again, read, reply_to)
+            other = self.handle(*event, again, read, reply_to, pending)
         if outcome.end == End.FAILED or outcome._replace(log=()) == other._replace(log=()):
             return outcome
         return Outcome(End.FAILED, _utf8(dependence_text(changed)))

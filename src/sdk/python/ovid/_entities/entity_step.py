@@ -127,20 +127,21 @@ class Step:
     """Collects the effects of one handler. Without an environment, the entity is only for reading.
 
     `members` has the classes and tasks of the application, if there is one. If a workflow has
-    called the handler, `reply_to` is as in the worker protocol, and so are `awaited` and
+    called the handler, `reply_to` is as in the worker protocol, and so are `pending`, `awaited` and
     `sends_before_restart`. hazards.py uses `is_tested` and `hazard`.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
                  "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart",
-                 "is_tested", "hazard")
+                 "is_tested", "hazard", "pending")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
-                 reply_to: dict[str, str] | None = None, is_tested: bool = False) -> None:
+                 reply_to: dict[str, str] | None = None, is_tested: bool = False,
+                 pending: Sequence[str] = ()) -> None:
         self.key, self.environment = key, environment
         self.read_only, self.members = read_only, members
-        self.reply_to, self.is_tested = reply_to, is_tested
+        self.reply_to, self.is_tested, self.pending = reply_to, is_tested, pending
         self.hazard: StepError | None = None
         self.discard_effects()
 

@@ -46,7 +46,8 @@ class HandlerWorker:
         outcome = self._application.handle(
             request["entity_type"], request["entity_key"], request["method"],
             request["arguments"].encode(errors="surrogateescape"), request["state"],
-            request["state_version"], self._ask, self.read, request.get("reply_to"))
+            request["state_version"], self._ask, self.read, request.get("reply_to"),
+            request.get("pending", ()))
         self._request = {}
         if outcome.cancellations and (
                 lack := self._features.lack("cancel_tasks", "cancelling a task")):

@@ -24,9 +24,12 @@ def _shown(entry: Entry) -> str:
 
 
 class Journal:
-    """Changes a parsed record in place. A replay passes its entries in order, with `take`."""
+    """Changes a parsed record in place. A replay passes its entries in order, with `take`.
 
-    __slots__ = ("_record", "entries", "signals", "passed")
+    `pending` is as in the worker protocol, and is not stored.
+    """
+
+    __slots__ = ("_record", "entries", "signals", "passed", "pending")
 
     def __init__(self, record: dict[str, Any] | None) -> None:
         self._record = record or {"format": FORMAT}
@@ -36,6 +39,7 @@ class Journal:
         self.entries: list[Entry] = self._record.get("journal", [])
         self.signals: list[dict[str, Any]] = self._record.get("signals", [])
         self.passed = 0
+        self.pending: Sequence[str] = ()
 
     def stored(self) -> dict[str, Any]:
         """Returns the record. Equal ones have their members in the same order."""
@@ -92,6 +96,7 @@ class Journal:
         assert not self.end
         self._record.update(arguments=arguments, version=version, parent=parent, awaits=0)
         self.entries, self.passed = [], 0
+        self.pending = [each for each in self.pending if each[0] == "@"]  # Positions begin anew.
 
     def finish(self, end: Outcome) -> None:
         self._record = {"format": FORMAT, "end": end}
@@ -117,7 +122,8 @@ class Journal:
     def time_out(self, position: int) -> bool:
         if not (wait := self.open_wait()) or position != len(self.entries) - 1:
             return False
-        wait["outcome"] = {"result": None} if wait["kind"] == "sleep" else {"timed_out": True}
+        wait["outcome"] = ({"result": None} if wait["kind"] == "sleep" else
+                           self.winner() or {"timed_out": True})
         return True
 
     def cancel(self) -> bool:
@@ -127,9 +133,22 @@ class Journal:
     def receives(self, signal: str) -> bool:
         return self.open_wait() == {"kind": "receive", "name": signal} or self._races(f"@{signal}")
 
-    def _races(self, member: str) -> bool:
+    def members(self) -> list[str]:
+        """Returns those of the open `first`, if there is one."""
         wait = self.open_wait()
-        return wait.get("kind") == "first" and member in wait["name"].split(",")
+        return str(wait["name"]).split(",") if wait.get("kind") == "first" else []
+
+    def _races(self, member: str) -> bool:
+        return member in self.members()
+
+    def winner(self, pending: Sequence[str] = ()) -> Outcome | None:
+        """Returns the leftmost ready member as an outcome, unless a pending one is further left."""
+        for each in self.members():
+            if self._is_ready(each):
+                return {"result": each if each[0] == "@" else int(each)}
+            if each in pending:
+                break
+        return None
 
     def _is_ready(self, member: str) -> bool:
         if member[0] != "@":
@@ -148,8 +167,7 @@ class Journal:
         `has_won` says that the previous await was a `first`, which this signal has won.
         """
         if wait["kind"] == "first":
-            winner = next(filter(self._is_ready, wait["name"].split(",")), None)
-            return {"result": winner if winner[0] == "@" else int(winner)} if winner else None
+            return self.winner(self.pending)
         if self.is_cancelled and not has_won:
             return {"cancelled": True}
         for index, signal in enumerate(self.signals):

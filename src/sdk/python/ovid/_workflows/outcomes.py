@@ -20,7 +20,13 @@ class TimedOut(Refused):
     """The timeout of `Workflow.receive`, `Workflow.first` or `Handle.within` has passed.
 
     A child that has ended with it raises it in its parent too.
+
+    Attributes:
+        is_own: Whether this await's own timeout has passed. It is False if the awaited work has
+            ended with this error, so that there is nothing left to wait for.
     """
+
+    is_own: bool = False
 
 
 class Cancelled(Refused):

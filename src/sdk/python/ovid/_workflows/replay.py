@@ -16,7 +16,7 @@ from .._base.package import DIRECTORY
 from .._base.step import StepError
 from .._entities.entity import delay_ns
 from .._entities.entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
-from .._entities.hazards import stop_watching, unwatched, watch_calls
+from .._entities.hazards import note_hazard, stop_watching, unwatched, watch_calls
 from .._entities.signature import MissingArgument
 from .._entities.task import Refused, TaskFunction
 from .._native import Question
@@ -33,6 +33,7 @@ _Place = tuple[str, int]  # a file and a line
 _UNWINDINGS_MAX = 1000
 _NAMES_SHOWN_MAX = 4
 _AWAITS_MAX = 20_000  # A loop over handles that have ended adds no entry to the journal.
+_SPINS_MAX = 2  # A loop that polls several handles may come to one again in its last round.
 _KIND_OF_QUESTION = {Question.NOW: "now", Question.UNIX_TIME: "unix_time",
                      Question.CHOOSE: "random"}
 _muted_random = random.Random(0)
@@ -114,6 +115,7 @@ class Handle(Generic[R]):
         """Like ``await``, but raises `TimedOut` after that time. The work then goes on.
 
         The time is seconds, a timedelta or a date. After a timeout, the handle is still unread.
+        A child may also end with `TimedOut`, so a loop must check `TimedOut.is_own`.
         """
         return self._replay.awaitable("within", Replay.within, self, seconds)
 
@@ -238,7 +240,7 @@ class Replay(Reading):
     """
 
     __slots__ = ("unawaited", "_state", "_awaited", "_error", "_step", "_awaits", "_logged_awaits",
-                 "_known", "_unread", "_restart", "_tasks", "_winner")
+                 "_known", "_unread", "_restart", "_tasks", "_winner", "_is_timed", "_spins")
 
     def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
         super().__init__(step, journal, start)
@@ -254,6 +256,8 @@ class Replay(Reading):
         self._restart: tuple[weakref.ref[Restart], _Place] | None = None
         self._tasks: dict[int, TaskFunction[..., Any]] = {}  # by position
         self._winner: tuple[int, object] = 0, None  # with the number of its await
+        self._is_timed = False  # whether that `first` had a timeout
+        self._spins: dict[int, int] = {}  # by position; see `_result_of`
 
     def execute(self, coroutine: Coroutine[Any, Any, Any],
                 copy_fields: Callable[[], str]) -> tuple[str, Outcome | Restart | None]:
@@ -558,10 +562,27 @@ class Replay(Reading):
         """This is `_settle` for one handle, since a replay spends most of its time here."""
         if not self._begin("await"):
             yield self
-        if "outcome" not in (entry := self.journal.entries[handle._position]):
+        if "outcome" not in self.journal.entries[handle._position]:
             yield self._stop_at(lambda: handle._name)
+        return self._result_of(handle, self._awaits - 1)
+
+    def _result_of(self, handle: Handle[Any], raced_at: int) -> Any:
+        """Reads a handle that has ended, and which may have won the await with this number.
+
+        A *spin* is a wait with a timeout that gives the handle's `TimedOut` in place of its own.
+        """
         self._read((handle,))
-        return self._value(entry["outcome"], handle._form)
+        try:
+            return self._value(self._outcome(handle), handle._form)
+        except TimedOut:
+            if self._is_timed and self._winner == (raced_at, position := handle._position):
+                self._spins[position] = self._spins.get(position, 0) + 1
+                if self._spins[position] > _SPINS_MAX and self._awaits >= self._logged_awaits:
+                    note_hazard(self._step, _at(
+                        f"{self.start.label} keeps waiting for a handle that has itself ended with "
+                        "TimedOut", _place()) + "; that is not the timeout of within or first, so "
+                        "wait again only if error.is_own")
+            raise
 
     def succeeded(self, handle: Handle[Any]) -> _Steps:
         yield from self._settle("succeeded", (handle,))
@@ -587,15 +608,19 @@ class Replay(Reading):
             timer = to_json([self.journal.passed - 1, label])
             has_won = self._winner == (self._awaits - 1, f"@{label}") and entry["kind"] == "receive"
             if not (outcome := self.journal.resolution(entry, has_won)):
-                if entry is new and delay is not None:
+                if self.journal.winner():  # It wins if the pending events are refused.
+                    self._step.timers.append((TIMEOUT, timer, 0))
+                elif entry is new and delay is not None:
                     self._step.timers.append((TIMEOUT, timer, delay))
                 time = "" if delay is None else f"{delay / 1e9:.12g} s"
                 yield self._stop_at(lambda: " for ".join(filter(None, (subject(), time))))
             entry["outcome"] = outcome
             if entry is not new:
                 self._step.timers.append((TIMEOUT, timer, None))
+        if entry["kind"] != "first" or "timed_out" in entry["outcome"]:
+            self._spins.clear()  # A loop that pauses does not spin.
         if "timed_out" in entry["outcome"]:
-            raise TimedOut(f"timed out waiting for {subject()}")
+            raise _own_timeout(subject())
         if "cancelled" in entry["outcome"]:
             raise Cancelled
         return entry["outcome"]
@@ -639,7 +664,7 @@ class Replay(Reading):
                              else f"the signal {event.name}"
                              for each, event in zip(members, events)], "or"),
             is_optional=not is_within)
-        self._winner = self._awaits, outcome["result"]
+        self._winner, self._is_timed = (self._awaits, outcome["result"]), timeout is not None
         return members[stored.index(outcome["result"])]
 
     def _event_of(self, member: object) -> Handler | None:
@@ -651,8 +676,13 @@ class Replay(Reading):
 
     def within(self, handle: Handle[Any], seconds: object) -> _Steps:
         yield from self.first((handle,), seconds, is_within=True)
-        self._read((handle,))
-        return self._value(self._outcome(handle), handle._form)
+        return self._result_of(handle, self._awaits)
+
+
+def _own_timeout(subject: str) -> TimedOut:
+    error = TimedOut(f"timed out waiting for {subject}")
+    error.is_own = True
+    return error
 
 
 def _has_workflow(frame: types.FrameType) -> bool:

@@ -106,6 +106,7 @@ class WorkflowType(EntityType):
         """A field that the stored state lacks is new, and may have any value."""
         before = from_json(self.encode(self.decode(Step(""), step.fields)))
         awaits = step.journal.awaits
+        step.journal.pending = step.journal.members()  # Only a real step decides an open `first`.
         step.replay()
         after = from_json(step.fields)
         for name, stored_name, _, _ in self.fields.values():
@@ -147,6 +148,7 @@ class _WorkflowStep:
                  version: int) -> None:
         self._kind, self._step, self._version = kind, step, version
         self.fields, self.journal = kind.load(state, old_version)
+        self.journal.pending = step.pending
 
     def state(self) -> str:
         comma = "" if self.fields == "{}" else ","
