@@ -167,8 +167,11 @@ void Process::order_timers(const std::vector<Timer>& former, base::Duration now)
     if (each.action == Action::Timer && std::ranges::count(former, each.id, &Timer::id) == 0)
       deadlines_->set(each.id, each.due - now, each.due - now);
   deadlines_->wait();
-  for (Timer& each : timers_)
-    if (each.action == Action::Timer) each.may_fire = deadlines_->may_fire(each.id);
+  const entities::ApplicationState& state = application_->state();
+  const auto moves = state.moves();
+  for (std::size_t i = 0; i < timers_.size(); ++i)
+    if (Timer& each = timers_[i]; each.action == Action::Timer)
+      each.may_fire = deadlines_->may_fire(each.id) && !state.is_held_back(*moves[i]);
 }
 
 Performed Process::stop() {

@@ -255,10 +255,49 @@ def complete(world):
 def workload(caller):
     yield caller.call(Report.collect, "r")
 """
+ALL_PAGES = """
+@ovid.at_end
+def has_all_pages(world):
+    assert all(each.pages == "0123" for each in world.all(Report))
+"""
+RACED_FLOOD = FLOOD.replace("""await self.call(Worker.work, "w")
+        for _ in range(4):""", """await (worker := self.call(Worker.work, "w"))
+        while await self.first(self.progress, worker) is not worker:""")
 
 
-def test_a_signal_that_finds_the_queue_full_waits_and_keeps_its_place(service):
-    file = service(FLOOD)
+@pytest.mark.parametrize("source", [FLOOD, RACED_FLOOD], ids=["receive", "first"])
+def test_a_signal_that_finds_the_queue_full_waits_and_keeps_its_place(service, source):
+    file = service(source, ALL_PAGES)
     assert ovid.explore(file, exhaustive=True, calls=1).complete
     status, output = sim(file, "--seeds 1 --seconds 6 --faults none")
     assert status == 0, output
+
+
+def test_the_signals_that_wait_at_the_end_of_a_simulation_beat_a_later_reply(service):
+    source = RACED_FLOOD.replace("        while", "        await self.sleep(3600)\n        while")
+    status, output = sim(service(source, ALL_PAGES), "--seeds 1 --seconds 6 --faults none")
+    assert status == 0, output
+
+
+REMINDERS = """
+class Approval(ovid.Workflow):
+    async def ask(self) -> None:
+        raise ovid.TimedOut("nobody has answered")
+
+class Expense(ovid.Workflow):
+    @ovid.public
+    async def claim(self) -> None:
+        approval = self.call(Approval.ask, self.key)
+        for _ in range(3):
+            try:
+                return await approval.within(5)
+            except ovid.TimedOut as error:
+                pass
+        approval.cancel()
+"""
+
+
+def test_a_loop_must_tell_the_timeout_of_its_child_from_that_of_within(service):
+    assert "only if error.is_own" in str(failure_of(service(REMINDERS), calls=1))
+    repaired = service(REMINDERS.replace("pass", "if not error.is_own: return"))
+    assert ovid.explore(repaired, exhaustive=True, calls=1).complete

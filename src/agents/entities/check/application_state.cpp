@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "agents/entities/call.hpp"
@@ -99,6 +100,7 @@ void ApplicationState::remove(const Item& item) {
 void ApplicationState::mark(std::shared_ptr<const Item>& signal, bool lacks_room) {
   const auto marked = std::make_shared<Item>(*signal);
   marked->lacks_room = lacks_room;
+  marked->has_waited = true;
   marked->number = 0;
   marked->hash = 0;
   signal = marked;
@@ -306,7 +308,35 @@ std::vector<const ApplicationState::Item*> ApplicationState::moves() const {
   return found;
 }
 
+std::vector<std::string> ApplicationState::waiting_signals(const EntityId& workflow,
+                                                           const Item* except) const {
+  const Items messages = items(Kind::Message);
+  const auto receiver_of = [](const auto& each) -> const EntityId& { return each->entity; };
+  std::set<std::string> members;
+  for (const auto& each : std::ranges::equal_range(messages, workflow, {}, receiver_of))
+    if (each->has_waited && each.get() != except) members.insert(member_of({.method = each->name}));
+  return {members.begin(), members.end()};
+}
+
+std::optional<StoredState> ApplicationState::state_for(const Event& event,
+                                                       const Item* message) const {
+  const Item* const found = state_of(event.entity);
+  if (!found) return std::nullopt;
+  StoredState state = found->stored_state();
+  if (event.cause != Event::Cause::Query) state.pending = waiting_signals(event.entity, message);
+  return state;
+}
+
+bool ApplicationState::is_held_back(const Item& timer) const {
+  const Item* const state = timer.name == kTimeoutMethod ? state_of(timer.entity) : nullptr;
+  return state != nullptr &&
+         std::ranges::any_of(waiting_signals(timer.entity, nullptr), [&](std::string_view member) {
+           return OpenWait(state->json).may_end_with(member);
+         });
+}
+
 bool ApplicationState::may_fire(const Item& timer) const {
+  if (is_held_back(timer)) return false;
   const Item* const known = find(Kind::Order, timer.entity);
   return !known || known->order.earlier_than(TimerOrder::id_of(timer.name, timer.json)).empty();
 }

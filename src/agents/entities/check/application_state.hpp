@@ -82,6 +82,7 @@ class ApplicationState {
     /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
     std::uint32_t ordinal = 0;
     bool lacks_room = false;  ///< This signal waits for the next step of its workflow.
+    bool has_waited = false;  ///< It has lacked room before, and so is no longer in flight.
     Runs runs{};
     std::vector<Stretch> stretches{};  ///< of a task's or a late attempt that has begun
     TimerOrder order{};
@@ -103,8 +104,8 @@ class ApplicationState {
     static auto fields(auto& self) {
       return std::tie(self.kind, self.entity, self.name, self.json, self.sender, self.then,
                       self.otherwise, self.reply, self.idempotency_key, self.version, self.revision,
-                      self.count, self.ordinal, self.lacks_room, self.runs, self.stretches,
-                      self.order);
+                      self.count, self.ordinal, self.lacks_room, self.has_waited, self.runs,
+                      self.stretches, self.order);
     }
   };
   using Items = std::span<const std::shared_ptr<const Item>>;
@@ -140,6 +141,10 @@ class ApplicationState {
   /// states share. It includes the timers for which may_fire() is false.
   std::vector<const Item*> moves() const;
   bool may_fire(const Item& timer) const;
+  /// Returns whether this is a workflow's timeout, and a signal that has waited could end the wait.
+  bool is_held_back(const Item& timer) const;
+  /// Returns the state that the event's handler gets. `message` is the event's item, if it has one.
+  std::optional<StoredState> state_for(const Event& event, const Item* message) const;
   /// Returns the outcome of one of the messages, if a host would not run its handler. That is so
   /// for a reply to another run, and for a signal that must not pass a waiting one of its sender.
   std::optional<Outcome> outcome_without_handler(const Item& message, const Schema& schema) const;
@@ -155,6 +160,8 @@ class ApplicationState {
 
  private:
   const Item* find(Kind kind, const EntityId& entity) const;
+  /// Returns StoredState::pending.
+  std::vector<std::string> waiting_signals(const EntityId& workflow, const Item* except) const;
   void remove_first(const auto& matches);
   void remove_timer(const EntityId& entity, const std::string& method,
                     const std::string& arguments);

@@ -206,7 +206,7 @@ bool ApplicationProcess::fire_expired_timeout(Turn& turn, const entities::Entity
   for (const auto& timer : state_.items(ItemKind::Timer)) {
     if (timer->entity != entity || timer->name != entities::kTimeoutMethod) continue;
     turn.step.asked_time = true;
-    if (timer->due >= turn.time.elapsed) return false;
+    if (timer->due >= turn.time.elapsed || state_.is_held_back(*timer)) return false;
     take(turn, *std::shared_ptr<const Item>(timer));
     return true;
   }
@@ -397,8 +397,8 @@ entities::Reply ApplicationProcess::handle(Turn& turn, const entities::Observati
                                            const Item* message) {
   const entities::Event& event = step.message.event;
   if (!forgets(turn, event))
-    return apply(turn, step, code().run(event, state_.state_of(event.entity), turn), message);
-  entities::Outcome outcome = code().run(event, nullptr, turn);
+    return apply(turn, step, code().run(event, state_.state_for(event, message), turn), message);
+  entities::Outcome outcome = code().run(event, std::nullopt, turn);
   if (outcome.end == entities::Outcome::End::Returned && !outcome.keeps_state)
     state_.forget(event.entity);
   const auto cause = trace ? std::ssize(*trace) : 0;

@@ -178,9 +178,10 @@ void Handlers::use_default_workload() {
     default_queries.push_back(std::get<entities::Event>(entities::event_of(query, schema())));
 }
 
-entities::Outcome Handlers::run(const entities::Event& event, const Item* state,
+entities::Outcome Handlers::run(const entities::Event& event,
+                                const std::optional<entities::StoredState>& state,
                                 entities::Environment& environment) {
-  entities::Outcome outcome = outcome_of(event, state, environment);
+  entities::Outcome outcome = outcome_of(event, state ? &*state : nullptr, environment);
   covered_.note(schema(), event, outcome);
   if (has_default_workload && outcome.end == entities::Outcome::End::Invalid && event.has_caller())
     covered_.note_rejection(event, outcome.text);
@@ -191,12 +192,12 @@ void Handlers::note_awaits() {
   for (std::string& each : application_->reached_awaits()) covered_.awaits.insert(std::move(each));
 }
 
-entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item* state,
+entities::Outcome Handlers::outcome_of(const entities::Event& event,
+                                       const entities::StoredState* state,
                                        entities::Environment& environment) {
-  const entities::StoredState stored = state ? state->stored_state() : entities::StoredState{};
   entities::RecordingEnvironment recorded(environment);
   const auto run_once = [&] {
-    return entities::run_handler(*application_, event, state ? &stored : nullptr, recorded);
+    return entities::run_handler(*application_, event, state, recorded);
   };
   if (!is_cached) return run_once();
   if (known_bytes_ > kKnownBytesMax) {
@@ -204,7 +205,9 @@ entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item*
     runs_.clear();
     known_bytes_ = 0;
   }
-  const auto [at, is_new] = known_.try_emplace(cluster::encode(event) + cluster::encode(stored));
+  std::string key = cluster::encode(event);
+  if (state) key += cluster::encode(state->pending) + cluster::encode(*state);
+  const auto [at, is_new] = known_.try_emplace(std::move(key));
   if (is_new) known_bytes_ += 2 * at->first.size() + kKnownOverheadBytes;
   Known& known = at->second;
   if (is_new && is_in_worker_) known.next_check = kFirstCheckInWorker;
@@ -214,7 +217,7 @@ entities::Outcome Handlers::outcome_of(const entities::Event& event, const Item*
   if (outcome.end == entities::Outcome::End::Failed) return outcome;
   if (!known.outcome && !recorded.was_asked()) known.outcome = outcome;
   if (!is_due) return outcome;
-  if (!determinism_.confirm(event, state ? &stored : nullptr, recorded, outcome)) {
+  if (!determinism_.confirm(event, state, recorded, outcome)) {
     known.outcome.reset();
     return {entities::Outcome::End::Failed, kNotDeterministic};
   }

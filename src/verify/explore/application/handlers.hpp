@@ -47,7 +47,8 @@ class Handlers {
 
   /// Runs a handler, or recalls its outcome. Ever fewer uses of an outcome run the handler again;
   /// if the two differ, it fails.
-  entities::Outcome run(const entities::Event& event, const Item* state,
+  entities::Outcome run(const entities::Event& event,
+                        const std::optional<entities::StoredState>& state,
                         entities::Environment& environment);
   /// Runs the next attempt of a task against `fakes`, with all their choices. A mistake is the only
   /// run. `name` is that of name_of(), and decides the task's id together with `ordinal`.
@@ -93,7 +94,7 @@ class Handlers {
     std::uint64_t next_check = 0;
   };
 
-  entities::Outcome outcome_of(const entities::Event& event, const Item* state,
+  entities::Outcome outcome_of(const entities::Event& event, const entities::StoredState* state,
                                entities::Environment& environment);
   std::vector<entities::AttemptRun> enumerate_runs(const Item& task, std::string id,
                                                    const entities::FakeStates& fakes,

@@ -93,7 +93,7 @@ entities::Outcome RepeatedSteps::handle(const entities::Event& event,
     // The runs of a simulation reuse revisions, so only the entries identify the tables. Hashing
     // large ones would take too long, so a step with those counts as new.
     const bool is_small = state->tables.count({}) <= kHashedEntriesMax;
-    inputs += fmt::format("{} {} {}", state->version,
+    inputs += fmt::format("{} {} {} {}", state->version, fmt::join(state->pending, ","),
                           is_small ? state->tables.digest({}) : outcomes_.size() + 1, state->json);
   }
   // A report runs its failing step many times, and a handler that hangs takes 10 s each time.

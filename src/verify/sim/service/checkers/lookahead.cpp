@@ -27,10 +27,15 @@ class Lookahead final : public entities::Settleable, entities::Environment {
  public:
   Lookahead(const LookaheadStart& start, const LookaheadWatcher& watcher)
       : start_(start), watcher_(watcher), random_(start.seed) {
+    std::set<std::pair<entities::EntityId, std::uint64_t>> waiting;  // by sender and sequence
+    for (const auto& [pair, queue] : start.model.queues())
+      for (const EntityPartition::Message& each : queue)
+        if (each.lacks_room) waiting.emplace(pair.first, each.message.sequence);
     std::vector<Item> items;
     for (const auto& each : start.state.items()) {
       if (each->kind == Kind::Call) break;
       Item& item = items.emplace_back(*each);
+      item.has_waited = waiting.contains({item.sender, item.sequence});
       // Only the model knows the deadlines after a restore.
       if (item.kind == Kind::Timer) item.due = partition_of(item).timers.at(item.event()).deadline;
       if (item.kind == Kind::Timer || item.kind == Kind::Entity)
@@ -45,6 +50,7 @@ class Lookahead final : public entities::Settleable, entities::Environment {
 
   std::vector<Pending> pending() override {
     moves_ = state_.moves();
+    std::erase_if(moves_, [this](const Item* each) { return state_.is_held_back(*each); });
     std::vector<Pending> found;
     found.reserve(moves_.size());
     for (const Item* const each : moves_)
@@ -178,13 +184,12 @@ class Lookahead final : public entities::Settleable, entities::Environment {
     const entities::Event& event = message.event;
     const auto retained = state_.end_of_retention(event, schema());
     const bool forgets = retained && *retained <= passed_;
-    const Item* const found = forgets ? nullptr : state_.state_of(event.entity);
-    const entities::StoredState before = found ? found->stored_state() : entities::StoredState{};
+    const auto before = forgets ? std::nullopt : state_.state_for(event, item);
     entity_time_ = time_at_start(event.entity);
     fired_ += event.cause == entities::Event::Cause::Timer ? 1 : 0;
     auto outcome = item ? state_.outcome_without_handler(*item, schema()) : std::nullopt;
     if (!outcome)
-      outcome = run_handler(start_.application, event, found ? &before : nullptr, *this);
+      outcome = run_handler(start_.application, event, before ? &*before : nullptr, *this);
     if (item && outcome->lacks_room()) return state_.hold(*item);
     const entities::Observation seen{.message = message,
                                      .outcome = *std::move(outcome),
@@ -194,7 +199,7 @@ class Lookahead final : public entities::Settleable, entities::Environment {
     taken_.bytes += event.arguments.size() + seen.outcome.state.size();
     const entities::Schema::Type* const type = schema().stored_type(event.entity.type);
     taken_.is_of_workflow = type != nullptr && type->is_workflow;
-    if (watcher_.on_step) watcher_.on_step(seen, before.json);
+    if (watcher_.on_step) watcher_.on_step(seen, before ? before->json : std::string());
     if (item && seen.outcome.end != entities::Outcome::End::Returned) return state_.remove(*item);
     if (forgets && !seen.outcome.keeps_state) state_.forget(event.entity);
     state_.apply(seen, start_.model.version());
