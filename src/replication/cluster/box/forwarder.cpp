@@ -27,7 +27,9 @@ Forwarder::Forwarder(Context& box, GroupId group, OnResult on_result,
       is_keyed_(box.latest.groups.at(group).logging == Logging::Keyed),
       on_result_(std::move(on_result)),
       writes_(&memory),
-      reads_(&memory) {
+      write_shedder_(box.settings.tuning.overload_wait, box.settings.tuning.overload_calls),
+      reads_(&memory),
+      read_shedder_(box.settings.tuning.overload_wait, box.settings.tuning.overload_calls) {
   review();
 }
 

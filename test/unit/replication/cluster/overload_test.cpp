@@ -60,7 +60,7 @@ struct QueueModel {
   base::Duration cost;
   base::Duration patience = 15s;
   base::Duration stall{};
-  cluster::LoadShedder shedder{};
+  cluster::LoadShedder shedder{cluster::Tuning{}.overload_wait, cluster::Tuning{}.overload_calls};
   std::deque<base::Time> open{};
   base::Time now{};
   base::Time done_at{};
@@ -109,6 +109,47 @@ TEST(LoadShedder, AdmitsABurstAndTheCallsBehindOneSlowHandler) {
   EXPECT_GE(shard.run(0, 5s).completed, 2000);
   shard.stall = 9s;
   EXPECT_EQ(shard.run(0.05, 15s).rejected, 0);
+}
+
+TEST(LoadShedder, AdmitsQuickCallsBehindASlowHandlerThatHasRunBefore) {
+  for (const auto stall : {1500ms, 3000ms, 4000ms})
+    for (const double load : {0.05, 0.5, 0.95}) {
+      QueueModel shard{stall};
+      shard.run(0.5, 7 * stall + 1s);
+      shard.cost = 2ms;
+      for (int round = 0; round < 3; ++round) {
+        shard.stall = stall;
+        EXPECT_EQ(shard.run(load, 10s).rejected, 0) << stall.count() << " " << load;
+        shard.run(0, 5s);
+      }
+    }
+}
+
+TEST(LoadShedder, AdmitsQuickCallsBehindTwoSlowHandlers) {
+  QueueModel shard{2ms};
+  shard.stall = 2s;
+  EXPECT_EQ(shard.run(0.2, 1s).rejected, 0);
+  shard.stall = 2s;
+  EXPECT_EQ(shard.run(0.2, 10s).rejected, 0);
+}
+
+TEST(LoadShedder, BeginsToShedBeforeCallsTimeOut) {
+  for (const auto cost : {2ms, 100ms, 700ms})
+    for (const double load : {1.3, 2.0, cost > 100ms ? 4.0 : 10.0})
+      EXPECT_LT(QueueModel{cost}.run(load, 60s).slowest, 10s) << cost.count() << " " << load;
+}
+
+TEST(LoadShedder, ShedsDuringALongStall) {
+  QueueModel shard{10ms};
+  shard.run(0.8, 3s);
+  shard.stall = 14s;
+  EXPECT_GT(shard.run(0.8, 8s).rejected, 0);
+}
+
+TEST(LoadShedder, ScalesItsTimesWithTheTuning) {
+  QueueModel shard{.cost = 10ms, .shedder = {100ms, 3}};
+  EXPECT_LT(shard.run(2, 1s).slowest, 200ms);
+  EXPECT_LT(shard.run(2, 1s).slowest, 40ms);
 }
 
 TEST(Overload, ARejectedCallIsNotExecutedAndTheShardStaysBusy) {
