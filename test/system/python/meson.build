@@ -11,7 +11,7 @@ if python_package.length() > 0
       'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
       'outside', 'public_names', 'pydantic', 'status_page', 'stepper', 'table_operations', 'tables',
-      'stopping_tasks', 'task_worker', 'tracebacks', 'watch_advice',
+      'short_retention', 'stopping_tasks', 'task_worker', 'tracebacks', 'watch_advice',
       'streams', 'time', 'trace', 'tutorial', 'values',
       'transfers', 'trips', 'versions', 'workers', 'workflow_api', 'workflow_operations'] + (
       package_python.language_version().version_compare('>=3.12') ? ['aliases'] : [])
