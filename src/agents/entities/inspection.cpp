@@ -174,13 +174,18 @@ class Visitor {
  private:
   bool is_indexed() const { return visit_.subject == Subject::Entities && visit_.only_open; }
 
+  /// With both a cursor and a sequence, a visit selects the tasks from the one up to the other.
+  bool is_range() const {
+    return visit_.subject == Subject::Tasks && visit_.sequence != 0 && !visit_.from.empty();
+  }
+
   std::string prefix(Partition partition) const {
     constexpr std::array kSpaces{Space::Entity, Space::Timer, Space::Outbox, Space::Outbox,
                                  Space::Parked};
     const Space space =
         is_indexed() ? Space::OpenWorkflow : kSpaces.at(static_cast<std::size_t>(visit_.subject));
     std::string bytes = prefix_of(space, partition);
-    if (space == Space::Outbox && visit_.sequence != 0)
+    if (space == Space::Outbox && visit_.sequence != 0 && !is_range())
       return outbox_key(partition, visit_.sequence);
     if (space == Space::Outbox || type_.empty()) return bytes;
     (bytes += type_) += '\0';
@@ -191,6 +196,7 @@ class Visitor {
   void scan(Partition partition, const std::string& from) {
     const table::Table table = step_.records.table();  // a copy, because the actions change it
     table.scan(prefix(partition), from, [&](table::Table::Entry entry) {
+      if (is_range() && sequence_in(entry.key) > visit_.sequence) return false;
       // Dropping a `#forget` also removes the other parked timers and results of its workflow.
       if (visit_.subject == Subject::Parked && !step_.records.table().find(entry.key)) return true;
       if (++records_ > kRecordsPerPage || is_page_full()) {
@@ -306,7 +312,7 @@ class Visitor {
       return false;
     return (type_.empty() || item.entity.type == type_) &&
            (visit_.key.empty() || item.entity.key == visit_.key) &&
-           (visit_.sequence == 0 || item.sequence == visit_.sequence);
+           (visit_.sequence == 0 || is_range() || item.sequence == visit_.sequence);
   }
 
   void act(table::Table::Entry entry, const Item& item) {

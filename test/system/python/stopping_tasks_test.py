@@ -105,7 +105,11 @@ def test_a_refusal_empties_a_full_backlog_and_keeps_the_refunds_that_it_causes(s
 
 
 def test_only_the_selected_and_confirmed_tasks_stop_even_while_paused(shop):
-    shop.place("a", "b")
+    shop.place("b")
+    shop.bill("a", 2)
+    shop.place("a")  # Its task lies between those of the batch, in the same partition.
+    shop.bill("a", 2)
+    assert shop.tasks("drop --tasks Batch --yes") == {"charge": 4}
     shop.bill("a", 2)
     assert "raises GaveUp" in shop.entities("drop --tasks Order/a --yes").stderr
     wait_until(lambda: shop.tasks("tasks --method refund") == {"refund": 1}, "the refund")

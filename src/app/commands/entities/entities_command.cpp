@@ -5,6 +5,7 @@
 #include <chrono>
 #include <functional>
 #include <limits>
+#include <map>
 #include <optional>
 #include <set>
 #include <thread>
@@ -277,9 +278,8 @@ class EntitiesCommand {
     return request;
   }
 
-  /// Returns the request for one task. Tasks change only by their ids, because a wider request
-  /// would also end those that its own first pages have caused, such as refunds. Besides, a box of
-  /// 0.5.0 would reject it, or drop tasks that are not parked.
+  /// Returns the request for one task. Each change of tasks names an id, because a box of 0.5.0
+  /// would reject a request without one, or drop tasks that are not parked.
   Visit request_for(const Item& task, Visit::Action action) const {
     return {.partition = entities::partition_of(task.entity.key),
             .subject = Visit::Subject::Tasks,
@@ -287,6 +287,22 @@ class EntitiesCommand {
             .sequence = task.sequence,
             .only_parked = !selects_open_tasks(),
             .reason = options_.reason.empty() ? kDefaultRefusal : options_.reason};
+  }
+
+  /// Returns one request for each partition, which ends with the last of its listed tasks. A task
+  /// that starts later, such as a refund, has a higher sequence.
+  std::map<entities::Partition, Visit> ranges_of(const std::vector<Item>& tasks,
+                                                 Visit::Action action) const {
+    std::map<entities::Partition, Visit> ranges;
+    for (const Item& task : tasks) {
+      Visit range = request_for(task, action);
+      range.from = entities::outbox_key(range.partition, task.sequence);
+      range.type = filter_.type;
+      range.key = filter_.key;
+      range.method = options_.method;
+      ranges.try_emplace(range.partition, range).first->second.sequence = task.sequence;
+    }
+    return ranges;
   }
 
   /// Visits one of the lists that operators see.
@@ -331,6 +347,7 @@ class EntitiesCommand {
     const bool is_refusal = request.action == Visit::Action::Refuse;
     visit(request, [&](const Item& item) {
       print_item(request.subject, item, is_refusal ? "refused " : "dropped ");
+      if (request.subject == Visit::Subject::Tasks) stopped_.insert(item_id(item));
       const bool is_awaited = item.cause == entities::Event::Cause::Result || !item.then.empty() ||
                               !item.otherwise.empty();
       if (is_awaited && !item.is_hidden && (!is_refusal || item.otherwise.empty()))
@@ -523,9 +540,12 @@ class EntitiesCommand {
   }
 
   void stop_tasks(const std::vector<Item>& tasks, Visit::Action action) {
-    std::size_t stopped = 0;
-    for (const Item& task : tasks) stopped += discard(request_for(task, action));
-    if (stopped > 0)
+    if (options_.tasks)
+      for (const auto& [partition, range] : ranges_of(tasks, action)) discard(range);
+    // A box of 0.7.0 ends only the last task of a range.
+    for (const Item& task : tasks)
+      if (!stopped_.contains(item_id(task))) discard(request_for(task, action));
+    if (!stopped_.empty())
       print_error(fmt::format(
           "warning: the work of a {} task may have happened, or may still happen; check the "
           "outside service\n",
@@ -662,8 +682,9 @@ class EntitiesCommand {
   const Visit filter_;
   std::size_t items_max_ = std::numeric_limits<std::size_t>::max();  // of one visit
   ItemPrinter printer_{options_.json};
-  std::size_t answered_ = 0;  // the dropped tasks and calls that workflows awaited
-  std::uint64_t kept_ = 0;    // see Page::kept
+  std::size_t answered_ = 0;       // the dropped tasks and calls that workflows awaited
+  std::uint64_t kept_ = 0;         // see Page::kept
+  std::set<std::string> stopped_;  // the ids of the refused and dropped tasks
   Unanswered unanswered_;
   std::optional<DeliveryPause> pause_;
 };
