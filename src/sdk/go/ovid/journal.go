@@ -225,7 +225,9 @@ func (r *record) openWait() entry {
 }
 
 func (r *record) awaitsSignal(name string) bool {
-	return r.openWait() == entry{Kind: receiveEntry, Name: name} || r.races("@"+name)
+	// A first no longer awaits a ready member, or any to the right of one.
+	mayWin := r.races("@"+name) && r.winner([]string{"@" + name}) == nil
+	return mayWin || r.openWait() == entry{Kind: receiveEntry, Name: name}
 }
 
 // members returns those of the open first, if there is one.

@@ -269,6 +269,7 @@ func (s *workflowStep) signal(h *handler, workflow, args reflect.Value) error {
 			"function store what ovid.Receive returns", h.label)
 	}
 	value, err := h.result.encode("the result of "+h.label, out[0])
+	isAwaited := s.record.awaitsSignal(h.storedName)
 	if err == nil {
 		err = s.record.queueSignal(h.storedName, value)
 	}
@@ -277,7 +278,7 @@ func (s *workflowStep) signal(h *handler, workflow, args reflect.Value) error {
 		return err
 	case !s.record.isOpen():
 		s.setHiddenTimer(forgetMethod, "[]", signalLifetime.Seconds())
-	case s.record.awaitsSignal(h.storedName):
+	case isAwaited:
 		return s.advance()
 	}
 	return nil

@@ -203,7 +203,9 @@ export class Journal {
 
   recordSignal(name, value) {
     const wait = this.#openWait;
-    this.mayGoOn = (wait?.kind === "receive" && wait.name === name) || this.#races(`@${name}`);
+    // A first no longer awaits a ready member, or any to the right of one.
+    const mayWin = this.#races(`@${name}`) && !this.winner([`@${name}`]);
+    this.mayGoOn = mayWin || (wait?.kind === "receive" && wait.name === name);
     const signals = [...this.signals, { name, value }];
     if (!this.mayGoOn) checkQueue(signals);
     this.signals = signals;

@@ -131,7 +131,9 @@ class Journal:
         return self.open_wait().get("kind") in ("sleep", "receive") or self._races("@cancel")
 
     def receives(self, signal: str) -> bool:
-        return self.open_wait() == {"kind": "receive", "name": signal} or self._races(f"@{signal}")
+        """A `first` no longer awaits a ready member, or any to the right of one."""
+        return self.open_wait() == {"kind": "receive", "name": signal} or (
+            self._races(member := f"@{signal}") and not self.winner([member]))
 
     def members(self) -> list[str]:
         """Returns those of the open `first`, if there is one."""
