@@ -100,7 +100,7 @@ struct Visit {
   std::string type{};  ///< by either of its names; empty: all
   /// With a key or a sequence, the visit ends with `partition`, which must be theirs.
   std::string key{};
-  std::uint64_t sequence = 0;
+  std::uint64_t sequence = 0;  ///< With `from`, it ends a range of tasks, except in a box of 0.7.0.
   /// Selects timers and messages; see has_method(). A box of 0.5.0 ignores it, and drops neither.
   std::string method{};
   bool only_parked = false;  ///< Selects tasks. A box of 0.5.0 ignores it, and has no parked ones.

@@ -17,6 +17,7 @@ struct Rules {
   bool has_state_reserve;
   bool expects_events;  ///< see expected_events.hpp
   bool reports_pending_events;
+  bool extends_short_retentions;
 };
 
 constexpr Rules rules_of(agent::Level level) {
@@ -29,7 +30,8 @@ constexpr Rules rules_of(agent::Level level) {
           .lets_signals_wait = level >= agent::kRunsLevel,
           .has_state_reserve = level >= agent::kRunsLevel,
           .expects_events = level >= agent::kEventOrderLevel,
-          .reports_pending_events = level >= agent::kEventOrderLevel};
+          .reports_pending_events = level >= agent::kEventOrderLevel,
+          .extends_short_retentions = level >= agent::kEventOrderLevel};
 }
 
 }  // namespace ovid::entities

@@ -338,7 +338,7 @@ void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer) {
 
 base::Duration ShardStep::grace_period_of(const EntityId& entity) const {
   const Schema::Type* const type = host.application->schema().stored_type(entity.type);
-  if (!type || !type->retention) return {};
+  if (!rules.extends_short_retentions || !type || !type->retention) return {};
   return std::max(kResultLifetimeMin - *type->retention, base::Duration());
 }
 
