@@ -9,8 +9,8 @@ import unittest
 
 from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
-from services import (DAY, LEVEL_5, LEVEL_6, MAIL_SEARCH, V0_5, application_fields, entities,
-                      entity_contents, pending_work, post, request, stored_work, unpacked)
+from services import (DAY, LEVEL_5, LEVEL_6, LEVEL_7, MAIL_SEARCH, V0_5, application_fields,
+                      entities, entity_contents, pending_work, post, request, stored_work, unpacked)
 from support import has_feature, isolate, wait_until
 
 
@@ -245,6 +245,20 @@ class StateOfLevels(unittest.TestCase):
                              (200, "True GaveUp Declined GaveUp x fresh quick slow 0 1 2"))
 
         self.open_twice("workflows", 1, check, LEVEL_6)
+
+    def test_workflows_still_wait_for_expected_and_pending_events(self):
+        def result(key, seconds=60):
+            return request("GET", f"/Mailbox/{key}/result?wait={seconds}")
+
+        def check(service):
+            self.assertEqual(result("plain"), (200, "timed out"))
+            self.assertEqual(result("held", seconds=2)[0], 202)
+            self.assertEqual(post("held/note", text="paid")[0], 200)
+            self.assertEqual(result("held"), (200, "paid"))
+            service.check("entities", service.file, "it", "retry", "--all")
+            self.assertEqual(result("pending"), (200, "bug"))
+
+        self.open_twice("workflows", 1, check, LEVEL_7)
 
 
 class Worker(Application):
