@@ -98,7 +98,7 @@ std::string remedy_for(const std::string& capacity, const cluster::KeyedStatus& 
   if (capacity == Limits::kParked)
     first = fmt::format("resolve the events in `ovid entities FILE {} parked`", agent);
   if (capacity == Limits::kReplies)
-    first = fmt::format("lower {}, add shards", Limits::kReplyLifetime);
+    first = fmt::format("lower {} for future keys, add shards", Limits::kReplyLifetime);
   return fmt::format("{}, or raise {} with `ovid apply`", first,
                      capacity == Limits::kMargin ? Limits::kCapacity : capacity);
 }
@@ -138,11 +138,13 @@ void review_capacities(const GridHealth& health, Problems& problems, rpc::Errors
     const std::string shard = health.layout.group_name(group);
     const bool is_keyed = is_application(health.layout, plan.agent);
     const auto status = keyed_status(health, group).value_or(cluster::KeyedStatus{});
+    const bool lacks_margin = std::ranges::count(status.exhausted, Limits::kMargin) > 0;
     for (const std::string& name : status.exhausted)
-      problems.push_back(
-          {{ProblemKind::Capacity, {}, plan.agent, fmt::format("{} {}", shard, name)},
-           fmt::format("{} has reached its {}, and will {}; {}", shard, name,
-                       effect_of(name, is_keyed), remedy_for(name, status, plan.agent))});
+      if (name != Limits::kCapacity || !lacks_margin)
+        problems.push_back(
+            {{ProblemKind::Capacity, {}, plan.agent, fmt::format("{} {}", shard, name)},
+             fmt::format("{} has reached its {}, and will {}; {}", shard, name,
+                         effect_of(name, is_keyed), remedy_for(name, status, plan.agent))});
     for (const auto& [name, use] : capacities_of(health, group)) {
       const std::uint64_t percent = use.bytes * 100 / std::max<std::uint64_t>(use.limit, 1);
       if (percent < kCapacityWarningPercent || std::ranges::count(status.exhausted, name) > 0)
