@@ -204,7 +204,8 @@ std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& mess
   if (!follows_rival(step, event, kept)) return std::nullopt;
   step.effects.count_state("event held back by an earlier event");
   return obstructed(Obstacle::EarlierEvent,
-                    "an earlier event could end the same wait, and has to take effect first");
+                    "an earlier event could end the same wait, and has to take effect first; `ovid "
+                    "entities FILE AGENT show TYPE/KEY` lists it");
 }
 
 std::vector<std::string> pending_members(const ShardStep& step, const Message& message,

@@ -49,7 +49,7 @@ Message expected_call(const EntityId& workflow, const ExpectedEvent& event) {
 
 /// A send may have been dropped, and a task cancelled.
 bool may_still_come(const ShardStep& step, const EntityId& workflow, const ExpectedEvent& event) {
-  if (event.cause == Event::Cause::Call) return true;
+  if (event.number == 0) return true;
   if (event.cause == Event::Cause::Result)
     return step.records.first(task_key(workflow, event.number)).has_value();
   const std::string lane = lane_key(Space::Received, partition_of(workflow.key), event.lane);
@@ -77,13 +77,16 @@ void expect_event(ShardStep& step, const Message& message) {
     if (has_expired_timeout(step, workflow)) return;
     step.effects.count_state("event expected again");
     const std::uint64_t arrival =
-        message.event.has_caller() ? 0 : step.records.take_sequences(partition, 1);
+        expected_event_of(message).number == 0 ? 0 : step.records.take_sequences(partition, 1);
     key = fmt::format("{}{}]", timer_prefix_of(message), arrival);
   }
   step.set_timer(*key, kExpectedTime);
 }
 
 void stop_expecting(ShardStep& step, const Message& message) {
+  if (message.number != 0 && step.continues_workflow(message.event))
+    if (const auto undone = find_expected(step, {message.event, message.from}))
+      step.remove_timer(*undone);
   const auto key = find_expected(step, message);
   if (!key) return;
   step.remove_timer(*key);

@@ -3,7 +3,7 @@
 // The events that a shard has turned away from an open workflow, and that will come again. Each is
 // a timer `#expect` of its workflow, so it survives failovers and moves, and ends by itself.
 // No limit applies to these timers. There is at most one for each undelivered send, each open task,
-// and each method of an open workflow.
+// and each lane and member of an open workflow.
 
 #include <chrono>
 #include <cstdint>
@@ -22,10 +22,12 @@ inline constexpr base::Duration kRetryWindow = std::chrono::minutes(1);
 struct ExpectedEvent {
   std::string member;  ///< see member_of()
   Event::Cause cause = Event::Cause::Call;
-  Partition lane = 0;        ///< the sender's partition; 0 unless it is a send
-  std::uint64_t number = 0;  ///< of a send in its lane, or the sequence of a task; 0 for a call
-  /// This is its place in the order (event_order.hpp). A call has 0 for none, because its client
-  /// knows that it has failed.
+  Partition lane = 0;  ///< the sender's partition; 0 unless it is a send
+  /// This is the number of a send in its lane, or the sequence of a task. It is 0 for a call, and
+  /// for a send of a step that a limit has undone.
+  std::uint64_t number = 0;
+  /// This is its place in the order (event_order.hpp). An event without a number may never come,
+  /// and has 0 for no place.
   std::uint64_t arrival = 0;
 };
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "agents/entities/event_order.hpp"
@@ -155,9 +156,13 @@ Reply serve(ShardStep& step, const Deliver& deliver) {
     }
     if (last == Acceptance::Accepted) ++accepted;
   }
-  if (last == Acceptance::HeldBack)
-    for (std::size_t each = accepted; each < deliver.messages.size(); ++each)
-      if (const auto send = offered_send(deliver, each)) expect_event(step, *send);
+  // One of a sender's equal signals stands for the others.
+  std::set<std::tuple<EntityId, EntityId, std::string>> held;
+  for (std::size_t each = accepted; last == Acceptance::HeldBack && each < deliver.messages.size();
+       ++each)
+    if (const auto send = offered_send(deliver, each);
+        send && held.emplace(send->from, send->event.entity, member_of(send->event)).second)
+      expect_event(step, *send);
   for (const Message& send : deliver.waiting)
     if (is_send_to(deliver.partition, send)) expect_event(step, send);
   return {Status::Ok, std::to_string(accepted)};
@@ -237,7 +242,10 @@ base::Duration fire_timers(ShardStep& step) {
   }
   while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
     const Partition partition = earliest.extract(earliest.begin()).value().second;
-    fire_timer(step, std::string(first_of(partition)->key));
+    // A timer of another partition may have renewed the expected event that was due here.
+    if (const std::string index(first_of(partition)->key);
+        deadline_in(index) <= step.records.now(partition))
+      fire_timer(step, index);
     if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
   }
   return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);

@@ -171,7 +171,7 @@ ShardUsage ShardStep::usage() const {
 
 std::optional<Limit> ShardStep::admit(Demand demand, const std::function<void()>& change,
                                       std::size_t freed_bytes) {
-  base::check(!tentative_effects_, "a change is admitted as a whole");
+  base::check(!tentative_, "a change is admitted as a whole");
   const ShardUsage before = usage();
   const auto limit_if = [&](bool grows, bool adds_waiting_signal) {
     demand.grows = grows;
@@ -182,24 +182,28 @@ std::optional<Limit> ShardStep::admit(Demand demand, const std::function<void()>
     change();
     return std::nullopt;
   }
-  if (const auto limit = limit_if(false, false)) return limit;
   Transaction unchanged = records;
-  tentative_effects_.emplace();
+  tentative_.emplace();
   change();
-  const auto tentative = std::exchange(tentative_effects_, std::nullopt).value();
+  const auto tentative = std::exchange(tentative_, std::nullopt).value();
   const ShardUsage after = usage();
   const auto limit = limit_if(after.data > before.data + freed_bytes,
                               after.waiting_signals > before.waiting_signals);
   if (limit) {
     records = std::move(unchanged);
     note_refusal(*limit);
+    // A payment often reaches its workflow through a child or an entity.
+    for (const Message& send : tentative.sends)
+      if (serves(partition_of(send.event.entity.key)) && !is_cancellation(send.event.method))
+        expect_event(*this, send);
   } else {
-    for (const auto& effect : tentative) effect();
+    for (const auto& effect : tentative.effects) effect();
   }
   return limit;
 }
 
 void ShardStep::note_refusal(Limit limit) {
+  if (limit == Limit::Replies) return;
   if (limit == Limit::Backlog) return effects.count_state("call refused by the backlog");
   effects.count_state("full shard refused to grow");
   if (limit == Limit::Margin) {
@@ -219,8 +223,8 @@ Outcome ShardStep::no_room() {
 
 template <typename Effect>
 void ShardStep::emit(Effect effect) {
-  if (tentative_effects_)
-    tentative_effects_->emplace_back(std::move(effect));
+  if (tentative_)
+    tentative_->effects.emplace_back(std::move(effect));
   else
     effect();
 }
@@ -311,6 +315,7 @@ void ShardStep::write_entry(const EntityId& entity, const TableChange& change) {
 void ShardStep::write_send(const EntityId& from, const Send& send, std::uint64_t sequence,
                            std::uint64_t run) {
   const Partition own = partition_of(from.key);
+  if (tentative_) tentative_->sends.push_back({send.event(from), from});
   std::string lane = lane_key(Space::Sent, own, partition_of(send.to.key));
   const std::uint64_t number = records.get<std::uint64_t>(lane).value_or(0) + 1;
   records.put(std::move(lane), number);
@@ -383,8 +388,10 @@ void ShardStep::postpone_timer(const std::string& key) {
   const base::Duration now = effects.step_time().elapsed;
   base::Duration& retry = host.last_timer_retry;
   retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
+  const base::Duration first_due = records.get<StoredTimer>(key).value().unix_time;
   remove_timer(key);
-  set_timer(key, retry - now);
+  put_timer(key, {records.now(partition_in(key)) + retry - now, first_due});
+  wake_within(retry - now);
 }
 
 void ShardStep::remove_entity(const EntityId& entity) {

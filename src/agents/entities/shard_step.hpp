@@ -142,6 +142,11 @@ class ShardStep {
 
  private:
   class StepEnvironment;
+  /// What a change has done that admit() may still undo.
+  struct Tentative {
+    std::vector<std::function<void()>> effects;
+    std::vector<Message> sends;  // without their numbers
+  };
 
   /// Returns the entity's state with a copy of its tables.
   std::optional<StoredState> state_of(const EntityId& entity) const;
@@ -176,8 +181,7 @@ class ShardStep {
   std::uint64_t write_log(const Event& event, const Outcome& outcome);
 
   int handlers_ = 0;  // that have finished
-  // This has a value while admit() may still undo a change.
-  std::optional<std::vector<std::function<void()>>> tentative_effects_;
+  std::optional<Tentative> tentative_;
   bool has_read_time_ = false;
   std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers

@@ -154,6 +154,24 @@ TEST_F(TurnedAway, RegularRetriesByAnOperatorHoldNoTimeoutForEver) {
   EXPECT_EQ(winner(), kTimeoutMethod);
 }
 
+TEST_F(TurnedAway, ARefusedStepThatWouldHaveSentTheSignalHoldsTheTimeoutToo) {
+  for (const char* limit : {Limits::kCapacity, Limits::kReplies}) {
+    shard.apply({});
+    wait_at(kReceive);
+    shard.application->on_act([](Outcome& outcome) {
+      outcome.sends = {{{"Box", "a"}, "take", "[]"}};
+    });
+    const auto call_hook = [&](const std::string& key) {
+      return shard.request(std::string_view(text_of(Call{{"Box", "hook"}, "act", "{}", key})));
+    };
+    call_hook("first");
+    shard.apply({{limit, 1}});
+    shard.advance(50s);
+    EXPECT_TRUE(call_hook("second").ends_with(limit));
+    expect_timeout_after_a_minute();
+  }
+}
+
 TEST_F(TurnedAway, BelowLevel7NothingIsRecorded) {
   shard.log_level = 6;
   wait_at(kReceive);

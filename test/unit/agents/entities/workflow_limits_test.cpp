@@ -206,7 +206,9 @@ TEST_F(FullShard, TakesEverySendWithinItsMargin) {
 
 TEST_F(FullShard, EachLimitRefusesAStartByItsNameButNoSignalOrCancellation) {
   wait_for_task();
-  on_event = [this](const Event&, Outcome& outcome) { outcome.state = state += "  "; };
+  on_event = [this](const Event& event, Outcome& outcome) {
+    if (event.entity.key == "a") outcome.state = state += "  ";
+  };
   int keys = 0;
   const auto call = [&](const char* key, const char* method) {
     const Call keyed{{"Box", key}, method, "{}", std::to_string(++keys)};
