@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -83,14 +84,23 @@ class AuctionStep {
   std::string label() const { return std::to_string(state_.at("name").get<int>() + round()); }
   std::string context(std::size_t position = 0) const { return Json{position, label()}.dump(); }
 
+  std::vector<std::string> members() const {
+    if (record_.contains("gather")) return {};
+    const Json& wait = record_.at("journal").back();
+    const std::string name = wait.at("name");
+    std::istringstream list(wait.at("kind") == "first" ? name : "@" + name + ",@cancel");
+    std::vector<std::string> all;
+    for (std::string each; std::getline(list, each, ',');) all.push_back(each);
+    return all;
+  }
+
   /// Ends the round with the leftmost member that is ready, unless a pending one is further left.
   /// Returns false if none is ready.
   bool resolve(int number, const std::vector<std::string>& pending) {
-    const entities::OpenWait wait(state_.dump());
     const bool is_first = record_.at("journal").back().at("kind") == "first";
     Json& queued = record_["signals"];
     bool is_blocked = false;
-    for (const std::string& member : wait.members()) {
+    for (const std::string& member : members()) {
       const auto signal = std::find(queued.begin(), queued.end(), Json{{"name", member.substr(1)}});
       if (signal == queued.end() && !(member == "@cancel" && record_.contains("cancelled")) &&
           !(member == "0" && record_["journal"][0].contains("outcome"))) {
@@ -121,13 +131,11 @@ class AuctionStep {
 
   void take_signal(const std::string& name, int cents) {
     Json& queued = record_["signals"];
-    const Json signal{{"name", name}};
-    const bool is_awaited = entities::OpenWait(state_.dump()).may_end_with("@" + name) &&
-                            std::count(queued.begin(), queued.end(), signal) == 0;
+    const bool is_awaited = entities::OpenWait(state_.dump()).may_end_with("@" + name);
     if (has_bugs_ && cents % 17 == 0) {
       outcome_ = {Outcome::End::Refused, harness::kExpectedException};
     } else if (is_awaited || queued.size() < kQueuedMax) {
-      queued.push_back(signal);
+      queued.push_back({{"name", name}});
       if (is_awaited) resolve(cents, pending_);
     } else {
       outcome_ = {.end = Outcome::End::Refused, .obstacle = Outcome::Obstacle::FullQueue};

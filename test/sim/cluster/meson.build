@@ -23,6 +23,7 @@ foreach line : fs.read('campaigns.ini').split('\n')
     campaigns += [simulator, name]
   endif
 endforeach
+test('rare states', python, args: ['-B', files('rare_states_test.py')], suite: ['sim', 'regular'])
 test('fresh seeds', python, args: ['-B', files('fresh_seeds.py'), ovid, campaigns],
   suite: ['long', 'timed'], is_parallel: false, timeout: 0)
 test('fresh seeds runner', python, args: ['-B', files('fresh_seeds_test.py')], suite: ['sim', 'regular'])

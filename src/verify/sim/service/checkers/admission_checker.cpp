@@ -26,21 +26,37 @@ std::size_t bytes_of_replies(const table::Table& table) {
                   {Space::Reply, Space::ReplyIndex, Space::CompactReply, Space::ReplyGeneration});
 }
 
+/// Returns an empty event unless the key is that of a timer, or of its entry in the index.
+entities::Event timer_of_record(std::string_view key) {
+  const auto space = static_cast<Space>(table::space_of(key));
+  if (space == Space::TimerIndex) return entities::timer_in(indexed_key(Space::Timer, key));
+  return space == Space::Timer ? entities::timer_in(key) : entities::Event{};
+}
+
+bool is_parked_timeout(std::string_view key) {
+  return static_cast<Space>(table::space_of(key)) == Space::Parked &&
+         key.starts_with(parked_prefix(entities::entity_in(key), entities::Event::Cause::Timer) +
+                         entities::kTimeoutMethod);
+}
+
 /// Returns whether a shard may write this record without room, because it has only a few such
 /// records for each workflow, or for each event that it keeps.
 bool is_bounded(std::string_view key, const EntityModel::Step& step) {
   const auto space = static_cast<Space>(table::space_of(key));
-  if (space == Space::TimerIndex) return is_bounded(indexed_key(Space::Timer, key), step);
-  if (space == Space::Timer) return is_host_timer(entities::timer_in(key));
-  return space == Space::Parked &&
-         (step.before.find(key) || !step.request ||
-          !std::holds_alternative<entities::Deliver>(*step.request) ||
-          key.starts_with(parked_prefix(entities::entity_in(key), entities::Event::Cause::Timer)));
+  if (is_host_timer(timer_of_record(key))) return true;
+  const bool delivers = step.request && std::holds_alternative<entities::Deliver>(*step.request);
+  return is_parked_timeout(key) || (space == Space::Parked && (!delivers || step.before.find(key)));
 }
 
 std::size_t bytes_of_record(const table::Table& table, std::string_view key) {
   const auto value = table.find(key);
   return value ? table::Sequence::kEntryBytes + key.size() + value->size() : 0;
+}
+
+/// Returns the end of the margin for a step that adds no waiting signal.
+std::size_t extended_limit(const table::Table& table, const entities::Limits& limits) {
+  return limits.capacity + limits.margin +
+         std::min(bytes_in(table, {Space::WaitingSignal}), limits.margin);
 }
 
 }  // namespace
@@ -156,8 +172,12 @@ bool AdmissionChecker::was_busy_with(const entities::EntityId& entity) const {
 }
 
 void AdmissionChecker::require_end_of_margin(const entities::Event& refused) const {
-  if (is_at_end_of_margin(step_.before, limits_) || is_at_end_of_margin(step_.table, limits_))
-    return;
+  const bool may_wait =
+      refused.cause == entities::Event::Cause::Send && is_signal(schema_, refused);
+  for (const table::Table* table : {&step_.before, &step_.table})
+    if (may_wait ? is_at_end_of_margin(*table, limits_)
+                 : counted_bytes(*table, limits_) >= extended_limit(*table, limits_))
+      return;
   throw EntityViolation(fmt::format(
       "{} was turned away before the end of the margin, with {} of {} + {} bytes in use",
       event_text(refused), counted_bytes(step_.before, limits_), limits_.capacity, limits_.margin));
@@ -165,13 +185,25 @@ void AdmissionChecker::require_end_of_margin(const entities::Event& refused) con
 
 void AdmissionChecker::check_growth() const {
   const std::size_t before = counted_bytes(step_.before, limits_);
-  if (before < limits_.capacity + (is_new_work_ ? 0 : limits_.margin) ||
-      (step_.request && std::holds_alternative<entities::Visit>(*step_.request)))
+  std::size_t limit = is_new_work_ ? limits_.capacity : extended_limit(step_.before, limits_);
+  if (delivered_ > 0 && step_.observations.empty() &&
+      bytes_in(step_.table, {Space::WaitingSignal}) >
+          bytes_in(step_.before, {Space::WaitingSignal}))
+    limit = limits_.capacity + limits_.margin;
+  // The step may first have made room without a handler, as by parking a timeout. The record of a
+  // parked timeout does not keep that timeout from running either.
+  for (const std::string_view key : step_.erased)
+    if (is_parked_timeout(key) || entities::is_hidden(timer_of_record(key).method))
+      limit += bytes_of_record(step_.before, key);
+  if (before < limit || (step_.request && std::holds_alternative<entities::Visit>(*step_.request)))
     return;
   // Of several events, the first may have made room for the others.
   const auto handlers = static_cast<std::size_t>(std::ranges::count(
       step_.observations, entities::Observation::Kind::Handled, &entities::Observation::kind));
-  if (std::max(handlers, delivered_) != 1) return;
+  // A parked signal that begins to wait for room is such an event, although nobody observes it.
+  const auto moved = static_cast<std::size_t>(std::ranges::count(
+      step_.written, static_cast<table::Space>(Space::WaitingSignal), table::space_of));
+  if (std::max(handlers + moved, delivered_) != 1 || handlers + delivered_ == 0) return;
   std::size_t allowed = before + freed_bytes_;
   for (const std::string_view key : step_.written)
     if (is_bounded(key, step_)) allowed += bytes_of_record(step_.table, key);
@@ -180,9 +212,9 @@ void AdmissionChecker::check_growth() const {
     allowed += std::max(bytes_of_replies(step_.table), limits_.replies) - limits_.replies;
   if (const std::size_t after = counted_bytes(step_.table, limits_); after > allowed)
     throw EntityViolation(fmt::format(
-        "{} has grown a shard from {} to {} bytes, although its limit is {} + {}",
+        "{} has grown a shard from {} to {} bytes, although its limit is {}",
         handlers == 1 ? event_text(step_.observations.back().message.event) : "a send that waits",
-        before, after, limits_.capacity, limits_.margin));
+        before, after, limit));
 }
 
 }  // namespace ovid::harness

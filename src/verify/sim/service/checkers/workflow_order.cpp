@@ -21,6 +21,17 @@ base::Duration time_at(const entities::EntityId& entity, const EntityModel::Step
   return time_of(step.table, entities::partition_of(entity.key), step.elapsed);
 }
 
+/// Returns whether the signal waits for room, or did when the step began.
+bool has_lacked_room(const EntityPartition::Message& signal, const EntityModel::Step& step) {
+  return signal.lacks_room || std::ranges::any_of(step.erased, [&](std::string_view key) {
+           if (static_cast<entities::Space>(table::space_of(key)) != entities::Space::WaitingSignal)
+             return false;
+           const auto waiting = entities::read_record<entities::Parked>(step.before, key);
+           return waiting && waiting->message.from == signal.message.from &&
+                  waiting->message.sequence == signal.message.sequence;
+         });
+}
+
 }  // namespace
 
 entities::OpenWait WorkflowOrder::wait_of(const entities::EntityId& workflow) {
@@ -136,7 +147,7 @@ std::vector<WorkflowOrder::Rival> WorkflowOrder::rivals_of(const entities::Messa
         message.event.cause == Cause::Send &&
         entities::partition_of(message.from.key) == entities::partition_of(other.from.key);
     if (each.reached)
-      rivals.push_back({other.event, *each.reached, true, each.lacks_room});
+      rivals.push_back({other.event, *each.reached, true, has_lacked_room(each, step)});
     else if (each.turned_away && !each.was_parked && !shares_lane)
       rivals.push_back({other.event, *each.turned_away});
   };
@@ -199,6 +210,10 @@ void WorkflowOrder::check_overtaking(const entities::Observation& seen,
     if (rival.lacks_room &&
         (!seen.outcome.awaited || (was_ready && place(event) < place(rival.event))))
       continue;
+    // A client's cancellation follows only one of them, or else a flood would shut it out.
+    if (rival.lacks_room && was_ready && event.has_caller() &&
+        entities::is_cancellation(event.method))
+      continue;
     if (rival.since < came && !rival.event.has_caller())
       throw EntityViolation(fmt::format("{} has overtaken {}, which {} and could end the same wait",
                                         event_text(event), event_text(rival.event),
@@ -232,7 +247,8 @@ bool WorkflowOrder::may_pass(const entities::Schema& schema, const entities::Obs
     return each.message.from == send.from && each.message.sequence == earlier.message.sequence &&
            &each > &seen && entities::is_signal(schema, each.message.event);
   };
-  if (!earlier.lacks_room && std::ranges::none_of(step.observations, admits)) return false;
+  if (!has_lacked_room(earlier, step) && std::ranges::none_of(step.observations, admits))
+    return false;
   // A call that is refused for the signals that wait has had no effect.
   if (seen.outcome.obstacle == entities::Outcome::Obstacle::FullQueue) return true;
   if (!entities::is_signal(schema, send.event)) return true;

@@ -274,6 +274,7 @@ class SimulatedWorker final : public workers::HandlerWorker {
     DetachedEnvironment environment(input.time, input.level, program_.faults.random);
     const std::string expected =
         run_handler(*program_.code, input.event, &input.state.value(), environment).state;
+    if (expected.empty()) return;  // A run ahead may have a reply that the host will ignore.
     const auto canonical = [](const std::string& state) {
       return nlohmann::json::parse(state, nullptr, false).dump();
     };
