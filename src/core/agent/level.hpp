@@ -16,7 +16,7 @@ inline constexpr Level kFirstLevel = 1;
 
 /// Stored records carry what a salvage needs to read them without the others.
 inline constexpr Level kLabeledLevel = 3;
-/// The store has streams, more Lua libraries, and corrected results of scripts.
+/// The store has streams. agents/kvs/rules.hpp has its other changes.
 inline constexpr Level kStreamsLevel = 3;
 /// An applied file may give a gateway TLS and `announce`.
 inline constexpr Level kGatewayTlsLevel = 3;

@@ -62,7 +62,7 @@ enum class Delivery : std::uint8_t {
 /// How the programs of a service's boxes differ.
 enum class Mix : std::uint8_t {
   None,
-  Releases,  ///< some lack the highest level
+  Releases,  ///< some lack the highest levels
   Features,  ///< some lack Lua
 };
 

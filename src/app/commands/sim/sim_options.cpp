@@ -263,7 +263,7 @@ void declare_service_options(CLI::App& sim, RawSim& raw) {
       sim, "--apply", "FILES", raw.apply,
       "service file to apply at a random moment; several, separated by commas: a random sequence");
   add(sim, "--mix", "none|releases|features", take_choice(raw.mix, kMixes),
-      "releases: boxes also restart as the previous release of Ovid, until an operator raises the "
+      "releases: boxes also restart as an earlier release of Ovid, until an operator raises the "
       "level; features: boxes without Lua found the stores, and restart with or without it")
       .shown_default("none");
   add_flag(sim, "--progress", raw.progress,
