@@ -178,6 +178,17 @@ bool has_expired_timeout(ShardStep& step, const EntityId& entity) {
   return expired_timeout(step, entity).has_value();
 }
 
+std::uint64_t take_arrival(ShardStep& step, const Message& message) {
+  // An event keeps the place that it has reserved, unless it would pass its sender's earlier sends.
+  if (const auto reserved = reserved_arrival(step, message)) {
+    const std::string queue = queue_of(message);
+    if (!step.records.table().first(queue, with_sequence(queue, *reserved)) &&
+        !has_later_signal_of_sender(step, message, *reserved))
+      return *reserved;
+  }
+  return step.records.take_sequences(partition_of(message.event.entity.key), 1);
+}
+
 std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& message,
                                       std::uint64_t arrival) {
   using Obstacle = Outcome::Obstacle;

@@ -31,6 +31,8 @@ bool run_earlier_events(ShardStep& step, const Event& event);
 void defer_expired_timeout(ShardStep& step, const EntityId& entity);
 bool has_expired_timeout(ShardStep& step, const EntityId& entity);
 
+/// Returns the arrival under which the shard keeps an event that it has just accepted.
+std::uint64_t take_arrival(ShardStep& step, const Message& message);
 /// Returns the outcome of an event that has to wait for an earlier one; nullopt if it can run.
 std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& message,
                                       std::uint64_t arrival);

@@ -62,6 +62,14 @@ std::string expected_prefix(const EntityId& workflow) {
   return timer_key(workflow, kExpectMethod, {});
 }
 
+std::string without_numbers(std::string_view timer) {
+  const Event event = timer_in(timer);
+  if (event.method != kExpectMethod) return std::string(timer);
+  auto items = nlohmann::json::parse(event.arguments);
+  items.at(3) = items.at(4) = 0;
+  return timer_key(event.entity, kExpectMethod, items.dump());
+}
+
 void expect_event(ShardStep& step, const Message& message) {
   const EntityId& workflow = message.event.entity;
   if (!step.rules.expects_events || !step.continues_workflow(message.event) ||
@@ -84,7 +92,9 @@ void expect_event(ShardStep& step, const Message& message) {
 }
 
 void stop_expecting(ShardStep& step, const Message& message) {
-  if (message.number != 0 && step.continues_workflow(message.event))
+  // A send that is parked may have been refused, and is then not the one of an undone step.
+  if (message.number != 0 && step.continues_workflow(message.event) &&
+      !step.records.first(queue_of(message)))
     if (const auto undone = find_expected(step, {message.event, message.from}))
       step.remove_timer(*undone);
   const auto key = find_expected(step, message);

@@ -44,5 +44,8 @@ std::vector<ExpectedEvent> expected_events(const ShardStep& step, const EntityId
 /// Returns the arrival that a send or a result got when it was first turned away.
 std::optional<std::uint64_t> reserved_arrival(const ShardStep& step, const Message& message);
 std::string expected_prefix(const EntityId& workflow);
+/// Returns the key that any timer has after a salvage, which may renumber lanes and reuse arrivals.
+/// An expected event then holds back only timeouts.
+std::string without_numbers(std::string_view timer);
 
 }  // namespace ovid::entities

@@ -4,7 +4,6 @@
 #include <array>
 #include <chrono>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include "agents/entities/event_order.hpp"
@@ -156,13 +155,9 @@ Reply serve(ShardStep& step, const Deliver& deliver) {
     }
     if (last == Acceptance::Accepted) ++accepted;
   }
-  // One of a sender's equal signals stands for the others.
-  std::set<std::tuple<EntityId, EntityId, std::string>> held;
-  for (std::size_t each = accepted; last == Acceptance::HeldBack && each < deliver.messages.size();
-       ++each)
-    if (const auto send = offered_send(deliver, each);
-        send && held.emplace(send->from, send->event.entity, member_of(send->event)).second)
-      expect_event(step, *send);
+  if (last == Acceptance::HeldBack)
+    for (std::size_t each = accepted; each < deliver.messages.size(); ++each)
+      if (const auto send = offered_send(deliver, each)) expect_event(step, *send);
   for (const Message& send : deliver.waiting)
     if (is_send_to(deliver.partition, send)) expect_event(step, send);
   return {Status::Ok, std::to_string(accepted)};

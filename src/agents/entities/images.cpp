@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "agents/entities/expected_events.hpp"
 #include "agents/entities/lost_replies.hpp"
 #include "agents/entities/replies.hpp"
 #include "agents/entities/transaction.hpp"
@@ -70,7 +71,14 @@ class PartitionRepair {
       // A timer has its deadline on both clocks, which gives the time of the partition.
       if (std::exchange(lacks_clock, false))
         header_.clock_offset = timer.deadline - (timer.unix_time - time_.unix_time) - time_.elapsed;
-      table_.put(index_key(Space::TimerIndex, record.key, timer.deadline), "");
+      const std::string key = without_numbers(record.key);
+      if (key != record.key) {
+        table_.put(record.key, std::nullopt);
+        table_.put(index_key(Space::TimerIndex, record.key, timer.deadline), std::nullopt);
+        if (table_.find(key)) return;
+        table_.put(key, record.value);
+      }
+      table_.put(index_key(Space::TimerIndex, key, timer.deadline), "");
     });
   }
 

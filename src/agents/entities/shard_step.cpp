@@ -352,7 +352,7 @@ void ShardStep::end_grace_period(const Event& event) {
   if (grace == base::Duration() || is_hidden(event.method) || is_cancellation(event.method)) return;
   const std::string key = timer_key(event.entity, kForgetMethod, "[]");
   const auto timer = records.get<StoredTimer>(key);
-  if (!timer) return;
+  if (!timer || !wait_of(event.entity).has_ended()) return;
   const Event forget = timer_in(key);
   asked_time_ = records.now(partition_in(key));
   if (*asked_time_ < timer->deadline - grace || forgets_too_early(*this, forget)) return;
@@ -388,10 +388,8 @@ void ShardStep::postpone_timer(const std::string& key) {
   const base::Duration now = effects.step_time().elapsed;
   base::Duration& retry = host.last_timer_retry;
   retry = std::max(retry + kTimerRetrySpacing, now + kTimerRetryDelay);
-  const base::Duration first_due = records.get<StoredTimer>(key).value().unix_time;
   remove_timer(key);
-  put_timer(key, {records.now(partition_in(key)) + retry - now, first_due});
-  wake_within(retry - now);
+  set_timer(key, retry - now);
 }
 
 void ShardStep::remove_entity(const EntityId& entity) {
@@ -420,8 +418,7 @@ void ShardStep::dispatch(const Message& message, const Task* task) {
   const std::optional<Outcome> outcome = run(message);
   if (!outcome) return;
   if (outcome->end == Outcome::End::Returned) return apply(message, *outcome);
-  if (waits_for_room(*outcome))
-    return keep_waiting(message, records.take_sequences(partition_of(message.event.entity.key), 1));
+  if (waits_for_room(*outcome)) return keep_waiting(message, take_arrival(*this, message));
   report_failure(message, *outcome);
   park(message, &*outcome, task);
 }
@@ -437,16 +434,7 @@ bool ShardStep::dispatch_timer(const std::string& key) {
 }
 
 void ShardStep::park(const Message& message, const Outcome* failure, const Task* task) {
-  const EntityId& entity = message.event.entity;
-  // An event keeps the place that it has reserved, unless it might pass an earlier send there.
-  const auto reserved = reserved_arrival(*this, message);
-  const auto passes = [&] {
-    const std::string queue = queue_of(message);
-    return records.table().first(queue, with_sequence(queue, *reserved)) ||
-           has_later_signal_of_sender(*this, message, *reserved);
-  };
-  const std::uint64_t sequence =
-      reserved && !passes() ? *reserved : records.take_sequences(partition_of(entity.key), 1);
+  const std::uint64_t sequence = take_arrival(*this, message);
   Parked parked{.message = message, .unix_time = records.unix_time()};
   if (failure) record_failure(parked, *failure);
   if (task) parked.task = digest_of_task(task->name, task->arguments);
@@ -482,16 +470,14 @@ void ShardStep::record_failure(Parked& parked, const Outcome& failure) {
 bool ShardStep::apply_kept(const std::string& key, const Message& message, const Outcome& outcome) {
   // A timeout is parked whatever the limits say, so its record must not pay for growth. A workflow
   // that loops would otherwise grow without a bound.
-  std::optional<Transaction> with_timeout;
-  if (message.event.method == kTimeoutMethod) {
-    with_timeout = records;
-    records.erase(key);
-  }
+  const auto timeout =
+      message.event.method == kTimeoutMethod ? records.get<Parked>(key) : std::nullopt;
+  if (timeout) records.erase(key);
   const auto limit = admit({}, [&] {
     records.erase(key);
     apply(message, outcome);
   });
-  if (limit && with_timeout) records = *std::move(with_timeout);
+  if (limit && timeout) records.put(key, *timeout);
   return !limit;
 }
 

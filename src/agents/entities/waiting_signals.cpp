@@ -51,12 +51,13 @@ bool has_earlier_signal(const ShardStep& step, const EntityId& entity,
 
 bool has_later_signal_of_sender(const ShardStep& step, const Message& send, std::uint64_t arrival) {
   bool is_found = false;
-  step.records.table().scan(
-      prefix_of(Space::WaitingSignal, send.event.entity), {}, [&](table::Table::Entry entry) {
-        is_found = sequence_in(entry.key) > arrival &&
-                   cluster::decode_stored<Parked>(entry.value).message.from == send.from;
-        return !is_found;
-      });
+  for (const SignalHead& head : signal_heads(step, send.event.entity)) {
+    const std::string queue(without_sequence(head.key));
+    step.records.table().scan(queue, with_sequence(queue, arrival), [&](table::Table::Entry entry) {
+      is_found |= cluster::decode_stored<Parked>(entry.value).message.from == send.from;
+      return !is_found;
+    });
+  }
   return is_found;
 }
 

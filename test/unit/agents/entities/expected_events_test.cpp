@@ -7,6 +7,8 @@
 #include "scripted_runner.hpp"
 #include "test_workflow.hpp"
 
+#include "agents/entities/images.hpp"
+
 namespace ovid::entities {
 namespace {
 
@@ -170,6 +172,21 @@ TEST_F(TurnedAway, ARefusedStepThatWouldHaveSentTheSignalHoldsTheTimeoutToo) {
     EXPECT_TRUE(call_hook("second").ends_with(limit));
     expect_timeout_after_a_minute();
   }
+}
+
+TEST_F(TurnedAway, ASendHoldsTheTimeoutAfterASalvageHasRenumberedItsLane) {
+  wait_at(kReceive);
+  shard.use_up_margin();
+  EXPECT_FALSE(send("take"));
+  shard.advance(10min);
+  shard.stored.put(lane_key(Space::Sent, partition_of("p"), partition_of("a")), cluster::encode(2));
+  shard.stored.put(prefix_of(Space::Header, partition_of("a")), std::nullopt);
+  std::vector<cluster::Image> images{
+      {.slots = shard.served, .values = shard.stored.pages(), .time = shard.peek_time()}};
+  repair_images(images);
+  shard.stored = table::Table(images[0].values);
+  shard.apply({});
+  expect_timeout_after_a_minute();
 }
 
 TEST_F(TurnedAway, BelowLevel7NothingIsRecorded) {
