@@ -73,7 +73,7 @@ void WorkflowOrder::note_kept(const Step& step) {
     EntityPartition::Message* const kept = find_message(parked.message);
     if (!kept) continue;
     if (!kept->reached && !kept->was_parked) kept->reached = time_at(event.entity, step);
-    if (!kept->lacks_room) kept->waits_since = time_at(event.entity, step);
+    kept->waits_since = time_at(event.entity, step);
     kept->lacks_room = space == entities::Space::WaitingSignal;
     kept->is_refused = parked.is_refused.value();
   }
