@@ -57,7 +57,7 @@ class Observer {
   virtual std::optional<std::string> failing_final_check() { return std::nullopt; }
   /// A simulation restores a backup only if the invariants can cope with losing recent steps.
   virtual bool tolerates_restores() const { return true; }
-  /// Returns the methods and tasks whose pending work a simulated operator may drop or refuse.
+  /// Returns the methods and tasks whose work a simulated operator may drop, refuse or terminate.
   virtual std::vector<std::string> droppable_methods() const { return {}; }
   /// A restore has replaced the states of all entities by these.
   virtual void restored(const std::map<EntityId, StoredState>& states) = 0;
