@@ -4,6 +4,7 @@ The rows mostly wait, so they run side by side, each with a driver and gateways 
 machine can only lengthen a pause or leave out an attempt, so no row depends on speed.
 """
 import itertools
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
@@ -112,11 +113,15 @@ POLICY = {
 
 @pytest.fixture(scope="module")
 def runs(driver):  # noqa: F811
+    # The drivers that are still starting must not take the CPU from a row whose time is running.
+    connected = threading.Barrier(len(POLICY), timeout=120)
+
     def run(row):
         own = Driver(driver.command)
         with Gateways(row.script, row.addresses, 0) as gateways:
             try:
                 assert own.ask("connect", addresses=gateways.addresses) == {}
+                connected.wait()
                 return own.ask(key="k", **row.command), gateways.requests
             finally:
                 own.stop()
