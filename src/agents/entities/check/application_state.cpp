@@ -313,7 +313,9 @@ std::vector<std::string> ApplicationState::waiting_signals(const EntityId& workf
   const Items messages = items(Kind::Message);
   const auto receiver_of = [](const auto& each) -> const EntityId& { return each->entity; };
   std::set<std::string> members;
-  for (const auto& each : std::ranges::equal_range(messages, workflow, {}, receiver_of))
+  const Items received{std::ranges::lower_bound(messages, workflow, {}, receiver_of),
+                       std::ranges::upper_bound(messages, workflow, {}, receiver_of)};
+  for (const auto& each : received)
     if (each->has_waited && each.get() != except) members.insert(member_of({.method = each->name}));
   return {members.begin(), members.end()};
 }
