@@ -35,10 +35,13 @@ std::string timer_prefix_of(const Message& message) {
                                static_cast<int>(event.cause), int{event.lane}, event.number));
 }
 
+bool may_be_expected(const ShardStep& step, const Event& event) {
+  return may_end_a_wait(step.host.application->schema(), event) &&
+         step.records.first(expected_prefix(event.entity));
+}
+
 std::optional<std::string> find_expected(const ShardStep& step, const Message& message) {
-  if (!may_end_a_wait(step.host.application->schema(), message.event) ||
-      !step.records.first(expected_prefix(message.event.entity)))
-    return std::nullopt;
+  if (!may_be_expected(step, message.event)) return std::nullopt;
   const auto timer = step.records.first(timer_prefix_of(message));
   return timer ? std::optional<std::string>(timer->key) : std::nullopt;
 }
@@ -92,6 +95,7 @@ void expect_event(ShardStep& step, const Message& message) {
 }
 
 void stop_expecting(ShardStep& step, const Message& message) {
+  if (!may_be_expected(step, message.event)) return;
   // A send that is parked may have been refused, and is then not the one of an undone step.
   if (message.number != 0 && step.continues_workflow(message.event) &&
       !step.records.first(queue_of(message)))

@@ -356,8 +356,8 @@ void ShardStep::end_grace_period(const Event& event) {
   const Event forget = timer_in(key);
   asked_time_ = records.now(partition_in(key));
   if (*asked_time_ < timer->deadline - grace || forgets_too_early(*this, forget)) return;
-  // No handler runs, because the call that follows is turned away if it is a step's second, and
-  // late.
+  // The host deletes the workflow without its handler. The event's own handler would otherwise be
+  // the step's second, and a client's call fails if that one is late.
   apply({.event = forget, .from = event.entity}, {.deletes = true});
 }
 
