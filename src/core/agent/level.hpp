@@ -72,6 +72,15 @@ inline constexpr Level kWithdrawalLevel = 6;
 inline constexpr Level kEventOrderLevel = 7;
 /// Applications have the attribute `capacity_margin`.
 inline constexpr Level kMarginLevel = 7;
+/// A service file may have zones, and a change may rebalance the replicas.
+inline constexpr Level kPlacementLevel = 7;
+/// Each shard of a restore is founded on one of its own boxes.
+inline constexpr Level kSpreadRestoreLevel = 7;
+/// The store's snapshots keep a small collection in the record of its key.
+inline constexpr Level kPackedLevel = 7;
+/// Programs that support this level accept the changes to a layout or a report in place of the
+/// whole, whatever the level of their grid.
+inline constexpr Level kDeltaLevel = 7;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.
