@@ -1,7 +1,8 @@
 """One table of retries and waits, for the clients of all languages; see clients_test.py.
 
-The rows mostly wait, so they run side by side, each with a driver and gateways of its own. A busy
-machine can only lengthen a pause or leave out an attempt, so no row depends on speed.
+The rows mostly wait, so they run side by side, each with a driver and gateways of its own. A client
+rightly repeats an attempt that is silent for 2 s. So the bursts, which keep this process's gateways
+busy, run after the rows that count single attempts, and no other test runs meanwhile.
 """
 import itertools
 import threading
@@ -111,13 +112,12 @@ POLICY = {
 }
 
 
-@pytest.fixture(scope="module")
-def runs(driver):  # noqa: F811
+def run_together(command, rows):
     # The drivers that are still starting must not take the CPU from a row whose time is running.
-    connected = threading.Barrier(len(POLICY), timeout=120)
+    connected = threading.Barrier(len(rows), timeout=120)
 
     def run(row):
-        own = Driver(driver.command)
+        own = Driver(command)
         with Gateways(row.script, row.addresses, 0) as gateways:
             try:
                 assert own.ask("connect", addresses=gateways.addresses) == {}
@@ -126,8 +126,15 @@ def runs(driver):  # noqa: F811
             finally:
                 own.stop()
 
-    with ThreadPoolExecutor(len(POLICY)) as pool:
-        yield {name: pool.submit(run, row) for name, row in POLICY.items()}
+    with ThreadPoolExecutor(len(rows)) as pool:
+        return {name: pool.submit(run, row) for name, row in rows.items()}
+
+
+@pytest.fixture(scope="module")
+def runs(driver):  # noqa: F811
+    bursts = {name: row for name, row in POLICY.items() if row.command["op"] == "burst"}
+    singles = {name: row for name, row in POLICY.items() if name not in bursts}
+    return run_together(driver.command, singles) | run_together(driver.command, bursts)
 
 
 @pytest.mark.parametrize("name", POLICY)
