@@ -179,6 +179,36 @@ groups:
           description: A shard of an application or a store uses 80 % of a capacity.
           remedy: Raise the attribute with `ovid apply`, add shards, or remove data.
 
+      # This series does not depend on which replica leads, or on one that is catching up.
+      - record: group:ovid_capacity_use:ratio
+        expr: >-
+          max without (node) (
+            label_replace(ovid_used_bytes / ovid_capacity_bytes, "attribute", "capacity", "", "")
+            or label_replace(ovid_backlog_bytes / ovid_backlog_capacity_bytes,
+                             "attribute", "backlog_capacity", "", "")
+            or label_replace(ovid_parked_bytes / ovid_parked_capacity_bytes,
+                             "attribute", "parked_capacity", "", "")
+            or label_replace(ovid_idempotency_bytes / ovid_idempotency_capacity_bytes,
+                             "attribute", "idempotency_capacity", "", ""))
+
+      # The value is in seconds. The delay exceeds the minute, so a single jump does not count.
+      # With growth that takes over five hours, CapacityNearlyReached comes first.
+      - alert: CapacityFillingUp
+        expr: >-
+          60 * clamp_min(1 - group:ovid_capacity_use:ratio, 0)
+          / (group:ovid_capacity_use:ratio - group:ovid_capacity_use:ratio offset 1m > 0) < 3600
+        for: 90s
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} will reach its {{ $labels.attribute }} in
+            {{ $value | humanizeDuration }}; see `ovid status`
+          description: At the last minute's rate, a shard will reach a capacity within an hour.
+          remedy: >-
+            Find what grows with `ovid status`. Stop it, raise the attribute with `ovid apply`, or
+            add shards. See docs/operating/stuck-work.md#full-shards.
+
       - alert: LimitReached
         expr: max without (node) (ovid_limits_reached) > 0
         for: 1m

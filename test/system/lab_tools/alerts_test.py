@@ -122,6 +122,25 @@ class AlertsTest(unittest.TestCase):
                          for name, value in ((use, used), (limit, 1000)) for box in "ab"]
                 self.assert_firing(grid() + shard, *alerts)
 
+    def test_each_capacity_is_reported_an_hour_before_it_is_full(self):
+        for use, limit in (("used", "capacity"), ("backlog", "backlog_capacity"),
+                           ("parked", "parked_capacity"), ("idempotency", "idempotency_capacity")):
+            for used, alerts in (("0+16x10", ("CapacityFillingUp",)), ("0+14x10", ())):
+                shard = [series(f"ovid_{name}_bytes", values, node=box, group="shop")
+                         for name, values in ((use, used), (limit, "1000x10")) for box in "ab"]
+                self.assert_firing(grid() + shard, *alerts)
+
+    def test_only_lasting_growth_of_a_group_is_projected(self):
+        for case, replicas, alerts in (
+                ("a jump", ["0+1x7 600+1x2"], ()), ("a decline", ["700-50x10"], ()),
+                ("a catch-up", ["700x10", "0+70x10"], ()),
+                ("a failover", ["0+50x8 stale", "_x9 450 500"], ("CapacityFillingUp",))):
+            shard = [series(f"ovid_{name}_bytes", values, node=box, group="shop")
+                     for box, used in enumerate(replicas)
+                     for name, values in (("used", used), ("capacity", "1000x10"))]
+            with self.subTest(case):
+                self.assert_firing(grid() + shard, *alerts)
+
     def test_a_certificate_is_reported_from_three_weeks_before_it_expires(self):
         for days, alerts in ((22, ()), (20, ("CertificateExpires",)), (0, ("CertificateExpires",))):
             expiry = series("ovid_certificate_expiry_timestamp_seconds", f"{days * 86400}x10",

@@ -188,7 +188,8 @@ class Reference(Sandbox):
     @unittest.skipUnless(yaml, "python3-yaml is not installed")
     def test_the_alerts_are_those_of_the_rules(self):
         groups = yaml.safe_load((ROOT / "share/ovid.rules.yml").read_bytes())["groups"]
-        rows = sorted(alert_row(rule) for group in groups for rule in group["rules"])
+        rows = sorted(alert_row(rule) for group in groups for rule in group["rules"]
+                      if "alert" in rule)
         self.assert_current("alerts.md", "share/ovid.rules.yml",
                             table(("Alert", "Severity", "Condition", "Delay", "Remedy"), rows))
 
