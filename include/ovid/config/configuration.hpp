@@ -53,6 +53,7 @@ struct Box {
   std::uint16_t port = 0;           ///< TCP, never 0
   std::optional<Endpoint> bind{};   ///< where it listens, if not at its address
   std::vector<std::string> keys{};  ///< public CURVE keys in Z85; two while one is replaced
+  std::string zone{};               ///< The boxes of a zone may fail together. It is optional.
   bool operator==(const Box&) const = default;
 };
 
@@ -69,6 +70,7 @@ struct AgentPlan {
   int replicas = 1;
   int shards = 1;
   std::uint32_t max_version = 0;  ///< of its code, to which it may switch; 0: any
+  std::string leader_zone{};      ///< Its leaders belong in this zone, unless that is empty.
   bool operator==(const AgentPlan&) const = default;
 };
 

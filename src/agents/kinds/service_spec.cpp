@@ -8,21 +8,29 @@
 #include <string>
 
 #include "agents/entities/kind.hpp"
+#include "agents/entities/records.hpp"
 #include "agents/entities/requests.hpp"
 #include "agents/entities/trace.hpp"
 #include "agents/kvs/key_value_store.hpp"
 #include "agents/kvs/script.hpp"
 #include "core/base/cannot_start.hpp"
+#include "replication/cluster/layout/slot_shares.hpp"
+#include "replication/config/box_reader.hpp"
 #include "replication/config/kind_loader.hpp"
 #include "replication/config/registry.hpp"
 #include "replication/config/topology.hpp"
 
 namespace ovid::app {
 
+static_assert(cluster::kPartitionSlots == entities::kSlotsPerPartition);
+
 cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& kinds) {
   cluster::Spec spec{.name = service.name, .file = service.text};
-  for (const config::Box& box : service.boxes)
+  for (const config::Box& box : service.boxes) {
     spec.boxes.emplace(box.name, static_cast<cluster::BoxNumber>(spec.boxes.size()));
+    spec.hosts[box.name] = config::machine_of(box);
+    if (!box.zone.empty()) spec.zones[box.name] = box.zone;
+  }
   for (const auto& [id, plan] : service.agents) {
     cluster::AgentSpec& agent = spec.agents[plan.name];
     agent = {.type = plan.type,
@@ -30,6 +38,7 @@ cluster::Spec spec_of(const config::Configuration& service, const AgentKinds& ki
              .replicas = static_cast<std::uint16_t>(plan.replicas),
              .shards = static_cast<std::uint16_t>(plan.shards)};
     if (plan.max_version > 0) spec.max_versions[plan.name] = plan.max_version;
+    if (!plan.leader_zone.empty()) spec.leader_zones[plan.name] = plan.leader_zone;
     for (const std::size_t box : plan.boxes) agent.boxes.push_back(service.boxes[box].name);
     for (const auto& [route, targets] : plan.routes)
       for (const config::Target& target : targets)

@@ -108,6 +108,11 @@ bool overlap(const std::string& x, const std::string& y) {
   return covers(x, y) || covers(y, x);
 }
 
+std::string machine_of(const Box& box) {
+  const std::string host = box.host.substr(0, box.host.find_last_not_of('.') + 1);
+  return host == "localhost" || host == "::1" ? "127.0.0.1" : host;
+}
+
 bool is_wildcard(const Endpoint& endpoint) {
   return endpoint.host == kAllIpv4 || endpoint.host == kAll;
 }

@@ -36,6 +36,8 @@ std::optional<Endpoint> read_endpoint(const Json& value, const std::string& key,
                                       const Resolve& resolve, Complaints& complaints);
 /// Whether the host stands for all interfaces, so that nobody can connect to it.
 bool is_wildcard(const Endpoint& endpoint);
+/// Returns the host of a box in a form that is equal for all spellings of it. It resolves no name.
+std::string machine_of(const Box& box);
 /// Whether only one of two hosts can listen at a port.
 bool overlap(const std::string& x, const std::string& y);
 

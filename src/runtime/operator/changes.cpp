@@ -179,12 +179,14 @@ rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change
 }
 
 void apply_file(OperatorSession& session, const cluster::Layout& compared,
-                const cluster::Spec& target, bool delete_data, const OnSurvey& ended) {
+                const cluster::Spec& target, bool delete_data, const OnSurvey& ended,
+                bool rebalance) {
   const std::uint64_t token = session.new_token();
-  const auto submit = [&session, target, delete_data, token](
+  const auto submit = [&session, target, delete_data, token, rebalance](
                           const Survey& survey, const std::string& box, const OnAttempt& done) {
     // Not the compared version, because rebuilding the controller advances it.
-    send_change(session, box, rpc::Apply{target, survey.layout.version, delete_data, token}, done);
+    send_change(session, box,
+                rpc::Apply{target, survey.layout.version, delete_data, token, rebalance}, done);
   };
   begin_change(session, compared, token, submit, [&session, ended](const cluster::Layout& begun) {
     follow_change(session, begun, ended);

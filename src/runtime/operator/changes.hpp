@@ -45,7 +45,8 @@ rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change
 
 /// The layout of the final survey says whether the change was aborted.
 void apply_file(OperatorSession& session, const cluster::Layout& compared,
-                const cluster::Spec& target, bool delete_data, const OnSurvey& ended);
+                const cluster::Spec& target, bool delete_data, const OnSurvey& ended,
+                bool rebalance = false);
 /// The level that `ovid upgrade` raises the grid to; nullopt if no program supports a higher one.
 /// Throws base::CannotStart if some do, and the grid cannot be raised now.
 std::optional<cluster::Level> upgrade_target(const Survey& survey);

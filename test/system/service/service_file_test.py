@@ -135,7 +135,7 @@ class ServiceFileTest(unittest.TestCase):
             self.assertIn("updated", self.service.check("keys", self.service.file))
 
     def test_a_remote_box_without_keys_is_a_warning(self):
-        remote = STORE.replace(A, 'a = "a.invalid:5101"')
+        remote = STORE.replace(A, 'a = "a.invalid:5101"').replace("127.0.0.1:5102", "b.invalid:1")
         self.assertRegex(self.ovid("check", remote).stderr, "warning: .*ovid keys")
         self.assertEqual(self.ovid("check", 'security = "none"\n' + remote).stderr, "")
 

@@ -71,7 +71,7 @@ constexpr const char* kStatefulSet = R"(spec:
       terminationGracePeriodSeconds: {grace}
       # For operator commands in this pod.
       hostAliases:
-        - {{ip: 127.0.0.1, hostnames: ["{host}"]}}
+        - {{ip: 127.0.0.1, hostnames: ["{host}"]}}{zone}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -140,6 +140,9 @@ constexpr const char* kStatefulSet = R"(spec:
         resources:
           requests: {{storage: {volume}Gi}}
 )";
+
+constexpr const char* kZoneSelector = R"(
+      nodeSelector: {{topology.kubernetes.io/zone: "{}"}})";
 
 constexpr const char* kCodeSource = R"(
               - configMap:
@@ -467,6 +470,7 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
     objects +=
         fmt::format(kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
                     fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
+                    fmt::arg("zone", box.zone.empty() ? "" : fmt::format(kZoneSelector, box.zone)),
                     fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
                     fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
                     fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),

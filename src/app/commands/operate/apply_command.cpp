@@ -153,6 +153,25 @@ int report_applied(GridClient& grid, const Survey& survey) {
   return 0;
 }
 
+void advise_rebalancing(const cluster::Layout& layout, const cluster::Change& change,
+                        const OperatorOptions& options) {
+  if (const std::string advice = cluster::rebalancing_advice(layout, change); !advice.empty())
+    print_result(fmt::format("note: {}\n", with_complete_commands(advice, options)));
+}
+
+int follow_running_change(GridClient& grid, const Survey& survey, const OperatorOptions& options) {
+  if (options.rebalance && survey.layout.change && !survey.layout.change->rebalances)
+    refuse_on({kChangeInProgress});
+  print_result("this file is already being applied\n");
+  std::fflush(stdout);
+  if (const std::string why = survey.health().impasse(); options.dry_run && !why.empty())
+    throw base::CannotStart(why);
+  const auto follow = [&](OperatorSession& session, const OnSurvey& done) {
+    follow_change(session, survey.layout, done);
+  };
+  return options.dry_run ? 0 : report_applied(grid, grid.await<Survey>(follow));
+}
+
 int abort_running_change(const OperatorOptions& options) {
   GridClient grid(options.file, options.key, ProgressLog());
   const cluster::Layout running = grid.await<Survey>(find_grid).layout;
@@ -186,7 +205,7 @@ int run_apply(const OperatorOptions& options) {
   if (options.dry_run)
     for (const std::string& warning : gateway_warnings(service, {options.file, options.key}))
       print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
-  const cluster::Spec target = spec_of(service, options.kinds);
+  cluster::Spec target = spec_of(service, options.kinds);
   Survey survey = grid.await<Survey>(find_grid);
   warn_of_other_code(survey, target, options.kinds);
   // The box that leads the controller asks the same of its own program.
@@ -203,25 +222,21 @@ int run_apply(const OperatorOptions& options) {
     survey = grid.await<Survey>(find_grid);
   }
   const cluster::Layout& layout = survey.layout;
-  if (start_of_apply(survey, target) != ApplyStart::Plan) {
-    print_result("this file is already being applied\n");
-    std::fflush(stdout);
-    if (const std::string why = survey.health().impasse(); options.dry_run && !why.empty())
-      throw base::CannotStart(why);
-    const auto follow = [&](OperatorSession& session, const OnSurvey& done) {
-      follow_change(session, layout, done);
-    };
-    return options.dry_run ? 0 : report_applied(grid, grid.await<Survey>(follow));
-  }
-  const cluster::Change change = cluster::plan_change(layout, target);
+  if (start_of_apply(survey, target) != ApplyStart::Plan)
+    return follow_running_change(grid, survey, options);
+  // A rebalancing orders its moves also by the hosts of the boxes that the file removes.
+  if (options.rebalance) target.hosts.merge(with_hosts(layout).spec.hosts);
+  const cluster::Change change = cluster::plan_change(layout, target, options.rebalance);
   const std::vector<std::string> steps = steps_to(service, survey, change);
   if (steps.empty()) {
     print_result(fmt::format("nothing to change; the grid runs revision {}\n", layout.revision));
+    advise_rebalancing(layout, change, options);
     if (!options.dry_run) verify_boxes(grid, survey);
     return 0;
   }
   print_result(fmt::format("changes to {}, revision {}:\n", target.name, layout.revision));
   for (const std::string& step : steps) print_result("  " + base::on_one_line(step) + "\n");
+  advise_rebalancing(layout, change, options);
   std::fflush(stdout);
   for (const std::string& warning : exceeded_capacities(survey.health(), change))
     print_error(fmt::format("warning: {}\n", warning));
@@ -231,7 +246,7 @@ int run_apply(const OperatorOptions& options) {
   if (options.dry_run) return 0;
   if (!options.yes) require_confirmation("Apply these steps?");
   const auto apply = [&](OperatorSession& session, const OnSurvey& done) {
-    apply_file(session, layout, target, options.delete_data, done);
+    apply_file(session, layout, target, options.delete_data, done, options.rebalance);
   };
   return report_applied(grid, grid.await<Survey>(apply));
 }

@@ -82,6 +82,8 @@ void declare_apply(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "-y,--yes", options.yes, "do not ask for confirmation");
   add_flag(command, "--dry-run", options.dry_run, "print the steps and change nothing");
   add_flag(command, "--delete-data", options.delete_data, "allow steps that delete data");
+  add_flag(command, "--rebalance", options.rebalance,
+           "also spread replicas and leaders evenly over boxes, hosts and zones");
   add_flag(command, "--abort", options.abort, "stop the change that is in progress");
 }
 
@@ -119,6 +121,7 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
 std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
                                                                const AgentKinds& kinds) {
   if (options.offline && !options.dry_run) return "--offline needs --dry-run";
+  if (options.abort && options.rebalance) return "--abort and --rebalance are mutually exclusive";
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
   for (std::string_view names = options.skip_call; !names.empty();) {
     const auto [name, rest] = base::halves_of(names, ',');
@@ -156,8 +159,8 @@ std::string with_complete_commands(std::string text, const OperatorOptions& opti
     for (auto at = text.find(partial); at != text.npos; at = text.find(partial, at + whole.size()))
       text.replace(at, partial.size(), whole);
   };
-  for (const char* command :
-       {"status", "doctor", "upgrade", "apply", "apply --abort", "apply --dry-run"})
+  for (const char* command : {"status", "doctor", "upgrade", "apply", "apply --abort",
+                              "apply --dry-run", "apply --rebalance"})
     complete(command, "`", '`');
   for (const char* command : {"entities", "resume"}) complete(command, " FILE ", ' ');
   return text;

@@ -90,6 +90,7 @@ struct OperatorOptions {
   bool dry_run = false;
   bool delete_data = false;
   bool abort = false;
+  bool rebalance = false;
   bool salvage = false;
   bool offline = false;
 };

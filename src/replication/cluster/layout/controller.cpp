@@ -8,6 +8,7 @@
 
 #include "core/base/check.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
+#include "replication/cluster/layout/failure_domains.hpp"
 #include "replication/cluster/layout/fence.hpp"
 #include "replication/cluster/layout/planner.hpp"
 #include "replication/cluster/layout/scripts.hpp"
@@ -239,6 +240,39 @@ bool fence_replaced(Layout& layout) {
   return has_fenced;
 }
 
+/// The boxes that the change removes keep their hosts and zones until it ends.
+void adopt_domains(Spec& spec, const Spec& target) {
+  for (const auto& [box, host] : target.hosts) spec.hosts[box] = host;
+  for (const auto& [box, number] : target.boxes) spec.zones.erase(box);
+  spec.zones.insert(target.zones.begin(), target.zones.end());
+  spec.leader_zones = target.leader_zones;
+}
+
+/// Gives each group the boxes of its goal or, in a rebalancing, the next ones on the way there.
+void assign_boxes(Layout& layout, const Reports& reports) {
+  const FailureDomains domains(layout.spec);
+  for (const auto& [id, goal] : layout.change->goals) {
+    GroupPlan& plan = layout.groups.at(id);
+    plan.leaving = plan.hosts();
+    plan.boxes =
+        layout.change->rebalances ? domains.step_towards(goal, plan.boxes, reports) : goal.boxes;
+    for (const BoxNumber box : plan.boxes) plan.leaving.erase(box);
+  }
+}
+
+/// Begins the next round of a rebalancing, whose voters have settled. Returns false if none is
+/// left.
+bool continue_placing(Layout& layout, const Reports& reports) {
+  const Change& change = *layout.change;
+  const auto has_arrived = [&](GroupId id) {
+    return layout.groups.at(id).boxes == change.goals.at(id).boxes;
+  };
+  if (!change.rebalances || std::ranges::all_of(change.placing, has_arrived)) return false;
+  for (const GroupId id : change.placing) layout.groups.at(id).leaving.clear();
+  assign_boxes(layout, reports);
+  return true;
+}
+
 void start_placing(Layout& layout, const Reports& reports) {
   const Change& change = *layout.change;
   const std::set<std::string> continued = continued_agents(layout);
@@ -253,10 +287,9 @@ void start_placing(Layout& layout, const Reports& reports) {
       found_group(plan, layout.version, reports);
       if (continued.contains(goal.agent)) plan.slots.clear();
     }
-    plan.leaving = plan.hosts();
-    plan.boxes = goal.boxes;
-    for (const BoxNumber box : plan.boxes) plan.leaving.erase(box);
   }
+  adopt_domains(layout.spec, change.target);
+  assign_boxes(layout, reports);
   for (const auto& [name, agent] : change.target.agents) {
     layout.spec.agents[name] = agent;
     if (!continued.contains(name)) decide_scripts(layout, name, reports);
@@ -352,10 +385,12 @@ void complete_abort(Layout& layout, const Layout& before, const Reports& reports
   std::erase_if(layout.groups, [](const auto& group) { return group.second.slots.empty(); });
   std::set<std::string> unused = layout.change->added_boxes;
   for (auto& [name, agent] : layout.spec.agents) agent.shards = 0;
+  const FailureDomains domains(layout.spec);
   for (auto& [id, plan] : layout.groups) {
     if (const ReplicaStatus* status = settled_status(before, reports, id);
         status && plan.boxes.empty()) {
       plan.boxes = boxes_of(status->voters);
+      domains.put_leader_first(plan.agent, leader_of(reports, id).value_or(0), plan.boxes);
       plan.leaving.clear();
     }
     for (const BoxNumber box : plan.hosts()) unused.erase(layout.box_name(box));
@@ -369,6 +404,8 @@ void complete_abort(Layout& layout, const Layout& before, const Reports& reports
   }
   for (const std::string& box : unused) {
     layout.spec.boxes.erase(box);
+    layout.spec.hosts.erase(box);
+    layout.spec.zones.erase(box);
     for (auto& [name, agent] : layout.spec.agents) std::erase(agent.boxes, box);
   }
   layout.change.reset();
@@ -427,55 +464,6 @@ Layout abort_change(Layout layout) {
   return layout;
 }
 
-Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
-                     bool delete_data, std::uint64_t token) {
-  const bool pauses = data.size() > 1;
-  base::check(!pauses || layout.level >= agent::kPauseLevel,
-              "every box knows how to pause a group");
-  const auto is_replaced = [&](const auto& group) { return data.contains(group.second.agent); };
-  // An application may repeat what it did after its backup, so an operator resumes it.
-  const auto stays_paused = [&](const std::string& agent) {
-    return layout.spec.agents.at(agent).logging == Logging::Keyed;
-  };
-  GroupPlans restored;
-  for (const auto& [agent, images] : data) {
-    std::uint16_t shard = 0;
-    for (const Image& image : images)
-      restored[++layout.last_group] = {.agent = agent,
-                                       .shard = ++shard,
-                                       .logging = layout.spec.agents.at(agent).logging,
-                                       .leaving = {founder.begin()->first},
-                                       .slots = image.slots,
-                                       .created = layout.version + 1,
-                                       .founders = founder,
-                                       .restored = true,
-                                       .paused = pauses || stays_paused(agent)};
-  }
-  Layout replaced = layout;
-  std::erase_if(replaced.groups, is_replaced);
-  replaced.groups.insert(restored.begin(), restored.end());
-  Change change = plan_change(replaced, layout.spec);
-  // Other agents stay as they are: they may be waiting for a restore themselves.
-  std::erase_if(change.goals, [&](const auto& goal) { return !is_replaced(goal); });
-  std::erase_if(change.placing, [&](GroupId id) { return !change.goals.contains(id); });
-  change.has_file = false;
-  change.delete_data = delete_data;
-  for (const auto& [agent, images] : data) {
-    fence_agent(layout, agent, layout.version + 1);
-    if (pauses && !stays_paused(agent)) change.resumes.insert(agent);
-  }
-  for (const auto& group : layout.groups)
-    if (!is_replaced(group)) change.goals.insert(group);
-  for (auto& [id, plan] : restored) {
-    // A shard that is to be merged is replicated too, because it serves until then.
-    const GroupId first_shard = id - (plan.shard - 1U);
-    plan.boxes = change.goals.at(change.goals.contains(id) ? id : first_shard).boxes;
-    change.placing.insert(id);
-  }
-  layout.groups.merge(restored);
-  return begin_change(std::move(layout), std::move(change), token);
-}
-
 Layout resumed(Layout layout, const std::string& agent) {
   base::check(!layout.change, "the goals of a change would keep the pause");
   ++layout.version;
@@ -526,6 +514,7 @@ std::optional<Layout> advance(const Layout& layout, const Reports& reports,
       if (!fence_replaced(next)) start_placing(next, reports);
       break;
     case Stage::MoveReplicas:
+      if (continue_placing(next, reports)) break;
       finish_placing(next);
       next.change->stage = Stage::Resume;
       if (!next.change->resumes.empty()) break;

@@ -22,11 +22,6 @@ Layout begin_change(Layout layout, Change change, std::uint64_t token);
 /// Stops the running change. Replicas and slots that have moved stay where they are.
 Layout abort_change(Layout layout);
 
-/// Replaces the groups of these agents by one for each image, whose data `founder` has. One step
-/// replaces all of them. Several agents stay paused until all have connected to their routes.
-Layout begin_restore(Layout layout, const AgentImages& data, const Voters& founder,
-                     bool delete_data, std::uint64_t token);
-
 /// Ends the pause in which a restore has left an application. No change may be running.
 Layout resumed(Layout layout, const std::string& agent);
 

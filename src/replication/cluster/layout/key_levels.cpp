@@ -47,12 +47,15 @@ constexpr auto kKeyLevels = [] {
       {agent::kDeploySettingsLevel, Gateway, "password_file", "a list as `password_file`",
        FileKey::Value::List},
       {agent::kMarginLevel, Application, kMarginAttribute},
+      {agent::kPlacementLevel, Box, "zone"},
+      {agent::kPlacementLevel, Agent, "leader_zone"},
   });
 }();
 
 std::string subject_of(const FileKey& key, const KeyLevel& row) {
   std::string subject = row.shown.empty() ? fmt::format("`{}`", key.name) : std::string(row.shown);
   if (key.section == FileKey::Section::Top) return subject;
+  if (key.section == FileKey::Section::Box) return fmt::format("box {}: {}", key.owner, subject);
   return fmt::format("{} {}: {}", key.section == FileKey::Section::Gateway ? "gateway" : "agent",
                      key.owner, subject);
 }
@@ -69,6 +72,8 @@ std::vector<FileKey> keys_of_agents(const Spec& spec) {
   }
   for (const auto& [name, version] : spec.max_versions)
     keys.push_back({FileKey::Section::Agent, name, "max_version"});
+  for (const auto& [name, zone] : spec.leader_zones)
+    keys.push_back({FileKey::Section::Agent, name, "leader_zone"});
   return keys;
 }
 
@@ -80,14 +85,17 @@ agent::Level level_for(const std::vector<FileKey>& keys) {
   return level;
 }
 
+std::string level_objection(const std::string& subject, agent::Level needed, agent::Level level) {
+  return fmt::format("{} needs level {}, but the grid is at level {}; run `ovid upgrade` first",
+                     subject, needed, level);
+}
+
 std::vector<std::string> level_objections(const std::vector<FileKey>& keys, agent::Level level) {
   std::vector<std::string> found;
   for (const FileKey& key : keys)
     for (const KeyLevel& row : kKeyLevels)
       if (row.covers(key) && level < row.level)
-        found.push_back(
-            fmt::format("{} needs level {}, but the grid is at level {}; run `ovid upgrade` first",
-                        subject_of(key, row), row.level, level));
+        found.push_back(level_objection(subject_of(key, row), row.level, level));
   return found;
 }
 

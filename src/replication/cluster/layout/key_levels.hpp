@@ -15,11 +15,11 @@ struct Spec;
 
 /// A service file has this key.
 struct FileKey {
-  enum class Section : std::uint8_t { Top, Gateway, Agent, Application };
+  enum class Section : std::uint8_t { Top, Box, Gateway, Agent, Application };
   enum class Value : std::uint8_t { Other, List, FilledTable };
 
   Section section = Section::Top;
-  std::string owner;  ///< This names the gateway or the agent.
+  std::string owner;  ///< This names the box, the gateway or the agent.
   std::string name;
   Value value = Value::Other;
   std::string text{};  ///< This is the value, if that is a string.
@@ -30,6 +30,8 @@ std::vector<FileKey> keys_of_agents(const Spec& spec);
 
 /// Returns the lowest level that has all of these keys.
 agent::Level level_for(const std::vector<FileKey>& keys);
+/// Says that a grid at `level` lacks `subject`.
+std::string level_objection(const std::string& subject, agent::Level needed, agent::Level level);
 /// Returns an error for each key that a grid at this level must refuse.
 std::vector<std::string> level_objections(const std::vector<FileKey>& keys, agent::Level level);
 

@@ -48,10 +48,6 @@ std::set<BoxNumber> GroupPlan::hosts() const {
   return all;
 }
 
-bool GroupPlan::prefers_leader_on(BoxNumber box) const {
-  return !boxes.empty() && boxes.front() == box && count_of(slots) < agent::kHashSlots;
-}
-
 GroupId Layout::controller() const {
   return owner(kController, {}).group;
 }

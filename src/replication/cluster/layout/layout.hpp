@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "ovid/agent/state.hpp"
+#include "ovid/base/time.hpp"
 #include "ovid/config/attributes.hpp"
 #include "replication/cluster/layout/level.hpp"
 
@@ -87,9 +88,18 @@ struct Spec {
   std::string file{};  ///< its text, for addresses, keys and gateways
   /// The agents that must not switch to a higher version. Empty below kMaxVersionLevel.
   std::map<std::string, AgentVersion> max_versions{};
+  /// This maps boxes to their hosts, and only guides the planner. Programs without kPlacementLevel
+  /// drop it. A box that is missing counts as alone on its host.
+  std::map<std::string, std::string> hosts{};
+  /// These map boxes to their zones, and agents to the zones of their leaders. Both are empty below
+  /// kPlacementLevel.
+  std::map<std::string, std::string> zones{};
+  std::map<std::string, std::string> leader_zones{};
 
   static auto fields(auto& self) { return std::tie(self.name, self.boxes, self.agents, self.file); }
-  static auto added(auto& self) { return std::tie(self.max_versions); }
+  static auto added(auto& self) {
+    return std::tie(self.max_versions, self.hosts, self.zones, self.leader_zones);
+  }
   bool operator==(const Spec&) const = default;
 };
 
@@ -139,8 +149,6 @@ struct GroupPlan {
   void fence(Version version);
   bool is_on(BoxNumber box) const;
   std::set<BoxNumber> hosts() const;
-  /// The leaders of shards return to their planned boxes, which spreads the load.
-  bool prefers_leader_on(BoxNumber box) const;
 };
 using GroupPlans = std::map<GroupId, GroupPlan>;
 
@@ -169,12 +177,19 @@ struct Change {
   Level level = 0;          ///< if not 0, raising the grid to it is all that happens (upgrade.hpp)
   /// The paused agents that it has yet to resume, all in one step. An abort resumes them too.
   std::set<std::string> resumes{};
+  /// A rebalancing repeats MoveReplicas, and replaces one replica of each group in a round. It
+  /// needs kPlacementLevel.
+  bool rebalances = false;
+  /// A restore has begun at this Unix time, by the clocks that the controller's leader reads.
+  base::Duration restored_at{};
 
   static auto fields(auto& self) {
     return std::tie(self.target, self.goals, self.added_boxes, self.placing, self.stage,
                     self.has_file);
   }
-  static auto added(auto& self) { return std::tie(self.delete_data, self.level, self.resumes); }
+  static auto added(auto& self) {
+    return std::tie(self.delete_data, self.level, self.resumes, self.rebalances, self.restored_at);
+  }
   bool operator==(const Change&) const = default;
 };
 

@@ -1,13 +1,17 @@
 cluster_layout_files = files(
   'agent_versions.cpp',
   'controller.cpp',
+  'failure_domains.cpp',
   'fence.cpp',
   'key_levels.cpp',
   'layout.cpp',
   'level.cpp',
+  'placement.cpp',
   'planner.cpp',
   'report.cpp',
+  'restore_plan.cpp',
   'restore_refusal.cpp',
   'scripts.cpp',
+  'slot_shares.cpp',
   'upgrade.cpp',
 )

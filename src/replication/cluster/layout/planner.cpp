@@ -4,18 +4,20 @@
 #include <cstddef>
 #include <map>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/counted.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/peers.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/cluster/layout/fence.hpp"
 #include "replication/cluster/layout/key_levels.hpp"
+#include "replication/cluster/layout/placement.hpp"
 #include "replication/cluster/layout/scripts.hpp"
+#include "replication/cluster/layout/slot_shares.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -33,45 +35,24 @@ void number_boxes(const Layout& layout, Change& change) {
   }
 }
 
-/// The agents of a file, and the controller.
-std::map<std::string, AgentSpec> with_controller(const Spec& spec) {
-  auto agents = spec.agents;
-  AgentSpec& controller = agents[kController];
-  for (const auto& [name, number] : spec.boxes) controller.boxes.push_back(name);
-  controller.replicas = spec.boxes.size() >= 3 ? 3 : 1;
-  return agents;
-}
-
-/// Gives each shard an equal share. Only slots above a share change their owner.
-void balance_slots(const std::vector<GroupPlan*>& shards) {
-  const auto share = [&](std::size_t i) {
-    return (agent::kHashSlots + shards.size() - 1 - i) / shards.size();
-  };
-  SlotSet free(1);
-  const auto fill = [&](std::size_t i, const SlotSet& offered) {
-    SlotSet& slots = shards[i]->slots;
-    for (agent::SlotRange range : offered) {
-      range.end = static_cast<std::uint16_t>(
-          std::min<std::size_t>(range.end, range.first + share(i) - count_of(slots)));
-      if (range.first < range.end) slots = with(slots, range);
-    }
-    free = without(free, slots);
-  };
-  for (std::size_t i = 0; i < shards.size(); ++i) fill(i, std::exchange(shards[i]->slots, {}));
-  for (std::size_t i = 0; i < shards.size(); ++i) fill(i, free);
+std::string label_of(const std::map<std::string, std::string>& labels, const std::string& name) {
+  return labels.contains(name) ? labels.at(name) : "";
 }
 
 /// The shard transformation: one group for each shard, with those of its replicas that may stay.
 void plan_shards(const Layout& layout, const std::string& name, const AgentSpec& agent,
                  Change& change, GroupId& last_group) {
   std::vector<GroupPlan*> shards;
+  const std::string only_zone =
+      agent.replicas == 1 ? label_of(change.target.leader_zones, name) : "";
   for (auto [id, plan] : layout.groups) {
     if (plan.agent != name || shards.size() == agent.shards) continue;
     if (name != kController && layout.spec.agents.at(name).type != agent.type) continue;
     std::erase_if(plan.boxes, [&](BoxNumber box) {
-      return std::ranges::count(agent.boxes, layout.box_name(box)) == 0;
+      const std::string box_name = layout.box_name(box);
+      return std::ranges::count(agent.boxes, box_name) == 0 ||
+             (!only_zone.empty() && label_of(change.target.zones, box_name) != only_zone);
     });
-    plan.boxes.resize(std::min<std::size_t>(plan.boxes.size(), agent.replicas));
     // A group without a log has nothing to hand over, so a new one takes its place.
     if (!plan.is_durable() && (agent.is_durable() || plan.boxes.empty())) continue;
     shards.push_back(&(change.goals[id] = plan));
@@ -81,13 +62,7 @@ void plan_shards(const Layout& layout, const std::string& name, const AgentSpec&
     if (std::ranges::count(shards, shard, &GroupPlan::shard) == 0)
       shards.push_back(&(change.goals[++last_group] = {name, shard, logging}));
   for (GroupPlan* each : shards) each->paused = shards.front()->paused;
-  balance_slots(shards);
-}
-
-/// Empty unless the agent is an instance.
-std::string set_of(const AgentSpec& spec) {
-  return spec.attributes.has(agent::kSetAttribute) ? spec.attributes.text(agent::kSetAttribute)
-                                                   : "";
+  share_slots(shards, change.rebalances);
 }
 
 std::ptrdiff_t instances_beside(const AgentSpec& spec) {
@@ -123,41 +98,6 @@ void check_max_versions(const Layout& layout, const Spec& target, const Reports&
   }
 }
 
-/// The replica transformation: fills each group from the least loaded boxes, spreads leaders, and
-/// keeps the instances of a set apart.
-void place_replicas(const std::map<std::string, AgentSpec>& agents, Change& change) {
-  std::map<BoxNumber, int> replicas;
-  std::map<BoxNumber, int> leaders;
-  std::map<std::string, std::map<BoxNumber, int>> instances;  // by set
-  for (const auto& [id, plan] : change.goals)
-    for (const BoxNumber box : plan.boxes) {
-      replicas[box] += plan.agent == kController ? 0 : 1;
-      ++instances[set_of(agents.at(plan.agent))][box];
-    }
-  for (auto& [id, plan] : change.goals) {
-    const AgentSpec& agent = agents.at(plan.agent);
-    const int weight = plan.agent == kController ? 0 : 1;
-    std::map<BoxNumber, int>& siblings = instances[set_of(agent)];
-    if (set_of(agent).empty()) siblings.clear();
-    std::vector<BoxNumber> candidates;
-    for (const std::string& name : agent.boxes) candidates.push_back(change.target.boxes.at(name));
-    std::stable_sort(candidates.begin(), candidates.end(), [&](BoxNumber a, BoxNumber b) {
-      return std::tuple(siblings[a], replicas[a], leaders[a]) <
-             std::tuple(siblings[b], replicas[b], leaders[b]);
-    });
-    for (const BoxNumber box : candidates) {
-      if (plan.boxes.size() == agent.replicas || std::ranges::count(plan.boxes, box) > 0) continue;
-      plan.boxes.push_back(box);
-      replicas[box] += weight;
-      ++siblings[box];
-    }
-    std::iter_swap(plan.boxes.begin(), std::ranges::min_element(plan.boxes, {}, [&](BoxNumber box) {
-                     return leaders[box];
-                   }));
-    leaders[plan.boxes.front()] += weight;
-  }
-}
-
 Layout result_of(const Change& change) {
   return {.spec = change.target, .groups = change.goals};
 }
@@ -186,6 +126,23 @@ void describe_agent(const std::string& name, const AgentSpec& now, const AgentSp
                     " with keys in different slots will fail with CROSSSLOT");
 }
 
+void describe_zones(const Spec& now, const Spec& then, std::vector<std::string>& steps) {
+  for (const auto& [name, number] : then.boxes)
+    if (const std::string zone = label_of(then.zones, name);
+        now.boxes.contains(name) && zone != label_of(now.zones, name))
+      steps.push_back(zone.empty() ? fmt::format("box {}: remove the zone", name)
+                                   : fmt::format("box {}: set the zone to {}", name, zone));
+  for (const auto& [name, agent] : then.agents)
+    if (const std::string zone = label_of(then.leader_zones, name);
+        zone != label_of(now.leader_zones, name))
+      steps.push_back(zone.empty() ? fmt::format("allow the leaders of {} in any zone", name)
+                                   : fmt::format("keep the leaders of {} in zone {}", name, zone));
+}
+
+bool changes_leader(const GroupPlan& now, const GroupPlan& goal) {
+  return goal.boxes.size() > 1 && !now.boxes.empty() && now.boxes.front() != goal.boxes.front();
+}
+
 }  // namespace
 
 std::uint64_t fingerprint_of(const Spec& spec) {
@@ -193,6 +150,8 @@ std::uint64_t fingerprint_of(const Spec& spec) {
   for (const auto& [name, number] : spec.boxes) hash = base::text_hash(name, hash);
   // Without them it equals that of a program of level 2.
   if (!spec.max_versions.empty()) hash = base::text_hash(encode(spec.max_versions), hash);
+  if (!spec.zones.empty())
+    hash = base::text_hash(encode(spec.zones) + encode(spec.leader_zones), hash);
   return hash;
 }
 
@@ -203,13 +162,13 @@ Layout initial_layout(const Spec& spec) {
   return layout;
 }
 
-Change plan_change(const Layout& layout, Spec target) {
-  Change change{std::move(target)};
+Change plan_change(const Layout& layout, Spec target, bool rebalance) {
+  Change change{.target = std::move(target), .rebalances = rebalance};
   number_boxes(layout, change);
   const auto agents = with_controller(change.target);
   GroupId last_group = layout.last_group;
   for (const auto& [name, agent] : agents) plan_shards(layout, name, agent, change, last_group);
-  place_replicas(agents, change);
+  place_replicas(layout, change);
   for (auto& [id, goal] : change.goals) {
     goal.leaving.clear();
     const auto now = layout.groups.find(id);
@@ -218,6 +177,25 @@ Change plan_change(const Layout& layout, Spec target) {
       change.placing.insert(id);
   }
   return change;
+}
+
+std::string rebalancing_advice(const Layout& layout, const Change& change) {
+  std::size_t replicas = 0;
+  std::size_t leaders = 0;
+  std::size_t partitions = 0;
+  for (const auto& [id, goal] : plan_change(result_of(change), change.target, true).goals) {
+    const GroupPlan& plan = change.goals.at(id);
+    for (const BoxNumber box : goal.boxes) replicas += plan.is_on(box) ? 0 : 1;
+    leaders += changes_leader(plan, goal) ? 1 : 0;
+    partitions += partitions_in(without(goal.slots, plan.slots));
+  }
+  std::vector<std::string> moves;
+  if (replicas > 0) moves.push_back(base::counted(replicas, "replica"));
+  if (leaders > 0) moves.push_back(base::counted(leaders, "leader"));
+  if (partitions > 0) moves.push_back(base::counted(partitions, "partition") + " of entities");
+  if (moves.empty()) return {};
+  return fmt::format("the placement is uneven; {} would move {}", rebalance_command(layout),
+                     fmt::join(moves, " and "));
 }
 
 bool is_dropped(const Layout& layout, const Change& change, const std::string& agent) {
@@ -230,6 +208,7 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
   const Layout result = result_of(change);
   std::vector<std::string> steps;
   for (const std::string& box : change.added_boxes) steps.push_back("add box " + box);
+  describe_zones(layout.spec, change.target, steps);
   for (const GroupId id : change.placing) {
     const std::string boxes = box_list(result, change.goals.at(id));
     steps.push_back(layout.groups.contains(id)
@@ -237,6 +216,10 @@ std::vector<std::string> describe(const Layout& layout, const Change& change) {
                                       box_list(layout, layout.groups.at(id)), boxes)
                         : fmt::format("create {} on {}", result.group_name(id), boxes));
   }
+  for (const auto& [id, goal] : change.goals)
+    if (!change.placing.contains(id) && changes_leader(layout.groups.at(id), goal))
+      steps.push_back(fmt::format("prefer box {} as the leader of {}",
+                                  result.box_name(goal.boxes.front()), layout.group_name(id)));
   for (const auto& [from, plan] : layout.groups) {
     if (!plan.is_durable() || is_dropped(layout, change, plan.agent)) continue;
     for (const auto& [to, goal] : change.goals) {
@@ -276,6 +259,8 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "the file keeps no box of the grid, so its boxes would found another one; add the new "
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found = level_objections(keys_of_agents(change.target), layout.level);
+  if (change.rebalances && layout.level < agent::kPlacementLevel)
+    found.push_back(level_objection("--rebalance", agent::kPlacementLevel, layout.level));
   check_peer_routes(layout.spec, change.target, found);
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())

@@ -19,14 +19,19 @@ inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
 inline constexpr const char* kChangeRunning =
     "another change is running; wait for it, or stop it with `ovid apply --abort`";
 
-/// Equal for files with the same name, box names and agents.
+/// Equal for files with the same name, box names, zones and agents.
 std::uint64_t fingerprint_of(const Spec& spec);
 
 /// The first layout, without a grid id and founders.
 Layout initial_layout(const Spec& spec);
 
-/// Places `target` so that as little as possible moves.
-Change plan_change(const Layout& layout, Spec target);
+/// Places `target` so that as little as possible moves. With `rebalance`, the change also moves
+/// what it takes to spread each group over hosts and zones, and to even out the boxes and the
+/// shards.
+Change plan_change(const Layout& layout, Spec target, bool rebalance = false);
+
+/// Says what a rebalancing would still move after the change. Returns an empty string if nothing.
+std::string rebalancing_advice(const Layout& layout, const Change& change);
 
 /// Whether the change deletes the agent with its data.
 bool is_dropped(const Layout& layout, const Change& change, const std::string& agent);

@@ -81,10 +81,10 @@ class AgentSection {
         complaints_(mistakes, table.key),
         section_(table, "",
                  {"type", "attrs", "routes", "box", "boxes", "replicas", "shards", "instances",
-                  "connect", "max_version"},
+                  "connect", "max_version", "leader_zone"},
                  complaints_) {}
 
-  void read(const ServiceTypes* types, const Names& boxes) {
+  void read(const ServiceTypes* types, const Names& boxes, const Configuration& service) {
     plan_.replicas = section_.count("replicas", cluster::kReplicasMax);
     plan_.shards = section_.count("shards", cluster::kShardsMax);
     instances_ = section_.count("instances", kInstancesMax);
@@ -92,6 +92,7 @@ class AgentSection {
       section_.reject("shards", "conflicts with `instances`", "only one of them");
     read_max_version();
     read_placement(boxes);
+    read_leader_zone(service);
     read_connections();
     if (types)
       type_ = read_type(types->types, table_, section_.find("type"), complaints_);
@@ -168,6 +169,17 @@ class AgentSection {
                       fmt::format("{0} instances need {0} boxes, but the agent may use only {1}",
                                   instances_, plan_.boxes.size()),
                       "more boxes, fewer instances, or `box` to run them all on one");
+  }
+
+  void read_leader_zone(const Configuration& service) {
+    plan_.leader_zone = section_.name("leader_zone");
+    std::set<std::string> zones;
+    for (const std::size_t box : plan_.boxes) zones.insert(service.boxes.at(box).zone);
+    if (plan_.leader_zone.empty() || zones.empty() || zones.contains(plan_.leader_zone)) return;
+    zones.erase("");
+    section_.reject("leader_zone", "none of the agent's boxes is in zone " + plan_.leader_zone,
+                    zones.empty() ? fmt::format(R"(a box with zone = "{}")", plan_.leader_zone)
+                                  : some_of({zones.begin(), zones.end()}));
   }
 
   std::string route_name(VirtualId id) const {
@@ -269,7 +281,7 @@ void read_agents(const Json& agents, const ServiceTypes* types, const Names& box
   for (auto& [id, plan] : service.agents) {
     const Json& table = *tables[id.value - 1U];
     if (table.kind == Json::Kind::Object)
-      sections.emplace_back(table, id, plan, roster, mistakes).read(types, boxes);
+      sections.emplace_back(table, id, plan, roster, mistakes).read(types, boxes, service);
     else
       complaints.add_unfit(table, "agents." + table.key, "a table: [agents.NAME]");
     groups += static_cast<std::size_t>(plan.shards);

@@ -103,6 +103,7 @@ Table part_table(const Configuration& service, const cluster::Layout& layout) {
     if (rows.size() == first) rows.push_back({"", "", "-", "spare"});
     rows[first][0] = box.name;
     rows[first][1] = address_text({box.host, box.port});
+    if (!box.zone.empty()) rows[first][1] += " in " + box.zone;
   }
   return rows;
 }

@@ -67,6 +67,17 @@ std::string Section::choice(const std::string& key, const std::vector<std::strin
   return {};
 }
 
+std::string Section::name(const std::string& key) const {
+  const Json* value = find(key);
+  if (!value) return {};
+  if (value->kind != Json::Kind::Text) {
+    complaints_.add_unfit(*value, path_ + key, "a string");
+    return {};
+  }
+  check_name(value->text, value->line, path_ + key, complaints_);
+  return is_name(value->text) ? value->text : "";
+}
+
 int Section::count(const std::string& key, int max) const {
   const Json* value = find(key);
   if (!value) return 1;

@@ -24,6 +24,8 @@ class Section {
   const Json* table(const std::string& key) const;
   /// One of `choices`; empty after an error.
   std::string choice(const std::string& key, const std::vector<std::string>& choices) const;
+  /// Returns the value if is_name() holds for it, and otherwise an empty string.
+  std::string name(const std::string& key) const;
   /// From 1 to `max`; 1 if it is absent, or after an error.
   int count(const std::string& key, int max) const;
   /// Reports an error at the line of the dotted key, or of its longest prefix that exists.

@@ -138,11 +138,12 @@ class ServiceReader {
     check_name(value.key, value.line, "boxes", complaints_);
     Box box{.name = box_names_.emplace_back(value.key), .host = {}};
     if (value.kind == Json::Kind::Object) {
-      const Section section(value, key + ".", {"address", "bind", "key"}, complaints_);
+      const Section section(value, key + ".", {"address", "bind", "key", "zone"}, complaints_);
       if (const Json* address = section.require("address", R"("host:port")"))
         read_address(*address, key + ".address", box);
       if (const Json* bind = section.find("bind"))
         box.bind = read_endpoint(with_port(*bind, box.port), key + ".bind", resolve_, complaints_);
+      box.zone = section.name("zone");
       box.keys = read_keys(section.find("key"), key + ".key", key_owners_);
       if (box.keys.size() > 2)
         section.reject("key", "too many keys", "one, or two while one is being replaced");
@@ -394,10 +395,10 @@ std::vector<cluster::FileKey> keys_outside_agents(std::string_view toml) {
   };
   for (const Json& member : std::get<Json>(root).items) {
     add(FileKey::Section::Top, {}, member);
-    if (member.key != "gateways") continue;
-    for (const Json& gateway : member.items)
-      for (const Json& setting : gateway.items)
-        add(FileKey::Section::Gateway, gateway.key, setting);
+    if (member.key != "gateways" && member.key != "boxes") continue;
+    const auto section = member.key == "boxes" ? FileKey::Section::Box : FileKey::Section::Gateway;
+    for (const Json& owner : member.items)
+      for (const Json& setting : owner.items) add(section, owner.key, setting);
   }
   return keys;
 }

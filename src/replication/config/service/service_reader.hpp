@@ -32,7 +32,7 @@ std::variant<Configuration, std::vector<Mistake>> read_service(
 /// Returns only `environment` and `secrets`, as far as they are valid. It loads no type.
 Configuration read_environment_alone(std::string_view toml);
 
-/// Returns the top-level keys of this valid file, and those of its gateways.
+/// Returns the top-level keys of this valid file, and those of its boxes and gateways.
 std::vector<cluster::FileKey> keys_outside_agents(std::string_view toml);
 
 }  // namespace ovid::config

@@ -9,6 +9,7 @@
 
 #include "core/base/cannot_start.hpp"
 #include "platform/os/files.hpp"
+#include "replication/config/box_reader.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "runtime/server/options/file_advice.hpp"
 
@@ -41,6 +42,15 @@ std::vector<config::Configuration> parse_applied(const std::vector<std::string>&
     if (auto* file = std::get_if<config::Configuration>(&parsed)) files.push_back(std::move(*file));
   }
   return files;
+}
+
+cluster::Layout with_hosts(cluster::Layout layout) {
+  std::vector<std::string> texts = layout.earlier_files;
+  texts.push_back(layout.spec.file);
+  layout.spec.hosts.clear();
+  for (const config::Configuration& file : parse_applied(texts))
+    for (const config::Box& box : file.boxes) layout.spec.hosts[box.name] = config::machine_of(box);
+  return layout;
 }
 
 const config::Box* box_named(const config::Configuration& service, const std::string& name) {
