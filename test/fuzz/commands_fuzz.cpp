@@ -91,10 +91,10 @@ struct Replica {
     return agents::execute_redis(Exact(message).view(), transaction);
   }
   void restart() {
-    base::Rope pieces = keyspace.share({});
-    keyspace.share_progress(pieces);
+    base::PieceStream pieces = keyspace.stream({}, {.is_packed = ++restarts % 2 == 0});
+    pieces.append(keyspace.stream_progress());
     keyspace = {};
-    for (const base::Bytes& piece : pieces) keyspace.restore(piece.view());
+    while (!pieces.empty()) keyspace.restore(pieces.take().view());
   }
   std::string contents(agent::SlotRange slots) const {
     return base::flatten(keyspace.share(slots));
@@ -104,6 +104,7 @@ struct Replica {
   }
 
   agents::Keyspace keyspace;
+  int restarts = 0;
 };
 
 void run_requests(Input input) {

@@ -19,7 +19,6 @@ constexpr std::size_t kVisitWork = 16;
 constexpr std::size_t kLookupWork = 96;
 constexpr std::size_t kEditWork = 768;
 
-constexpr std::size_t kPositionBytes = 4;
 constexpr std::uint64_t kPositions = std::uint64_t{1} << 31;
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
 
@@ -125,6 +124,12 @@ void Call::reply_score(std::optional<double> score) {
   txn.resp3() ? txn.reply(fmt::format(",{}\r\n", text)) : txn.reply_value(text);
 }
 
+Sequence Call::elements_of(const Value& value) {
+  if (value.sequence) return *value.sequence;
+  const Sequence elements = value.elements();
+  return unpacked_.try_emplace(elements.only_page(), elements).first->second;
+}
+
 Collection::Collection(Call& call, ValueType type, const std::vector<Entry>& entries)
     : call_(&call), type_(type) {
   assign(entries);
@@ -136,7 +141,7 @@ Collection::Collection(Call& call, ValueType type, std::string_view key)
   const auto found = call.txn.find(key);
   if (!found) return;
   if (found->type != type) throw Refusal{std::string(resp::kWrongType)};
-  entries_ = *found->collection;
+  entries_ = call.elements_of(*found);
 }
 
 Entry Collection::at(std::size_t rank) const {
@@ -259,7 +264,7 @@ std::string_view member_of(Entry entry) {
 
 std::string encode_score(double score) {
   const auto bits = std::bit_cast<std::uint64_t>(score == 0 ? 0.0 : score);
-  return to_big_endian(bits & kSignBit ? ~bits : bits | kSignBit, 8);
+  return to_big_endian(bits & kSignBit ? ~bits : bits | kSignBit, kScoreBytes);
 }
 
 double decode_score(std::string_view bytes) {
@@ -268,7 +273,7 @@ double decode_score(std::string_view bytes) {
 }
 
 std::string score_key(std::string_view encoded_score, std::string_view member) {
-  return std::string("\x80").append(encoded_score).append(member);
+  return std::string(1, kScoreMark).append(encoded_score).append(member);
 }
 
 MultiPop::MultiPop(const Call& call, bool blocking, std::string_view front, std::string_view back) {

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,6 +35,9 @@ using Entry = Sequence::Entry;
 inline constexpr std::int64_t kIntegerMax = std::numeric_limits<std::int64_t>::max();
 /// Up to this size a scan returns a collection at once, and a hash keeps the order of insertion.
 inline constexpr std::size_t kSmallSize = 128;
+inline constexpr std::size_t kPositionBytes = 4;
+inline constexpr std::size_t kScoreBytes = 8;
+inline constexpr char kScoreMark = '\x80';
 
 /// Ends a command with an error reply. Never leaves `run`.
 struct Refusal {
@@ -77,8 +81,15 @@ class Call {
 
   void reply_score(std::optional<double> score);
 
+  /// Returns a copy of a collection. Views of its present entries survive changes to the copy, and
+  /// its destruction, at least until the key is written.
+  Sequence elements_of(const Value& value);
+
   const resp::Arguments& args;
   Transaction& txn;
+
+ private:
+  std::map<std::string_view, Sequence> unpacked_;  // The key is the page, so equal ones are shared.
 };
 
 /// The function of a row of the command table.

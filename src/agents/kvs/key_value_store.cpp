@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <variant>
 
 #include <fmt/format.h>
@@ -148,14 +149,20 @@ void KeyValueStore::set_timer(std::int64_t pause_ms, agent::Effects& effects) co
   effects.timer(kExpiryTimer, delay, delay);
 }
 
-base::Rope KeyValueStore::export_slots(agent::SlotRange of) const {
-  return keyspace_.share(of, redis::rules_of(level_).counts_exported_keys);
+base::PieceStream KeyValueStore::stream_slots(agent::SlotRange slots) const {
+  const redis::Rules rules = redis::rules_of(level_);
+  return keyspace_.stream(slots, {.has_count = rules.counts_exported_keys,
+                                  .is_packed = rules.exports_packed_collections});
 }
 
-base::Rope KeyValueStore::snapshot() const {
-  base::Rope pieces = export_slots({});
-  keyspace_.share_progress(pieces);
+base::PieceStream KeyValueStore::stream_snapshot() const {
+  base::PieceStream pieces = stream_slots({});
+  pieces.append(keyspace_.stream_progress());
   return pieces;
+}
+
+void KeyValueStore::swap_state(Streaming& other) {
+  std::swap(keyspace_, dynamic_cast<KeyValueStore&>(other).keyspace_);
 }
 
 void KeyValueStore::import_shifted(std::string_view piece, base::Duration shift,

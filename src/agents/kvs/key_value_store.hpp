@@ -16,6 +16,7 @@
 #include "core/agent/callers.hpp"
 #include "core/agent/level.hpp"
 #include "core/agent/scripting.hpp"
+#include "core/agent/streaming.hpp"
 #include "ovid/agent/agent.hpp"
 #include "ovid/agent/describe.hpp"
 #include "ovid/agent/state.hpp"
@@ -25,6 +26,7 @@ namespace ovid::agents {
 class KeyValueStore : public agent::Agent,
                       public agent::Snapshotting,
                       public agent::Shardable,
+                      public agent::Streaming,
                       public agent::Leveled,
                       public agent::Scripting,
                       public agent::SlotOwner,
@@ -46,9 +48,16 @@ class KeyValueStore : public agent::Agent,
     keyspace_.table(0).prefetch(soon, later);
   }
 
-  base::Rope snapshot() const override;
+  base::PieceStream stream_snapshot() const override;
+  base::PieceStream stream_slots(agent::SlotRange slots) const override;
+  void load_piece(std::string_view piece) override { keyspace_.restore(piece); }
+  void swap_state(Streaming& other) override;
+
+  base::Rope snapshot() const override { return stream_snapshot().take_all(); }
   std::size_t state_bytes() const override { return keyspace_.bytes(); }
-  base::Rope export_slots(agent::SlotRange of) const override;
+  base::Rope export_slots(agent::SlotRange of) const override {
+    return stream_slots(of).take_all();
+  }
   void import_piece(std::string_view piece, agent::Effects& effects) override {
     load_moved(piece, {}, effects);
   }

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <deque>
 #include <initializer_list>
 #include <stdexcept>
 #include <utility>
 
+#include "agents/kvs/key_slot.hpp"
 #include "core/base/little_endian.hpp"
 
 namespace ovid::agents {
@@ -16,7 +18,6 @@ constexpr char kProgressTag = '\1';
 constexpr char kCollectionTag = '\3';
 constexpr char kCountTag = '\4';
 constexpr unsigned kTableTag = 0x80;
-constexpr std::size_t kCollectionHeaderBytes = 4 + 3 * 8;
 constexpr std::size_t kProgressBytes = 1 + 4 * 8;
 
 std::size_t lowest_bit(std::uint32_t bits) {
@@ -40,15 +41,91 @@ Number number_at(std::string_view piece, std::size_t offset) {
   return static_cast<Number>(base::get<std::uint64_t>(&piece[offset]));
 }
 
-void share_collection(Database database, std::string_view key, const Value& value,
-                      std::size_t entries, std::size_t bytes, base::Rope& pieces) {
+/// The extent is that of the whole collection, of which an unfinished import has only a part.
+base::Bytes collection_header(Database database, std::string_view key, const Value& value,
+                              Sequence::Extent extent) {
   const int clock = value.deadline ? 1 + static_cast<int>(value.deadline->clock) : 0;
   std::string header{kCollectionTag, static_cast<char>(database), static_cast<char>(value.type),
                      static_cast<char>(clock)};
-  append_numbers(header, value.deadline.value_or(Deadline{}).ms, entries, bytes);
-  pieces.push_back(base::Bytes::of(std::move(header.append(key))));
-  value.collection->share_pages(pieces);
+  append_numbers(header, value.deadline.value_or(Deadline{}).ms, extent.count, extent.bytes);
+  return base::Bytes::of(std::move(header.append(key)));
 }
+
+/// Yields the pages of some slots and then their collections. It releases each node as it passes,
+/// so that later writes to those keys need no copy.
+class SlotReader {
+ public:
+  explicit SlotReader(bool is_packed) : is_packed_(is_packed) {}
+
+  /// Returns the size of the slot's pieces.
+  std::size_t add(Database table, const KeySlot& slot) {
+    unread_.push_back({table, slot.root()});
+    return slot.usage().piece_bytes + (is_packed_ ? 0 : slot.usage().unpacking_bytes);
+  }
+
+  std::optional<base::Bytes> operator()() {
+    if (!unread_.empty()) return next_page();
+    if (!elements_.empty()) return elements_.take();
+    if (collections_.empty() && !deferred_.empty()) list_collections();
+    if (collections_.empty()) return std::nullopt;
+    auto [header, elements] = take_front(collections_);
+    elements_ = elements.stream();
+    return std::move(header);
+  }
+
+ private:
+  struct Subtree {
+    Database table;
+    KeyNode node;
+  };
+
+  template <typename Item>
+  static Item take_front(std::deque<Item>& items) {
+    Item item = std::move(items.front());
+    items.pop_front();
+    return item;
+  }
+
+  base::Bytes next_page() {
+    while (unread_.front().node.is_branch) {
+      const auto [table, branch] = take_front(unread_);
+      for (std::size_t index = branch.size; index > 0; --index)
+        unread_.push_front({table, branch.children()[index - 1]});
+    }
+    const auto [table, page] = take_front(unread_);
+    const bool unpacks = !is_packed_ && !page.visit([](PageEntry, const Value& value) {
+      return value.packed.empty();
+    });
+    if (unpacks || page.large) deferred_.push_back({table, page});
+    if (table == 0 && !unpacks) return {page.owned, page.page()};
+    std::string copy(1, static_cast<char>(table == 0 ? 0 : kTableTag + table));
+    if (!unpacks) return base::Bytes::of(std::move(copy.append(page.entries())));
+    page.visit([&](PageEntry entry, Value value) {
+      value.packed = {};
+      entry.append_to(copy, value);
+      return true;
+    });
+    return base::Bytes::of(std::move(copy));
+  }
+
+  void list_collections() {
+    const Subtree page = take_front(deferred_);
+    page.node.visit([&](PageEntry entry, const Value& value) {
+      if (is_packed_ ? !entry.is_large() : !value.is_collection()) return true;
+      const Sequence elements = value.elements();
+      collections_.emplace_back(
+          collection_header(page.table, entry.key(), value, {elements.size(), elements.bytes()}),
+          elements);
+      return true;
+    });
+  }
+
+  bool is_packed_;
+  std::deque<Subtree> unread_;
+  std::deque<Subtree> deferred_;  // These pages have been yielded, but not their collections.
+  std::deque<std::pair<base::Bytes, Sequence>> collections_;  // They belong to one such page.
+  base::PieceStream elements_;                                // They belong to the latest header.
+};
 
 }  // namespace
 
@@ -75,10 +152,19 @@ PieceHeader::PieceHeader(std::string_view piece) {
   }
 }
 
+/// In an export, the watches follow the other keys and precede the collections.
 void put_watches_first(std::span<base::Bytes> pieces) {
-  std::stable_partition(pieces.begin(), pieces.end(), [](const base::Bytes& piece) {
+  const auto is_watch = [](const base::Bytes& piece) {
     return piece.view().starts_with(static_cast<char>(kTableTag + kWatchTable));
-  });
+  };
+  const auto precedes_watches = [&](const base::Bytes& piece) {
+    return !is_watch(piece) && !piece.view().starts_with(kCollectionTag) &&
+           !piece.view().starts_with(Sequence::kPageTag);
+  };
+  if (!pieces.empty() && pieces.back().view().starts_with(kCountTag))
+    pieces = pieces.first(pieces.size() - 1);
+  const auto first = std::partition_point(pieces.begin(), pieces.end(), precedes_watches);
+  std::rotate(pieces.begin(), first, std::partition_point(first, pieces.end(), is_watch));
 }
 
 std::size_t Keyspace::bytes() const {
@@ -129,35 +215,35 @@ std::uint64_t Keyspace::count(agent::SlotRange slots) const {
   return keys;
 }
 
-base::Rope Keyspace::share(agent::SlotRange slots, bool with_count) const {
-  base::Rope pieces;
-  if (with_count) {
+base::PieceStream Keyspace::stream(agent::SlotRange slots, PieceFormat format) const {
+  base::Rope counts;
+  if (format.has_count) {
     std::string piece(1, kCountTag);
     append_numbers(piece, count(slots));
-    pieces.push_back(base::Bytes::of(std::move(piece)));
+    counts.push_back(base::Bytes::of(std::move(piece)));
   }
-  for (Database database = 0; database <= kWatchTable; ++database)
-    table(database).share_pages(slots, static_cast<char>(database == 0 ? 0 : kTableTag + database),
-                                pieces);
-  for (Database database = 0; database < kWatchTable; ++database)
-    table(database).scan_collections(
-        slots, [&](KeyTable::Position, std::string_view key, const Value& value) {
-          share_collection(database, key, value, value.collection->size(),
-                           value.collection->bytes(), pieces);
-          return true;
-        });
-  if (with_count) pieces.push_back(pieces.front());
+  SlotReader reader(format.is_packed);
+  std::size_t size = 0;
+  for (Database each = 0; each <= kWatchTable; ++each)
+    table(each).visit_slots(slots, [&](const KeySlot& slot) { size += reader.add(each, slot); });
+  base::PieceStream pieces(counts);
+  pieces.append({std::move(reader), size});
+  pieces.append(counts);
   return pieces;
 }
 
-void Keyspace::share_progress(base::Rope& pieces) const {
+base::PieceStream Keyspace::stream_progress() const {
+  base::PieceStream pieces;
   std::string progress(1, kProgressTag);
   append_numbers(progress, time.elapsed_ms, time.unix_ms, draws, expired_keys);
   if (progress.find_first_not_of('\0', 1) != std::string::npos)
-    pieces.push_back(base::Bytes::of(std::move(progress)));
-  if (incoming_)
-    share_collection(incoming_->database, incoming_->key, incoming_->value.view(),
-                     incoming_->entries, incoming_->bytes, pieces);
+    pieces.append(base::Rope{base::Bytes::of(std::move(progress))});
+  if (!incoming_) return pieces;
+  pieces.append(
+      base::Rope{collection_header(incoming_->database, incoming_->key, incoming_->value.view(),
+                                   {incoming_->entries, incoming_->bytes})});
+  pieces.append(incoming_->value.sequence.stream());
+  return pieces;
 }
 
 void Keyspace::load_header(std::string_view piece, const KeyTable::Rebase& rebase) {
@@ -184,11 +270,21 @@ void Keyspace::load(std::string_view piece, const KeyTable::Rebase& rebase) {
     load_header(piece, rebase);
   } else if (header.kind == PieceHeader::Kind::CollectionPage) {
     if (!incoming_) return;
-    Sequence& collection = incoming_->value.collection;
+    // A page that is refused must not stay behind, so that it is refused again.
+    Sequence collection = std::exchange(incoming_->value.sequence, {});
     collection.load_page(piece);
-    if (collection.size() < incoming_->entries) return;
-    if (collection.size() == incoming_->entries && collection.bytes() == incoming_->bytes)
-      table(incoming_->database).assign(incoming_->key, incoming_->value.view());
+    if (collection.size() < incoming_->entries) {
+      incoming_->value.sequence = std::move(collection);
+      return;
+    }
+    if (collection.size() == incoming_->entries && collection.bytes() == incoming_->bytes) {
+      const ValueType type = incoming_->value.type;
+      const std::string small = packed::pack(type, collection);
+      if (!small.empty()) packed::validate(type, small);
+      const Value value{
+          type, {}, small.empty() ? &collection : nullptr, incoming_->value.deadline, small};
+      table(incoming_->database).assign(incoming_->key, value);
+    }
     incoming_.reset();
   } else if (header.kind == PieceHeader::Kind::Keys) {
     table(header.table).load_page(piece, rebase);

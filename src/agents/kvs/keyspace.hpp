@@ -3,7 +3,7 @@
 // The replicated state of a store. Snapshots and moves carry it in pieces, which are a stored
 // format. The first byte of a piece tells what it is:
 //
-//   %x00, %x81-91   a page of keys (key_table.hpp) of database 0, or of table 1 to 17
+//   %x00, %x81-91   a page of keys (key_page.hpp) of database 0, or of table 1 to 17
 //   %x03            table type clock deadline entries bytes key: a collection, whose pages follow
 //   %x02            a page of that collection (core/table/sequence.hpp)
 //   %x01            elapsed-ms unix-ms draws expired-keys: in snapshots only
@@ -11,7 +11,8 @@
 //
 // `table`, `type` and `clock` (0 without a deadline, or 1 + Clock) are bytes, and the other numbers
 // have 64 bits, little-endian. All keys come before the collections. The count precedes and
-// follows them, so that a salvage can tell how many are missing.
+// follows them, so that a salvage can tell how many are missing. From kPackedLevel on, only
+// the collections that are not packed have pieces of their own.
 
 #include <array>
 #include <cstddef>
@@ -22,6 +23,7 @@
 #include <string_view>
 
 #include "agents/kvs/key_table.hpp"
+#include "core/base/piece_stream.hpp"
 
 namespace ovid::agents {
 
@@ -45,7 +47,14 @@ struct PieceHeader {
   std::uint64_t count = 0;  ///< of Count
 };
 
-/// A key that expires during an import can end only the watches that have arrived before it.
+/// Says which of the later additions to the format are written. All of them are always read.
+struct PieceFormat {
+  bool has_count = false;
+  bool is_packed = false;
+};
+
+/// Reorders the pieces of an export, because a key that expires during an import can end only the
+/// watches that have arrived before it.
 void put_watches_first(std::span<base::Bytes> pieces);
 
 class Keyspace {
@@ -67,9 +76,13 @@ class Keyspace {
   /// Of the databases that clients can select, and including the keys that have expired.
   std::uint64_t count(agent::SlotRange slots) const;
 
-  base::Rope share(agent::SlotRange slots, bool with_count = false) const;
-  /// Appends what a snapshot has besides the keys.
-  void share_progress(base::Rope& pieces) const;
+  /// Yields the keys as they are now. The call takes a time that grows only with the slots.
+  base::PieceStream stream(agent::SlotRange slots, PieceFormat format = {}) const;
+  /// Yields what a snapshot has besides the keys.
+  base::PieceStream stream_progress() const;
+  base::Rope share(agent::SlotRange slots, PieceFormat format = {}) const {
+    return stream(slots, format).take_all();
+  }
   /// False for the text that NumberedStore adds to the pieces.
   static bool is_piece(std::string_view piece) {
     return !piece.empty() && (piece[0] < '0' || piece[0] > '9');

@@ -43,6 +43,9 @@ struct Rules {
   bool pages_backlogs;
   /// The counters of consumer groups allow for removed entries.
   bool corrects_group_counters;
+
+  /// Snapshots and exported slots have small collections in the pages of their keys.
+  bool exports_packed_collections;
 };
 
 constexpr Rules rules_of(agent::Level level) {
@@ -64,7 +67,9 @@ constexpr Rules rules_of(agent::Level level) {
           .has_portable_math = level >= agent::kPortableMathLevel,
           .exempts_growth = level >= agent::kFullStoreJobsLevel,
           .pages_backlogs = level >= agent::kFullStoreJobsLevel,
-          .corrects_group_counters = level >= agent::kFullStoreJobsLevel};
+          .corrects_group_counters = level >= agent::kFullStoreJobsLevel,
+
+          .exports_packed_collections = level >= agent::kPackedLevel};
 }
 
 }  // namespace ovid::agents::redis

@@ -16,6 +16,24 @@ namespace {
 
 using PieceKind = PieceHeader::Kind;
 
+/// Pieces that are rewritten keep their format, since an older program may have to read them.
+void note_format(std::string_view piece, PieceFormat& format) {
+  const PieceKind kind = PieceHeader(piece).kind;
+  format.has_count |= kind == PieceKind::Count;
+  if (kind != PieceKind::Keys || format.is_packed) return;
+  KeyTable::scan_page(piece, [&](KeyTable::Position, std::string_view, const Value& value) {
+    format.is_packed = !value.packed.empty();
+    return !format.is_packed;
+  });
+}
+
+void append_snapshot(const Keyspace& keys, agent::SlotRange slots, PieceFormat format,
+                     base::Rope& pieces) {
+  base::PieceStream stream = keys.stream(slots, format);
+  stream.append(keys.stream_progress());
+  while (!stream.empty()) pieces.push_back(stream.take());
+}
+
 /// The keys that surround gaps, and those that no gap has touched.
 class DamagedKeyspace {
  public:
@@ -53,9 +71,7 @@ class DamagedKeyspace {
 
   void finish(agent::SlotRange slots, MendedPieces& result) const {
     result.pieces = texts_;
-    for (base::Bytes& piece : keys_.share(slots, count_.has_value()))
-      result.pieces.push_back(std::move(piece));
-    keys_.share_progress(result.pieces);
+    append_snapshot(keys_, slots, format_, result.pieces);
     result.slots = slots_;
     result.is_dropped_exact = count_ || gaps_.empty();
     if (count_) {
@@ -73,6 +89,7 @@ class DamagedKeyspace {
 
   void add(const base::Bytes& piece) {
     const PieceHeader header(piece.view());
+    note_format(piece.view(), format_);
     if (header.kind == PieceKind::Text) return texts_.push_back(piece);
     if (header.kind == PieceKind::Keys) return add_keys(header.table, piece.view());
     if (header.kind == PieceKind::Count) count_ = header.count;
@@ -88,7 +105,7 @@ class DamagedKeyspace {
       const std::uint16_t slot = KeyTable::slot_of(at);
       slots_ = {slots_.end == 0 ? slot : std::min(slots_.first, slot),
                 std::max(slots_.end, static_cast<std::uint16_t>(slot + 1))};
-      if (value.type == ValueType::String)
+      if (!value.is_collection() || !value.packed.empty())
         keys_.table(table).assign(key, value);
       else
         collections_.emplace(table, key);
@@ -112,6 +129,7 @@ class DamagedKeyspace {
   std::set<std::pair<Database, std::string>> collections_;  // that the pages of keys list
   std::vector<std::pair<Place, Place>> gaps_;
   std::optional<std::uint64_t> count_;
+  PieceFormat format_;
   agent::SlotRange slots_{0, 0};
   Place last_{};
   bool follows_gap_ = false;
@@ -132,11 +150,11 @@ bool has_unix_deadline_before(const base::Bytes& piece, std::int64_t ms) {
 base::Rope without_unix_deadlines_before(base::Rope pieces, std::int64_t ms) {
   Keyspace keys;
   base::Rope kept;
-  bool has_count = false;
+  PieceFormat format;
   for (base::Bytes& each : pieces) {
     const base::Bytes piece = std::exchange(each, {});
     const PieceKind kind = PieceHeader(piece.view()).kind;
-    has_count |= kind == PieceKind::Count;
+    note_format(piece.view(), format);
     kind == PieceKind::Text ? kept.push_back(piece) : keys.restore(piece.view());
   }
   for (Database database = 0; database < kDatabases; ++database)
@@ -144,8 +162,7 @@ base::Rope without_unix_deadlines_before(base::Rope pieces, std::int64_t ms) {
          table.first_deadline(Clock::Unix).value_or(Deadline{.ms = ms}).ms < ms;
          ++keys.expired_keys)
       table.assign(table.first_to_expire(Clock::Unix), nullptr);
-  for (base::Bytes& piece : keys.share({}, has_count)) kept.push_back(std::move(piece));
-  keys.share_progress(kept);
+  append_snapshot(keys, {}, format, kept);
   return kept;
 }
 
@@ -162,14 +179,17 @@ MendedPieces mend_pieces(std::span<const base::Rope> runs, std::span<const base:
 
 base::Rope shift_deadlines(const base::Rope& pieces, agent::SlotRange slots, std::int64_t ms) {
   Keyspace keys;
-  for (const base::Bytes& piece : pieces)
-    if (Keyspace::is_piece(piece.view()))
-      keys.load(piece.view(), [ms](Deadline deadline) {
-        if (deadline.clock == Clock::Elapsed) deadline.ms = saturated_sum(deadline.ms, ms);
-        return deadline;
-      });
-  base::Rope shifted = keys.share(slots);
-  keys.share_progress(shifted);
+  PieceFormat format;
+  for (const base::Bytes& piece : pieces) {
+    if (!Keyspace::is_piece(piece.view())) continue;
+    note_format(piece.view(), format);
+    keys.load(piece.view(), [ms](Deadline deadline) {
+      if (deadline.clock == Clock::Elapsed) deadline.ms = saturated_sum(deadline.ms, ms);
+      return deadline;
+    });
+  }
+  base::Rope shifted;
+  append_snapshot(keys, slots, {.is_packed = format.is_packed}, shifted);
   return shifted;
 }
 
@@ -222,7 +242,7 @@ void reset_unix_time(base::Rope& pieces, base::Duration reached) {
     Keyspace progress;
     progress.restore(piece.view());
     ms = std::max(ms, std::exchange(progress.time.unix_ms, 0));
-    progress.share_progress(kept);
+    append_snapshot(progress, {}, {}, kept);
   }
   const bool has_expired = std::ranges::any_of(
       kept, [ms](const base::Bytes& piece) { return has_unix_deadline_before(piece, ms); });

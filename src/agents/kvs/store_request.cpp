@@ -131,7 +131,7 @@ std::string execute_request(const StoreRequest& request, Transaction& transactio
   if (verb == Verb::List) return KeyListing(transaction, key).reply();
   const auto old = transaction.find(key);
   if (!old && verb != Verb::Put) return "none";
-  if ((verb == Verb::Get || verb == Verb::Cas) && old->collection)
+  if ((verb == Verb::Get || verb == Verb::Cas) && old->is_collection())
     return fmt::format("refused the key holds a {}, not a string", type_name(old->type));
   if (verb == Verb::Get) return std::string("value ").append(old->string);
   if (verb == Verb::Cas && old->string != expected) return "differs";

@@ -88,7 +88,7 @@ void set(const Arguments& args, Transaction& txn) {
   }
   if (!expiry.resolve(args, txn)) return;
   const auto old = args.size() > 3 ? txn.find(args[1]) : std::nullopt;
-  if (old && old->collection && (returns_old || expected)) return txn.reply(resp::kWrongType);
+  if (old && old->is_collection() && (returns_old || expected)) return txn.reply(resp::kWrongType);
   const bool applies = expected ? old && old->string == *expected : old ? !if_absent : !if_present;
   if (returns_old && old)
     txn.reply_value(old->string);
@@ -127,7 +127,7 @@ void getex(const Arguments& args, Transaction& txn) {
   for (std::size_t i = 2; i < args.size(); ++i)
     if (!expiry.take(args, i, "persist")) return txn.reply(resp::kSyntaxError);
   const auto old = txn.find(args[1]);
-  if (!old || old->collection) return get(args, txn);
+  if (!old || old->is_collection()) return get(args, txn);
   if (!expiry.resolve(args, txn)) return;
   txn.reply_value(old->string);
   if (expiry.deadline && txn.now().until(*expiry.deadline) <= 0)
@@ -143,7 +143,7 @@ void increment(const Arguments& args, Transaction& txn) {
   if (kSign < 0 && amount == std::numeric_limits<std::int64_t>::min())
     return txn.reply_error("ERR decrement would overflow");
   const Value old = txn.find(args[1]).value_or(Value{.string = "0"});
-  if (old.collection) return txn.reply(resp::kWrongType);
+  if (old.is_collection()) return txn.reply(resp::kWrongType);
   // No integer has 21 characters, so the rest of a long value need not be read.
   const auto number = integer_argument(old.string.substr(0, 21), txn);
   if (!number) return;
@@ -215,7 +215,7 @@ void mget(const Arguments& args, Transaction& txn) {
   txn.reply_array(args.size() - 1);
   for (std::size_t i = 1; i < args.size(); ++i) {
     const auto value = txn.find(args[i]);
-    txn.reply_value(value && !value->collection ? String(value->string) : std::nullopt);
+    txn.reply_value(value && !value->is_collection() ? String(value->string) : std::nullopt);
   }
 }
 
@@ -274,7 +274,7 @@ void reply_matches(const std::vector<Match>& matches, bool with_sizes, Transacti
 void lcs(const Arguments& args, Transaction& txn) {
   const Value first = txn.find(args[1]).value_or(Value{});
   const Value second = txn.find(args[2]).value_or(Value{});
-  if (first.collection || second.collection)
+  if (first.is_collection() || second.is_collection())
     return txn.reply_error("ERR The specified keys must contain string values");
   bool wants_length = false;
   bool wants_matches = false;

@@ -60,7 +60,7 @@ KeyTable::Counts Transaction::count_keys() {
 
 bool Transaction::find_string(std::string_view key, std::optional<std::string_view>& string) {
   const auto value = find(key);
-  if (value && value->collection) {
+  if (value && value->is_collection()) {
     reply(resp::kWrongType);
     return false;
   }

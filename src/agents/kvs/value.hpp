@@ -3,6 +3,7 @@
 // What a key holds. The numbers of ValueType and Clock are a stored format.
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -50,23 +51,31 @@ struct StoreTime {
   }
 };
 
-/// A view, valid until the next change of the store.
+/// A view, valid until the next change of the store. A collection has `sequence` or `packed`.
 struct Value {
   ValueType type = ValueType::String;
   std::string_view string{};
-  const Sequence* collection = nullptr;  ///< null for a string
+  const Sequence* sequence = nullptr;
   std::optional<Deadline> deadline{};
+  std::string_view packed{};  ///< see packed.hpp
+
+  bool is_collection() const { return type != ValueType::String; }
+  /// Returns a copy of a collection, in bounded time.
+  Sequence elements() const;
+  /// Returns what counts towards the capacity, which is the same for both forms of a collection.
+  std::size_t bytes() const;
 };
 
 /// A value that survives changes. It shares large strings and collections with the store.
 struct RetainedValue {
   ValueType type = ValueType::String;
-  base::Bytes string{};
-  Sequence collection{};
+  base::Bytes bytes{};  ///< holds a string or a packed collection
+  Sequence sequence{};
   std::optional<Deadline> deadline{};
 
   Value view() const {
-    return {type, string.view(), type == ValueType::String ? nullptr : &collection, deadline};
+    if (type == ValueType::String) return {type, bytes.view(), nullptr, deadline};
+    return {type, {}, bytes.size() == 0 ? &sequence : nullptr, deadline, bytes.view()};
   }
 };
 

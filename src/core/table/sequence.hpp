@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ovid/base/bytes.hpp"
+#include "core/base/piece_stream.hpp"
 
 namespace ovid::table {
 
@@ -34,6 +34,11 @@ class Sequence {
     std::string_view key{};
     std::string_view value{};
   };
+  /// Describes some entries as size() and bytes() do.
+  struct Extent {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+  };
   /// Returns false to stop. Must not change the sequence.
   using Visitor = std::function<bool(Entry)>;
 
@@ -41,7 +46,9 @@ class Sequence {
   explicit Sequence(const std::vector<Entry>& entries);
 
   std::size_t size() const { return root_.count; }
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const { return root_.bytes; }
+  /// Returns the total size of the pages.
+  std::size_t page_bytes() const { return root_.page_bytes; }
 
   Entry at(std::size_t rank) const;
   /// The rank of the first key that is not less than `key`. The smaller keys must precede it.
@@ -51,12 +58,26 @@ class Sequence {
 
   void insert(std::size_t rank, Entry entry);
   void replace(std::size_t rank, Entry entry);
+  /// Takes logarithmic time, apart from freeing the pages that no copy shares.
   void erase(std::size_t first, std::size_t end);
 
-  /// Appends the pages, in order and without copying them.
-  void share_pages(base::Rope& pieces) const { share_pages(root_, pieces); }
+  /// Yields the pages as they are now, in order and without copying them.
+  base::PieceStream stream() const;
+  /// Returns an empty view unless there is exactly one page.
+  std::string_view only_page() const { return root_.height == 0 ? root_.page : ""; }
   /// Adds a page after the last entry. Throws std::runtime_error if it is malformed.
   void load_page(std::string_view bytes);
+
+  // The following functions work on encoded entries, which are a page without its tag.
+
+  /// Throws std::runtime_error if the entries are malformed.
+  static Extent measure(std::string_view entries);
+  /// Concatenates the parts into one page. They must be well-formed and have this extent.
+  static Sequence of_page(std::initializer_list<std::string_view> parts, Extent extent);
+  /// Decodes a well-formed entry, and advances the pointer.
+  static Entry take_entry(const char*& at);
+  /// Begins an entry. Returns where its key and value must follow.
+  static char* write_sizes(char* to, std::size_t key_size, std::size_t value_size);
 
  private:
   struct Node {
@@ -66,29 +87,34 @@ class Sequence {
     std::string_view page{};        // the first one in this subtree
     std::uint64_t prefix = 0;       // of its first key, so that a search seldom reads the page
     std::size_t count = 0;          // of entries; 0 only in an empty root
-    std::uint8_t height = 0;        // 0 for a leaf
+    std::size_t bytes = 0;
+    std::size_t page_bytes = 0;
+    std::uint8_t height = 0;  // 0 for a leaf
   };
   using Nodes = std::vector<Node>;
 
-  static Node make_leaf(std::initializer_list<std::string_view> parts, std::size_t count);
+  static Node make_leaf(std::initializer_list<std::string_view> parts, Extent extent);
   static Node make_branch(Nodes children);
   static void summarize(Node& branch);
   static void divide(Node leaf, Nodes& leaves);
   static void rebalance(Nodes& siblings, std::size_t index);
   static void replace_below(Node& branch, std::size_t rank, Nodes& leaves);
-  static void share_pages(const Node& node, base::Rope& pieces);
+  /// Removes the largest subtree that begins at `rank` and has at most `limit` entries. Returns how
+  /// many it had.
+  static std::size_t remove_below(Node& branch, std::size_t rank, std::size_t limit);
 
   /// The leaf that holds `rank`, which becomes relative to it. The last one for size().
   const Node& find_leaf(std::size_t& rank) const;
   /// Replaces the leaf that holds `rank`.
   void replace_leaf(std::size_t rank, Nodes leaves);
+  /// Removes the pages that lie wholly within the ranks. Returns how many entries they had.
+  std::size_t remove_pages(std::size_t first, std::size_t end);
   /// Within one page, replaces up to `removed` entries by `added`. Returns how many it removed.
   std::size_t splice(std::size_t rank, std::size_t removed, const Entry* added);
   /// Joins the pages before and after `rank` if they are small.
   void join_at(std::size_t rank);
 
   Node root_;
-  std::size_t bytes_ = 0;
 };
 
 }  // namespace ovid::table

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <stdexcept>
-#include <vector>
 
 #include "core/base/check.hpp"
 
@@ -26,9 +25,14 @@ std::uint16_t slot_of(std::string_view key) {
 }
 
 Table::Table(const base::Rope& pages) {
-  for (const base::Bytes& page : pages) entries_.load_page(page.view());
-  std::string_view previous;
-  entries_.visit(0, entries_.size(), false, [&](Entry entry) {
+  for (const base::Bytes& page : pages) load_page(page.view());
+}
+
+void Table::load_page(std::string_view page) {
+  const std::size_t first = entries_.size();
+  entries_.load_page(page);
+  std::string_view previous = first == 0 ? "" : entries_.at(first - 1).key;
+  entries_.visit(first, entries_.size(), false, [&](Entry entry) {
     if (!is_key(entry.key) || entry.key <= previous)
       throw std::runtime_error("the keys of a stored table are malformed or out of order");
     previous = entry.key;
@@ -100,31 +104,19 @@ void Table::drop(agent::SlotRange slots) {
   for (Space space = 0; space < kSpaces; ++space) {
     const std::size_t first = entries_.lower_bound(prefix_of(space, slots.first));
     const std::size_t end = entries_.lower_bound(prefix_of(space, slots.end));
-    entries_.visit(first, end, false, [this](Entry entry) {
-      account(entry, false);
-      return true;
-    });
+    const std::size_t bytes_before = bytes();
     entries_.erase(first, end);
+    usage_[space].entries -= end - first;
+    usage_[space].bytes -= bytes_before - bytes();
+    usage_[space].changes += end - first;
   }
 }
 
-base::Rope Table::pages() const {
-  base::Rope pages;
-  entries_.share_pages(pages);
-  return pages;
-}
-
-base::Rope Table::export_slots(agent::SlotRange slots) const {
-  std::vector<Entry> chosen;
-  for (Space space = 0; space < kSpaces; ++space)
-    entries_.visit(entries_.lower_bound(prefix_of(space, slots.first)),
-                   entries_.lower_bound(prefix_of(space, slots.end)), false, [&](Entry entry) {
-                     chosen.push_back(entry);
-                     return true;
-                   });
-  base::Rope pages;
-  Sequence(chosen).share_pages(pages);
-  return pages;
+base::PieceStream Table::stream(agent::SlotRange slots) const {
+  Table part = *this;
+  if (slots.first > 0) part.drop({0, slots.first});
+  if (slots.end < agent::kHashSlots) part.drop({slots.end, agent::kHashSlots});
+  return part.entries_.stream();
 }
 
 void Table::scan_page(std::string_view page, const Visitor& visitor) {

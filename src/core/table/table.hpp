@@ -46,6 +46,8 @@ class Table {
   Table() = default;
   /// Throws std::runtime_error if a page is malformed or out of order.
   explicit Table(const base::Rope& pages);
+  /// Adds a page after the last key. Throws like the constructor, and leaves the table unusable.
+  void load_page(std::string_view page);
 
   std::optional<std::string_view> find(std::string_view key) const;
   /// Returns the first entry whose key is not less than `from`, if that key begins with `prefix`.
@@ -62,11 +64,13 @@ class Table {
   void erase_range(std::string_view prefix);
   /// Puts the entries of a page. Throws std::runtime_error if it is malformed.
   void merge(std::string_view page);
+  /// Takes logarithmic time if a stream or a copy shares the pages, and otherwise frees them.
   void drop(agent::SlotRange slots);
 
-  /// Returns all pages, without copying them.
-  base::Rope pages() const;
-  base::Rope export_slots(agent::SlotRange slots) const;
+  /// Yields the pages of these slots as they are now. The call takes logarithmic time.
+  base::PieceStream stream(agent::SlotRange slots = {}) const;
+  base::Rope pages() const { return stream().take_all(); }
+  base::Rope export_slots(agent::SlotRange slots) const { return stream(slots).take_all(); }
   /// Visits the entries of one page. Throws std::runtime_error if it is malformed.
   static void scan_page(std::string_view page, const Visitor& visitor);
 

@@ -62,18 +62,23 @@ void NumberedStore::serve_lines(std::string_view lines, agent::Effects& effects)
 
 void NumberedStore::start(const agent::Recovered& recovered) {
   if (recovered.checkpoint) restore(*recovered.checkpoint);
-  for (const std::string_view message : recovered.appended) {
-    if (in_service_ && Keyspace::is_piece(message)) {
-      keyspace_.restore(message);
-      continue;
-    }
-    const auto asked = paxos::read_request(message);
-    const StoreRequest request = asked ? read_store_request(asked->text) : StoreRequest();
-    if (!request.writes())
-      throw std::runtime_error("the store holds a record that kvs did not write");
-    done_[asked->client] = {asked->number, execute(request, true)};
-    appended_ += message.size();
-  }
+  for (const std::string_view message : recovered.appended) load_appended(message);
+}
+
+void NumberedStore::load_piece(std::string_view piece) {
+  // A checkpoint begins with a length and a colon, and a record with a client's id and a space.
+  const std::size_t digits = piece.find_first_not_of("0123456789");
+  digits < piece.size() && piece[digits] == ':' ? restore(piece) : load_appended(piece);
+}
+
+void NumberedStore::load_appended(std::string_view message) {
+  if (in_service_ && Keyspace::is_piece(message)) return keyspace_.restore(message);
+  const auto asked = paxos::read_request(message);
+  const StoreRequest request = asked ? read_store_request(asked->text) : StoreRequest();
+  if (!request.writes())
+    throw std::runtime_error("the store holds a record that kvs did not write");
+  done_[asked->client] = {asked->number, execute(request, true)};
+  appended_ += message.size();
 }
 
 std::size_t NumberedStore::serve(std::string_view message, agent::Effects& effects) {
@@ -126,10 +131,16 @@ std::string NumberedStore::execute(const StoreRequest& request, bool under_json_
   return reply;
 }
 
-base::Rope NumberedStore::export_slots(agent::SlotRange slots) const {
-  base::Rope pieces = KeyValueStore::export_slots(slots);
-  if (slots.contains(0)) pieces.insert(pieces.begin(), base::Bytes::of(checkpoint({})));
+base::PieceStream NumberedStore::stream_slots(agent::SlotRange slots) const {
+  base::PieceStream pieces;
+  if (slots.contains(0)) pieces.append(base::Rope{base::Bytes::of(checkpoint({}))});
+  pieces.append(KeyValueStore::stream_slots(slots));
   return pieces;
+}
+
+void NumberedStore::swap_state(Streaming& other) {
+  KeyValueStore::swap_state(other);
+  done_.swap(dynamic_cast<NumberedStore&>(other).done_);
 }
 
 void NumberedStore::import_piece(std::string_view piece, agent::Effects& effects) {

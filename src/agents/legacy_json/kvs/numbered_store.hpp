@@ -34,7 +34,9 @@ class NumberedStore final : public KeyValueStore {
   void step(const agent::Event& event, agent::Effects& effects) override;
 
   /// The client table moves with slot 0, as a checkpoint without keys in front of the pages.
-  base::Rope export_slots(agent::SlotRange slots) const override;
+  base::PieceStream stream_slots(agent::SlotRange slots) const override;
+  void load_piece(std::string_view piece) override;
+  void swap_state(Streaming& other) override;
   void import_piece(std::string_view piece, agent::Effects& effects) override;
   void drop_slots(agent::SlotRange slots, agent::Effects& effects) override;
 
@@ -45,6 +47,7 @@ class NumberedStore final : public KeyValueStore {
   };
 
   void start(const agent::Recovered& recovered);
+  void load_appended(std::string_view message);
   void serve_lines(std::string_view lines, agent::Effects& effects);
   /// Returns the size of the reply.
   std::size_t serve(std::string_view message, agent::Effects& effects);

@@ -8,7 +8,9 @@
 #include <optional>
 #include <random>
 #include <set>
+#include <stdexcept>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -18,6 +20,7 @@
 #include "agents/kvs/command.hpp"
 #include "agents/kvs/key_value_store.hpp"
 #include "agents/kvs/redis_commands.hpp"
+#include "agents/kvs/salvage.hpp"
 #include "agents/kvs/script.hpp"
 #include "core/base/words.hpp"
 
@@ -295,6 +298,7 @@ TEST(Keyspace, RollbackSnapshotsAndMovesPreserveEverything) {
   std::mt19937 random(1);
   Shard shard;
   for (int round = 0; round < 40; ++round) {
+    shard.store.set_level(round < 20 ? 2 : agent::kPackedLevel);
     const base::Rope earlier = shard.store.snapshot();
     const std::string earlier_bytes = base::flatten(earlier);
     std::string undone;
@@ -334,6 +338,116 @@ TEST(Keyspace, ALargeCollectionTravelsInSmallPiecesEvenAcrossARestart) {
   base::Rope damaged = pieces;
   damaged.erase(damaged.begin() + 50);
   EXPECT_EQ(Shard(damaged)("dbsize"), ":0");
+}
+
+/// Adds five small collections for each number below `count`, all in one slot.
+void add_small_collections(Shard& shard, int count) {
+  shard.store.set_level(agent::kPackedLevel);
+  for (int i = 0; i < count; ++i)
+    shard(
+        fmt::format("hset {{a}}h{0} f {0},rpush {{a}}l{0} x y,sadd {{a}}s{0} 1 m,"
+                    "zadd {{a}}z{0} 2 a -1 c 2 b,xadd {{a}}x{0} 1 f v,expire {{a}}h{0} 9",
+                    i));
+}
+
+std::ptrdiff_t collection_headers(const base::Rope& pieces) {
+  return std::ranges::count(pieces, PieceHeader::Kind::Collection, [](const base::Bytes& piece) {
+    return PieceHeader(piece.view()).kind;
+  });
+}
+
+TEST(Keyspace, SmallCollectionsHavePiecesOfTheirOwnOnlyBelowThePackedLevel) {
+  Shard shard;
+  add_small_collections(shard, 200);
+  for (const auto& [level, headers] :
+       {std::pair(agent::kPackedLevel - 1, 1000), {agent::kPackedLevel, 0}}) {
+    shard.store.set_level(static_cast<agent::Level>(level));
+    const base::Rope pieces = shard.store.snapshot();
+    EXPECT_EQ(collection_headers(pieces), headers);
+    const MendedPieces mended = mend_pieces({&pieces, 1});
+    EXPECT_EQ(collection_headers(mended.pieces), headers);
+    Shard restarted(mended.pieces);
+    EXPECT_EQ(restarted.store.state_bytes(), shard.store.state_bytes());
+    EXPECT_EQ(restarted("zrange {a}z7 0 -1,ttl {a}h7"), "*2 *3 $1 c $1 a $1 b :9");
+    restarted.store.set_level(agent::kPackedLevel);
+    EXPECT_LT(restarted.store.snapshot().size(), 60U);
+  }
+}
+
+TEST(Keyspace, AStreamYieldsTheStateAtWhichItWasOpened) {
+  for (const agent::Level level : {agent::kStreamsLevel, agent::kPackedLevel}) {
+    Shard shard;
+    add_small_collections(shard, 400);
+    shard.store.set_level(level);
+    const std::string large(2000, 'x');
+    for (int i = 0; i < 400; i += 3) shard(fmt::format("rpush {{a}}l{} {}", i, large));
+    const std::string expected = base::flatten(shard.store.snapshot());
+    base::PieceStream stream = shard.store.stream_snapshot();
+    EXPECT_EQ(stream.bytes(), expected.size());
+    std::string actual;
+    for (int i = 0; !stream.empty(); ++i) {
+      shard(fmt::format("rpop {{a}}l{0},hset {{a}}h{0} f {1},del {{a}}z{0}", i, large));
+      if (i == 200) shard("flushall");
+      actual += stream.take().view();
+    }
+    EXPECT_TRUE(actual == expected);
+  }
+}
+
+TEST(Keyspace, ADamagedPackedCollectionIsRefusedOrRemainsReadable) {
+  Shard shard;
+  add_small_collections(shard, 1);
+  const base::Bytes page = shard.store.export_slots({}).at(1);
+  std::size_t refused = 0;
+  for (std::size_t bit = 8; bit < 8 * page.size(); ++bit) {
+    std::string damaged(page.view());
+    damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ 1 << bit % 8);
+    Keyspace keys;
+    try {
+      keys.restore(damaged);
+    } catch (const std::runtime_error&) {
+      ++refused;
+      EXPECT_EQ(keys.bytes(), 0U);
+    }
+    EXPECT_EQ(base::size_of(keys.share({})), keys.stream({}).bytes());
+  }
+  EXPECT_GT(refused, page.size());
+}
+
+TEST(Keyspace, AMalformedSortedSetIsRefusedEveryTime) {
+  Shard shard;
+  shard("zadd z 1 a");
+  const base::Rope pieces = shard.store.export_slots({});
+  std::string page(pieces.at(2).view());
+  page.back() = 'b';
+  Keyspace keys;
+  keys.restore(pieces[1].view());
+  EXPECT_THROW(keys.restore(page), std::runtime_error);
+  EXPECT_THROW(keys.restore(page), std::runtime_error);
+}
+
+TEST(Keyspace, KeysExpireInTheOrderOfTheirDeadlinesAndPositions) {
+  std::mt19937 random(1);
+  KeyTable table;
+  const std::string text(200, 'x');
+  for (int i = 0; i < 8000; ++i) {
+    Value value{.string = text};
+    if (i % 7 != 0) value.deadline = {Clock::Unix, static_cast<std::int64_t>(random() % 300)};
+    table.assign(fmt::format("{}{}", i % 4 == 0 ? "" : "{a}", random() % 4000), value);
+  }
+  std::set<std::tuple<std::int64_t, KeyTable::Position, std::string>> expected;
+  table.scan({}, 0, [&](KeyTable::Position at, std::string_view key, const Value& value) {
+    if (value.deadline) expected.emplace(value.deadline->ms, at, key);
+    return true;
+  });
+  EXPECT_EQ(static_cast<std::ptrdiff_t>(table.count_expired({}, {.unix_ms = 100})),
+            std::distance(expected.begin(), expected.lower_bound({100, 0, ""})));
+  for (const auto& [ms, position, key] : expected) {
+    ASSERT_EQ(table.first_deadline(Clock::Unix), (Deadline{Clock::Unix, ms}));
+    ASSERT_EQ(table.first_to_expire(Clock::Unix), key);
+    table.assign(key, nullptr);
+  }
+  EXPECT_FALSE(table.first_deadline(Clock::Unix));
 }
 
 TEST(Keyspace, SmallKeysDoNotCopyALargeNeighbour) {

@@ -26,9 +26,7 @@ Model entries_of(const Sequence& sequence, std::size_t first, std::size_t end, b
 }
 
 base::Rope pages_of(const Sequence& sequence) {
-  base::Rope pages;
-  sequence.share_pages(pages);
-  return pages;
+  return sequence.stream().take_all();
 }
 
 Sequence reloaded(const Sequence& sequence) {
@@ -103,6 +101,27 @@ TEST(Sequence, PagesAreJoinedAsEntriesAreErased) {
   for (std::size_t rank = 1; rank <= 200; ++rank) sequence.erase(rank, rank + 99);
   EXPECT_EQ(sequence.at(199).value, "19900");
   EXPECT_LE(pages_of(sequence).size(), 6U);
+}
+
+TEST(Sequence, ErasingALongRangeLeavesTheOtherEntriesAndAllCopiesIntact) {
+  std::mt19937 random(1);
+  Sequence whole;
+  for (std::size_t i = 0; i < 3000; ++i)
+    whole.insert(random() % (i + 1), {std::to_string(i), std::string(random() % 400, 'x')});
+  const Model all = entries_of(whole, 0, whole.size(), false);
+  for (int round = 0; round < 20; ++round) {
+    Model model = all;
+    for (Sequence one = whole, two = reloaded(whole); one.size() > 0;) {
+      const std::size_t first = random() % 4 == 0 ? 0 : random() % one.size();
+      const std::size_t end = std::min(one.size(), first + 1 + random() % one.size());
+      model.erase(model.begin() + static_cast<std::ptrdiff_t>(first),
+                  model.begin() + static_cast<std::ptrdiff_t>(end));
+      for (Sequence* each : {&one, &two}) each->erase(first, end);
+      ASSERT_TRUE(entries_of(one, 0, one.size(), false) == model);
+      ASSERT_TRUE(pages_of(one) == pages_of(two));
+      ASSERT_EQ(one.bytes(), reloaded(one).bytes());
+    }
+  }
 }
 
 TEST(Sequence, AMalformedPageIsRefusedWithoutEffect) {

@@ -67,11 +67,11 @@ std::vector<std::pair<std::string, std::string>> entries_of(const KeyTable& tabl
 
 TEST(KeyTableTest, MatchesAMapAndLeavesEarlierSnapshotsUnchanged) {
   std::mt19937 random(1);
-  KeyTable table;
+  Keyspace keyspace;
+  KeyTable& table = keyspace.table(0);
   std::map<std::string, std::string> model;
   for (int round = 0; round < 20; ++round) {
-    base::Rope pages;
-    table.share_pages({}, 0, pages);
+    base::PieceStream pages = keyspace.stream({});
     KeyTable expected;
     for (const auto& [key, value] : model) expected.assign(key, {.string = value});
     for (int i = 0; i < 1000; ++i) {
@@ -88,7 +88,7 @@ TEST(KeyTableTest, MatchesAMapAndLeavesEarlierSnapshotsUnchanged) {
     }
     ASSERT_EQ(table.count({}).keys, model.size());
     KeyTable loaded;
-    for (const base::Bytes& page : pages) loaded.load_page(page.view());
+    while (!pages.empty()) loaded.load_page(pages.take().view());
     ASSERT_TRUE(entries_of(loaded) == entries_of(expected));
     ASSERT_EQ(loaded.bytes(), expected.bytes());
   }

@@ -5,6 +5,8 @@
 #include "probe.hpp"
 #include "scenario.hpp"
 
+#include "agents/kvs/keyspace.hpp"
+#include "agents/kvs/salvage.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/cluster/layout/controller.hpp"
 
@@ -127,8 +129,8 @@ struct KeyedGrid : ProbeGrid {
   }
   cluster::Image backup(std::uint16_t slot) {
     std::optional<cluster::Image> image;
-    (*this)[leader(owner(slot))].supervisor->backup(owner(slot),
-                                                    [&](auto taken) { image = taken->image; });
+    (*this)[leader(owner(slot))].supervisor->backup(
+        owner(slot), [&](auto taken) { image = taken->image.listed(); });
     until([&] { return image.has_value(); });
     return *image;
   }
@@ -166,7 +168,7 @@ OVID_SCENARIO(a_removed_agent_delivers_its_messages) {
   const std::string sent = grid.build_backlog();
   grid.spec.agents.erase("x");
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.apply(grid.spec, box.layout().version, true, token);
+    return box.apply(grid.spec, box.layout().version, true, token, false);
   });
   grid.run(2000);
   same(grid.received(), sent);
@@ -367,6 +369,19 @@ OVID_SCENARIO(a_far_box_is_served_during_a_resharding) {
   same(grid.call('a', "list"), "a b c");
   same(grid.call('d', "list"), "a b c");
   require(grid.layout().move.has_value(), "the calls have waited for the end of the change");
+}
+
+OVID_SCENARIO(a_gap_in_exported_slots_mixes_no_collections) {
+  agents::Keyspace source;
+  for (const std::string key : {"a", "b"}) {
+    table::Sequence list;
+    list.insert(0, {.value = std::string(2000, key[0])});
+    source.table(0).assign(key, {.type = agents::ValueType::List, .sequence = &list});
+  }
+  // The gap has the only page of the first list, and the header of the second.
+  const base::Rope pieces = source.share({}, {.is_packed = true});
+  const std::vector<base::Rope> runs{{pieces.begin(), pieces.end() - 3}, {pieces.back()}};
+  require(agents::mend_pieces(runs).dropped == 2, "a list has the elements of another");
 }
 
 }  // namespace scenarios

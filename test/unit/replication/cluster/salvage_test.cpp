@@ -36,8 +36,8 @@ Contents contents_of(const agents::Keyspace& keys) {
       std::string& text = all[fmt::format("{}/{}", int{database}, key)];
       text = fmt::format("{}{} {}", value.deadline ? "expiring " : "", type_name(value.type),
                          value.string);
-      if (value.collection)
-        value.collection->visit(0, value.collection->size(), false, [&](auto entry) {
+      if (value.is_collection())
+        value.elements().visit(0, value.elements().size(), false, [&](auto entry) {
           text.append(entry.key).append("=").append(entry.value) += ',';
           return true;
         });
@@ -749,7 +749,7 @@ TEST(Restore, RemovesWatchesAndSubscriptions) {
   execute(agents::kHiddenDatabase, {"SADD", "gateways", "a"});
   ASSERT_FALSE(keys.table(agents::kWatchTable).empty() ||
                keys.table(agents::kHiddenDatabase).empty());
-  cluster::Image image{.values = keys.share({}, true)};
+  cluster::Image image{.values = keys.share({}, {.has_count = true})};
   agents::remove_client_state(image.values);
   agents::Keyspace restored = keyspace_of(image);
   EXPECT_EQ(contents_of(restored), contents_of(keys));
