@@ -1,8 +1,10 @@
 #include "bench/gateway_figures.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -67,7 +69,81 @@ Row largest_replica(const std::string& figure, const ServiceGrid& grid) {
   return commit_row(figure, "ovid", "MiB", {mebibytes(std::max({bytes(0), bytes(1), bytes(2)}))});
 }
 
+struct ValueKind {
+  const char* name;
+  const char* arguments;  ///< They let a script add element `j` to `key`.
+  bool is_collection = true;
+};
+
+constexpr std::array kValueKinds{
+    ValueKind{"string", "'SET', key, 'value:' .. j", false},
+    ValueKind{"expiring string", "'SET', key, 'value:' .. j, 'EX', 86400", false},
+    ValueKind{"hash", "'HSET', key, 'field:' .. j, 'value:' .. j"},
+    ValueKind{"list", "'RPUSH', key, 'value:' .. j"},
+    ValueKind{"set", "'SADD', key, 'member:' .. j"},
+    ValueKind{"set of integers", "'SADD', key, 100000 + j"},
+    ValueKind{"sorted set", "'ZADD', key, 100000 + j, 'member:' .. j"},
+    ValueKind{"stream", "'XADD', key, '*', 'field', 'value:' .. j"}};
+
+/// Fills an empty server, and returns the growth of its resident memory for each key.
+double bytes_per_key(const Child& server, int port, const ValueKind& kind, int elements,
+                     std::int64_t keys) {
+  constexpr int kElementsPerScript = 10'000;
+  const std::string script = fmt::format(
+      "for i = ARGV[1] + 0, ARGV[2] - 1 do local key = 'session:' .. i "
+      "for j = 1, {} do redis.call({}) end end return 'done'",
+      elements, kind.arguments);
+  const auto before = static_cast<double>(server.resident_bytes());
+  for (std::int64_t first = 0, end = 0; first < keys; first = end) {
+    end = std::min(keys, first + kElementsPerScript / elements);
+    const std::string reply =
+        output_of({app::program_in_path("redis-cli"), "-h", "127.0.0.1", "-p", std::to_string(port),
+                   "EVAL", script, "0", std::to_string(first), std::to_string(end)});
+    if (!reply.starts_with("done")) throw BenchError("cannot fill the store: " + reply);
+  }
+  return std::max(
+      1.0, (static_cast<double>(server.resident_bytes()) - before) / static_cast<double>(keys));
+}
+
+void compare_values(const Choice& choice, const ValueKind& kind, int elements, Table& table) {
+  const std::string figure =
+      kind.is_collection ? fmt::format("{}, {}", kind.name, elements) : kind.name;
+  const ServiceGrid grid(choice, {.boxes = 1, .replicas = 1});
+  const RedisServer server(choice);
+  const auto fill = [&](const char* of, const Child& process, int port) {
+    Row row{figure,      of,
+            1,           0,
+            "bytes/key", {bytes_per_key(process, port, kind, elements, choice.keys / elements)}};
+    table.add(row);
+    return row;
+  };
+  const Row ovid = fill("ovid", grid.process(0), grid.gateway_port(0));
+  table.add_ratio(ovid, fill(kRedis, server.process(), server.port()));
+
+  RespClients client(grid.gateway_port(0), {.clients = 1, .keys = 1});
+  const Child backup =
+      Child::run({choice.program, "backup", grid.file(), "kv", "-o", grid.file() + ".backup"},
+                 choice.sessions);
+  const Commits commits =
+      client.run_until([&](std::int64_t sent) { return sent > 0 && backup.ended(); });
+  if (!backup.succeeded()) throw BenchError("ovid backup: " + backup.ended().value_or(""));
+  table.add({figure, "backup, slowest SET", 1, 0, "ms", {commits.slowest_ms}});
+  table.add({figure,
+             "backup, peak memory",
+             1,
+             0,
+             "MiB",
+             {mebibytes(grid.process(0).peak_resident_bytes())}});
+}
+
 }  // namespace
+
+void measure_values(const Choice& choice, Table& table) {
+  if (!has_redis(table)) return;
+  for (const ValueKind& kind : kValueKinds)
+    for (const int elements : kind.is_collection ? std::vector{2, 10, 100} : std::vector{1})
+      compare_values(choice, kind, elements, table);
+}
 
 void measure_resp(const Choice& choice, Table& table) {
   const Also also = has_redis(table) ? Also::Redis : Also::Nothing;

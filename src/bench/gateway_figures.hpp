@@ -9,5 +9,6 @@ namespace ovid::bench {
 void measure_resp(const Choice& choice, Table& table);
 void measure_curve(const Choice& choice, Table& table);
 void measure_size(const Choice& choice, Table& table);
+void measure_values(const Choice& choice, Table& table);
 
 }  // namespace ovid::bench

@@ -25,6 +25,7 @@ void run(const bench::Options& options) {
   bench::measure(choice, table);
   const bool may_skip = choice.figures.contains(bench::Figure::Pipeline) ||
                         choice.figures.contains(bench::Figure::Redis) ||
+                        choice.figures.contains(bench::Figure::Values) ||
                         choice.figures.contains(bench::Figure::Http) ||
                         choice.figures.contains(bench::Figure::Workflows) ||
                         choice.figures.contains(bench::Figure::Waiting) ||

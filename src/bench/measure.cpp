@@ -223,8 +223,10 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Pipeline)) measure_pipeline(choice, table);
   if (choice.figures.contains(Figure::Redis)) measure_redis(choice, table);
   if (choice.figures.contains(Figure::Size)) measure_size(choice, table);
+  if (choice.figures.contains(Figure::Values)) measure_values(choice, table);
   if (choice.figures.contains(Figure::Curve)) measure_curve(choice, table);
   if (choice.figures.contains(Figure::Changes)) measure_changes(choice, table);
+  if (choice.figures.contains(Figure::Traffic)) measure_traffic(choice, table);
   if (choice.figures.contains(Figure::Shards)) measure_shards(choice, table);
   if (choice.figures.contains(Figure::Slow)) measure_slow_disk(choice, table);
   if (choice.figures.contains(Figure::Repair)) measure_repair(choice, table);

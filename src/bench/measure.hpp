@@ -31,6 +31,7 @@ enum class Figure : std::uint8_t {
   Pipeline,
   Redis,
   Size,
+  Values,
   Curve,
   Changes,
   Shards,
@@ -43,6 +44,7 @@ enum class Figure : std::uint8_t {
   Waiting,
   Listeners,
   Overload,
+  Traffic,
   Mesh
 };
 

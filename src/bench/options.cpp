@@ -18,23 +18,39 @@
 namespace ovid::bench {
 namespace {
 
-const std::map<std::string, Figure> kFigures{
-    {"one", Figure::One},           {"all", Figure::All},
-    {"latency", Figure::Latency},   {"mesh", Figure::Mesh},
-    {"start", Figure::Startup},     {"crash", Figure::Crash},
-    {"stop", Figure::Stop},         {"idle", Figure::Idle},
-    {"get", Figure::Get},           {"store", Figure::Store},
-    {"watch", Figure::Watch},       {"service", Figure::Service},
-    {"commits", Figure::Commits},   {"failover", Figure::Failover},
-    {"absent", Figure::Absent},     {"resp", Figure::Resp},
-    {"pipeline", Figure::Pipeline}, {"size", Figure::Size},
-    {"curve", Figure::Curve},       {"changes", Figure::Changes},
-    {"shards", Figure::Shards},     {"slow", Figure::Slow},
-    {"repair", Figure::Repair},     {"restart", Figure::Restart},
-    {"redis", Figure::Redis},       {"http", Figure::Http},
-    {"tables", Figure::Tables},     {"workflows", Figure::Workflows},
-    {"waiting", Figure::Waiting},   {"listeners", Figure::Listeners},
-    {"overload", Figure::Overload}};
+const std::map<std::string, Figure> kFigures{{"one", Figure::One},
+                                             {"all", Figure::All},
+                                             {"latency", Figure::Latency},
+                                             {"mesh", Figure::Mesh},
+                                             {"start", Figure::Startup},
+                                             {"crash", Figure::Crash},
+                                             {"stop", Figure::Stop},
+                                             {"idle", Figure::Idle},
+                                             {"get", Figure::Get},
+                                             {"store", Figure::Store},
+                                             {"watch", Figure::Watch},
+                                             {"service", Figure::Service},
+                                             {"commits", Figure::Commits},
+                                             {"failover", Figure::Failover},
+                                             {"absent", Figure::Absent},
+                                             {"resp", Figure::Resp},
+                                             {"pipeline", Figure::Pipeline},
+                                             {"size", Figure::Size},
+                                             {"values", Figure::Values},
+                                             {"curve", Figure::Curve},
+                                             {"changes", Figure::Changes},
+                                             {"shards", Figure::Shards},
+                                             {"slow", Figure::Slow},
+                                             {"repair", Figure::Repair},
+                                             {"restart", Figure::Restart},
+                                             {"redis", Figure::Redis},
+                                             {"http", Figure::Http},
+                                             {"tables", Figure::Tables},
+                                             {"workflows", Figure::Workflows},
+                                             {"waiting", Figure::Waiting},
+                                             {"listeners", Figure::Listeners},
+                                             {"overload", Figure::Overload},
+                                             {"traffic", Figure::Traffic}};
 
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
@@ -142,10 +158,12 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "mesh: broadcasts and latency through libovid-mesh; "
       "watch: overhead of feeds and recordings; service: key-value requests; commits: replicated "
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
-      "repair, restart: the store of a service file; http: applications over HTTP; tables: writes "
-      "to their tables; workflows: that part of http; waiting: the cost of workflows that wait; "
+      "values, repair, restart: the store of a service file; http: applications over HTTP; "
+      "tables: writes to their tables; workflows: that part of http; "
+      "waiting: the cost of workflows that wait; "
       "listeners: the time for a change to reach many streams, and the cost of idle ones; "
       "overload: an application under twice its capacity, and after a stall; "
+      "traffic: the bytes for a write and for a new shard, on the largest of --nodes; "
       "also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);

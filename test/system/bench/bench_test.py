@@ -96,6 +96,7 @@ class BenchTest(unittest.TestCase):
                     "changes": "during / before", "shards": "shards = 4 / shards = 1"}
         if shutil.which("redis-server"):
             expected["pipeline"] = "ovid / redis-server"
+            expected["values"] = "ovid / redis-server"
             expected["redis"] = "ovid / 3 x Redis"
         for figure, of in expected.items():
             with self.subTest(figure), tempfile.TemporaryDirectory() as folder:
@@ -105,11 +106,11 @@ class BenchTest(unittest.TestCase):
                 self.assertEqual([row for row in rows if row["of"] == "failed" and row["max"]], [])
                 self.assertEqual(os.listdir(folder), [])
 
-    def store_samples(self, figure: str) -> "dict[tuple[str, str], float]":
+    def store_samples(self, figure: str, *options: str) -> "dict[tuple[str, str], float]":
         """One round on a tiny store, by figure and contender."""
         with tempfile.TemporaryDirectory() as folder:
             done = self.bench(figure, "--json", "--rounds", "1", "--seconds", "1", "--keys", "2000",
-                              "--data", folder)
+                              "--data", folder, *options)
             self.assertEqual(os.listdir(folder), [])
         return {(row["figure"], row["of"]): row["median"] for row in json.loads(done.stdout)}
 
@@ -136,6 +137,14 @@ class BenchTest(unittest.TestCase):
         for figure in ("repair, shards = 1", "repair, shards = 128"):
             self.assertEqual(of[figure, "data"], 2000 * 112 / 2**20)
             self.assertGreater(of[figure, "traffic / data"], 1)
+
+    @unittest.skipUnless(LONG, "a store of 64 shards is tested in suite long")
+    def test_the_traffic_of_a_wider_grid_is_compared_with_that_of_three_boxes(self) -> None:
+        of = self.store_samples("traffic", "--nodes", "4")
+        self.assertGreater(of["traffic, idle", "4 boxes"], 0)
+        self.assertGreater(of["traffic, 65th shard", "4 boxes"], 0)
+        self.assertEqual(of["traffic, write", "4 boxes / 3 boxes"],
+                         of["traffic, write", "4 boxes"] / of["traffic, write", "3 boxes"])
 
     def test_a_restart_is_compared_with_a_running_box_and_with_redis(self) -> None:
         of = self.store_samples("restart")
