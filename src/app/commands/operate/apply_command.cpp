@@ -122,6 +122,16 @@ void warn_of_other_code(const Survey& survey, const cluster::Spec& target,
                     names.size() == 1 ? "the box" : "the boxes"));
 }
 
+/// The coordinating box plans the change again, by the rules of its own release.
+void warn_of_earlier_planner(const Survey& survey) {
+  const auto box = survey.health().coordinator();
+  if (!box || survey.reports.at(*box).levels.max >= agent::kPlacementLevel) return;
+  print_error(
+      fmt::format("warning: box {} coordinates the change with an earlier release, which may place "
+                  "replicas and slots differently\n",
+                  survey.layout.box_name(*box)));
+}
+
 /// Throws if a box cannot put the applied file into effect.
 void verify_boxes(GridClient& grid, Survey survey) {
   using Reply = rpc::Status::Reply;
@@ -240,6 +250,7 @@ int run_apply(const OperatorOptions& options) {
   std::fflush(stdout);
   for (const std::string& warning : exceeded_capacities(survey.health(), change))
     print_error(fmt::format("warning: {}\n", warning));
+  warn_of_earlier_planner(survey);
   refuse_on(lockouts(grid, survey));
   refuse_on(outdated_boxes(survey, change));
   require_applicable(survey, change, options.delete_data);
