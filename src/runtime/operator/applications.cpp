@@ -14,20 +14,28 @@ namespace {
 constexpr std::int64_t kOldTaskSeconds = 60;
 constexpr std::uint32_t kFreezeTimeoutMs = 3000;
 
-void freeze_from(OperatorSession& session, const std::string& box, const std::string& agent,
-                 entities::Freeze freeze, const std::function<void(const std::string&)>& done) {
-  const auto on_response = [=, &session](const rpc::Response<rpc::Call>& response) {
-    if (!response.reply) return done(response.error);
-    const auto reply = response.reply->outcome == cluster::Outcome::Replied
-                           ? entities::parse_reply(response.reply->text)
-                           : std::nullopt;
-    const auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
-    if (!page) return done(response.reply->text);
-    if (!page->partition) return done({});
-    freeze_from(session, box, agent, {*page->partition, freeze.duration}, done);
-  };
-  session.ask(box, rpc::Call{agent, entities::text_of(entities::Request(freeze)), kFreezeTimeoutMs},
-              on_response, std::chrono::milliseconds(2 * kFreezeTimeoutMs));
+/// Returns an empty string if the shard has executed the request.
+std::string freeze_error(const rpc::Response<rpc::Call>& response) {
+  if (!response.reply) return response.error;
+  const auto reply = response.reply->outcome == cluster::Outcome::Replied
+                         ? entities::parse_reply(response.reply->text)
+                         : std::nullopt;
+  return reply && cluster::decode<entities::Page>(reply->text) ? "" : response.reply->text;
+}
+
+/// Returns the partition that the shard is likely to have for the longest time.
+std::optional<entities::Partition> lasting_partition(const cluster::Layout& layout,
+                                                     cluster::GroupId group) {
+  std::optional<entities::Partition> last;
+  for (std::size_t each = 0; each < entities::kPartitions; ++each) {
+    const std::uint16_t first = entities::slot_of(static_cast<entities::Partition>(each));
+    const agent::SlotRange slot{first, static_cast<std::uint16_t>(first + 1)};
+    if (!cluster::covers(layout.groups.at(group).slots, slot)) continue;
+    last = static_cast<entities::Partition>(each);
+    if (layout.is_departing(group)) continue;
+    if (!layout.change || cluster::covers(layout.change->goals.at(group).slots, slot)) break;
+  }
+  return last;
 }
 
 }  // namespace
@@ -92,9 +100,36 @@ void review_applications(const GridHealth& health, base::Duration unix_now, Prob
   }
 }
 
-void freeze_shards(OperatorSession& session, const std::string& box, const std::string& agent,
+ShardContacts shard_contacts(const Survey& survey, const std::string& agent) {
+  std::string fallback;  // It forwards the calls for leaders that the command has not reached.
+  for (const auto& [number, report] : survey.reports)
+    if (survey.replies.contains(report.box)) fallback = report.box;
+  ShardContacts contacts;
+  for (const auto& [group, plan] : survey.layout.groups) {
+    if (plan.agent != agent || plan.restored) continue;
+    const auto leader = cluster::leader_of(survey.reports, group);
+    const auto partition = lasting_partition(survey.layout, group);
+    if (!leader || !partition) continue;
+    const std::string box = survey.layout.box_name(*leader);
+    contacts[*partition] = survey.replies.contains(box) || fallback.empty() ? box : fallback;
+  }
+  return contacts;
+}
+
+void freeze_shards(OperatorSession& session, const ShardContacts& shards, const std::string& agent,
                    base::Duration duration, const std::function<void(const std::string&)>& done) {
-  freeze_from(session, box, agent, {0, duration}, done);
+  BoxRequests<rpc::Call> calls;
+  for (const auto& [partition, box] : shards) {
+    const entities::Request freeze = entities::Freeze{partition, duration};
+    calls.emplace_back(box, rpc::Call{agent, entities::text_of(freeze), kFreezeTimeoutMs});
+  }
+  const auto on_responses = [calls, done](const std::vector<rpc::Response<rpc::Call>>& responses) {
+    for (std::size_t i = 0; i < responses.size(); ++i)
+      if (const std::string error = freeze_error(responses[i]); !error.empty())
+        return done(fmt::format("box {}: {}", calls[i].first, error));
+    done({});
+  };
+  session.ask_all(calls, on_responses, std::chrono::milliseconds(2 * kFreezeTimeoutMs));
 }
 
 }  // namespace ovid::app

@@ -3,7 +3,9 @@
 // What operators learn of applications from a survey, and the requests that they send to all shards
 // of one.
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -28,9 +30,14 @@ std::string parked_work(std::uint64_t events, std::uint64_t tasks);
 void review_applications(const GridHealth& health, base::Duration unix_now, Problems& problems,
                          rpc::Errors& warnings);
 
-/// Makes each shard refuse deliveries and acknowledgements for this long, through calls at `box`. A
-/// duration of 0 ends that. `done` gets the first error, or an empty string.
-void freeze_shards(OperatorSession& session, const std::string& box, const std::string& agent,
+/// Has one partition of each shard of an application, and the box through which to call it.
+using ShardContacts = std::map<std::uint8_t, std::string>;
+/// Leaves out the shards that have no leader or no partition.
+ShardContacts shard_contacts(const Survey& survey, const std::string& agent);
+
+/// Makes all these shards at once refuse deliveries and acknowledgements for this long. A duration
+/// of 0 ends that. `done` gets the first error, or an empty string.
+void freeze_shards(OperatorSession& session, const ShardContacts& shards, const std::string& agent,
                    base::Duration duration, const std::function<void(const std::string&)>& done);
 
 }  // namespace ovid::app

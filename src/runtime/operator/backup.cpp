@@ -19,11 +19,10 @@ namespace ovid::app {
 namespace {
 
 constexpr std::chrono::seconds kBackupRetryLimit{40};
-constexpr std::chrono::seconds kBackupKeepAliveInterval{5};
-/// An application stays frozen for at most this long, should the command die.
+/// An application stays frozen for this long, should the command die in its first attempt.
 constexpr std::chrono::seconds kFreezeLease{5};
 
-/// Kept alive by its open request or timer, of which it has one at a time.
+/// Its open requests or its timer keep it alive.
 class BackupRun : public std::enable_shared_from_this<BackupRun> {
  public:
   BackupRun(OperatorSession& session, std::string agent, BackupOutput output)
@@ -62,12 +61,14 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
       else if (!plan.slots.empty())
         return survey.health().group_outage(group);
     }
-    std::stable_partition(shards_.begin(), shards_.end(), [&](const Shard& shard) {
-      return !layout.change || !layout.change->goals.contains(shard.group) ||
-             cluster::without(layout.change->goals.at(shard.group).slots,
-                              layout.groups.at(shard.group).slots)
-                 .empty();
-    });
+    const auto gaining =
+        std::stable_partition(shards_.begin(), shards_.end(), [&](const Shard& shard) {
+          return !layout.change || !layout.change->goals.contains(shard.group) ||
+                 cluster::without(layout.change->goals.at(shard.group).slots,
+                                  layout.groups.at(shard.group).slots)
+                     .empty();
+        });
+    first_gaining_ = static_cast<std::size_t>(gaining - shards_.begin());
     return survey.health().unknown_agent(agent_);
   }
 
@@ -78,11 +79,13 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
     if (const std::string error = find_leaders(survey); !error.empty()) return retry(error);
     spec_ = survey.layout.spec;
     is_application_ = is_application(survey.layout, agent_);
-    freezes_ = is_application_ && shards_.size() > 1 && !awaits_resumption(survey.layout, agent_);
-    if (!freezes_) return take_image(0);
-    freeze_shards(session_, shards_[0].box, agent_, kFreezeLease,
+    const bool freezes =
+        is_application_ && shards_.size() > 1 && !awaits_resumption(survey.layout, agent_);
+    frozen_ = freezes ? shard_contacts(survey, agent_) : ShardContacts();
+    frozen_at_ = session_.now();
+    freeze_shards(session_, frozen_, agent_, lease_,
                   [self = shared_from_this()](const std::string& error) {
-                    error.empty() ? self->take_image(0) : self->retry(0, error);
+                    error.empty() ? self->take_images(0, self->first_gaining_) : self->thaw(error);
                   });
   }
 
@@ -97,18 +100,30 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
   }
 
   /// All images are taken before the first is downloaded, so that they are close in time.
-  void take_image(std::size_t at) {
-    if (at == shards_.size() && freezes_)
-      return freeze_shards(
-          session_, shards_[0].box, agent_, {},
-          [self = shared_from_this()](const std::string&) { self->begin_download(); });
-    if (at == shards_.size()) return begin_download();
-    session_.ask(shards_[at].box, rpc::BeginBackup{transfer_, shards_[at].group},
-                 [self = shared_from_this(), at](const rpc::Response<rpc::BeginBackup>& response) {
-                   if (!response.reply) return self->retry(at, response.error);
-                   self->shards_[at].image = *response.reply;
-                   self->take_image(at + 1);
-                 });
+  void take_images(std::size_t first, std::size_t end) {
+    BoxRequests<rpc::BeginBackup> requests;
+    for (std::size_t at = first; at < end; ++at)
+      requests.emplace_back(shards_[at].box, rpc::BeginBackup{transfer_, shards_[at].group});
+    session_.ask_all(requests, std::bind_front(&BackupRun::note_images, shared_from_this(), first));
+  }
+
+  void note_images(std::size_t at, const std::vector<rpc::Response<rpc::BeginBackup>>& responses) {
+    for (const auto& [reply, error] : responses) {
+      if (!reply) return thaw(fmt::format("box {}: {}", shards_[at].box, error));
+      shards_[at++].image = *reply;
+    }
+    if (at < shards_.size()) return take_images(at, shards_.size());
+    // If the lease was too short for this network, that of the next attempt is not.
+    if (const base::Duration took = session_.now() - frozen_at_; took > lease_) lease_ = 2 * took;
+    thaw({});
+  }
+
+  /// Ends the freeze, and then the attempt too if it has an error.
+  void thaw(const std::string& error) {
+    freeze_shards(session_, frozen_, agent_, {},
+                  [self = shared_from_this(), error](const std::string&) {
+                    error.empty() ? self->begin_download() : self->retry(error);
+                  });
   }
 
   void begin_download() {
@@ -162,7 +177,7 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
 
   /// For the images that wait for their turn.
   void keep_alive() {
-    if (session_.now() < kept_alive_ + kBackupKeepAliveInterval) return;
+    if (session_.now() < kept_alive_ + kTransferKeepAliveInterval) return;
     kept_alive_ = session_.now();
     std::set<std::string> boxes;
     for (const Shard& shard : shards_)
@@ -175,14 +190,17 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
   const BackupOutput output_;
   RetryBudget retries_;
   cluster::Version version_ = 0;  // of the latest layout seen
+  base::Duration lease_ = kFreezeLease;
   // Of the current attempt:
   rpc::TransferId transfer_;
   cluster::Spec spec_;
   std::vector<Shard> shards_;
+  std::size_t first_gaining_ = 0;
   BackupSummary summary_;
   ChunkVerifier verifier_;
   bool is_application_ = false;
-  bool freezes_ = false;
+  ShardContacts frozen_;
+  base::Time frozen_at_{};
   entities::LaneAudit lanes_;
   std::string page_;  // the beginning of one that spans chunks
   std::uint64_t downloaded_ = 0;

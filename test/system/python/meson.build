@@ -6,7 +6,8 @@ if python_package.length() > 0
   }
   package_runner = ['-B', files('run.py')]
   foreach name : ['boxes', 'checks', 'codec', 'containment', 'developing', 'draining', 'durable',
-      'chat_room', 'discards', 'entity_api', 'entity_client', 'entity_sim', 'environment',
+      'chat_room', 'discards', 'distant_shards',
+      'entity_api', 'entity_client', 'entity_sim', 'environment',
       'examples', 'failing_methods', 'go', 'go_module', 'go_page', 'handover',
       'http', 'http_limits', 'http_settings', 'loading', 'mistakes',
       'network', 'openapi', 'operating_entities', 'peers', 'readme', 'scripts', 'shops', 'simulate',
@@ -19,7 +20,7 @@ if python_package.length() > 0
     if name in ['aliases', 'codec', 'entity_api', 'handover', 'outside', 'public_names', 'pydantic',
         'tables']
       suite = quick_system
-    elif name in ['examples', 'versions']
+    elif name in ['distant_shards', 'examples', 'versions']
       suite = nightly_system
     endif
     cases = [package_runner, files(name + '_test.py')]

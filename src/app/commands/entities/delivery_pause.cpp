@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
-#include "agents/entities/requests.hpp"
-#include "app/commands/entities/entity_pages.hpp"
 #include "platform/zeromq/now.hpp"
+#include "runtime/operator/changes.hpp"
+#include "runtime/server/service/grid_client.hpp"
 
 namespace ovid::app {
 namespace {
@@ -18,34 +18,29 @@ constexpr int kPauseAttempts = 3;
 }  // namespace
 
 DeliveryPause::DeliveryPause(CallClient& client, std::string agent)
-    : client_(client), agent_(std::move(agent)), renewed_(net::now()) {
-  entities::Partition asked = 0;
-  const auto call = [&](const std::string& text, entities::Partition partition) {
-    asked = partition;
-    cluster::Result result = client_.call(agent_, text);
-    for (int left = kPauseAttempts - 1; left > 0 && result.outcome != cluster::Outcome::Replied;
-         --left)
-      result = client_.call(agent_, text);
-    return result;
-  };
-  walk_pages(entities::Freeze{0, kPauseLease}, call, [&](const entities::Page&) {
-    frozen_.push_back(asked);
-    return true;
-  });
+    : grid_(client.grid()), agent_(std::move(agent)) {
+  for (int attempt = 0; attempt < kPauseAttempts; ++attempt)
+    if (freeze(kPauseLease)) break;
 }
 
 DeliveryPause::~DeliveryPause() {
-  for (const entities::Partition partition : frozen_) freeze(partition, {});
+  freeze({});
 }
 
 void DeliveryPause::renew() {
-  if (net::now() < renewed_ + kPauseRenewalInterval) return;
-  for (const entities::Partition partition : frozen_) freeze(partition, kPauseLease);
-  renewed_ = net::now();
+  if (net::now() >= renewed_ + kPauseRenewalInterval) freeze(kPauseLease);
 }
 
-void DeliveryPause::freeze(entities::Partition partition, base::Duration duration) {
-  client_.call(agent_, entities::text_of(entities::Request(entities::Freeze{partition, duration})));
+bool DeliveryPause::freeze(base::Duration duration) try {
+  if (shards_.empty()) shards_ = shard_contacts(grid_.await<Survey>(find_grid), agent_);
+  const auto error = grid_.await<std::string>([&](OperatorSession& session, auto done) {
+    freeze_shards(session, shards_, agent_, duration, done);
+  });
+  if (!error.empty()) shards_.clear();
+  renewed_ = net::now();
+  return !shards_.empty();
+} catch (const base::CannotStart&) {
+  return false;  // The drop itself reports a key that is not permitted.
 }
 
 }  // namespace ovid::app

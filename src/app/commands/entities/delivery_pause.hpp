@@ -4,9 +4,8 @@
 // nearly always has one in flight, which would otherwise survive the drop and continue the loop.
 
 #include <string>
-#include <vector>
 
-#include "agents/entities/requests.hpp"
+#include "runtime/operator/applications.hpp"
 #include "runtime/server/service/call_client.hpp"
 
 namespace ovid::app {
@@ -24,12 +23,13 @@ class DeliveryPause {
   void renew();
 
  private:
-  void freeze(entities::Partition partition, base::Duration duration);
+  /// Returns whether all shards have confirmed it.
+  bool freeze(base::Duration duration);
 
-  CallClient& client_;
+  GridClient& grid_;
   const std::string agent_;
-  std::vector<entities::Partition> frozen_;  // one of each shard that has replied
-  base::Time renewed_;
+  ShardContacts shards_;  // A failure clears it, because a leader may have changed.
+  base::Time renewed_{};
 };
 
 }  // namespace ovid::app

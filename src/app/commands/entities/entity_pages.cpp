@@ -1,16 +1,15 @@
 #include "app/commands/entities/entity_pages.hpp"
 
 #include <utility>
-#include <variant>
 
 #include "core/base/shown.hpp"
 
 namespace ovid::app {
 
-std::optional<PageError> walk_pages(entities::Request request, const CallShard& call,
+std::optional<PageError> walk_pages(entities::Visit visit, const CallShard& call,
                                     const std::function<bool(entities::Page&)>& take) {
   for (;;) {
-    const auto [outcome, text] = call(entities::text_of(request), entities::partition_of(request));
+    const auto [outcome, text] = call(entities::text_of(entities::Request(visit)), visit.partition);
     const auto reply =
         outcome == cluster::Outcome::Replied ? entities::parse_reply(text) : std::nullopt;
     if (reply && reply->status != entities::Status::Ok)
@@ -18,8 +17,8 @@ std::optional<PageError> walk_pages(entities::Request request, const CallShard& 
     auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
     if (!page) return PageError{base::on_one_line(text)};
     if (!take(*page) || !page->partition) return std::nullopt;
-    std::visit([&](auto& each) { each.partition = *page->partition; }, request);
-    if (auto* visit = std::get_if<entities::Visit>(&request)) visit->from = std::move(page->from);
+    visit.partition = *page->partition;
+    visit.from = std::move(page->from);
   }
 }
 

@@ -21,8 +21,8 @@ struct PageError {
 /// Gets the text of a request and the partition to which it goes, and calls the application.
 using CallShard = std::function<cluster::Result(const std::string&, entities::Partition)>;
 
-/// Repeats a Visit or a Freeze from its cursor on, until the pages end or `take` returns false.
-std::optional<PageError> walk_pages(entities::Request request, const CallShard& call,
+/// Repeats a Visit from its cursor on, until the pages end or `take` returns false.
+std::optional<PageError> walk_pages(entities::Visit visit, const CallShard& call,
                                     const std::function<bool(entities::Page&)>& take);
 
 }  // namespace ovid::app

@@ -27,6 +27,8 @@ class CallClient {
   /// Returns whether the agent is an application, or why no box can say. It asks a box only about
   /// types of a language binding.
   std::variant<bool, std::string> is_application(const std::string& agent);
+  /// Lends out the connections, for other requests between two calls.
+  GridClient& grid() { return *grid_; }
 
  private:
   std::string choose_box(const std::string& agent, base::Time deadline);
