@@ -393,10 +393,11 @@ std::vector<std::string> repair_images(std::vector<cluster::Image>& images) {
   return warnings;
 }
 
-DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application) {
+DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application,
+                             const cluster::LoadImage& load) {
   ImageDecoder decoder(application);
   for (const cluster::Image& image : images) {
-    const table::Table table(image.values);
+    const table::Table table(load(image).values);
     table.scan({}, {}, [&](Record record) {
       if (has_slot(image.slots, table::slot_of(record.key))) decoder.read(table, record);
       return true;

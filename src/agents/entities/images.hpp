@@ -5,6 +5,7 @@
 // more than the sender has sent, and the sender still has all that the receiver has not accepted.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -53,6 +54,7 @@ struct DecodingReport {
 };
 /// Decodes the states of all entities and the arguments of all pending work, and runs no handler or
 /// task. An event that has already failed causes only a warning, because it would just stay parked.
-DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application);
+DecodingReport decode_images(const std::vector<cluster::Image>& images, Application& application,
+                             const cluster::LoadImage& load = std::identity());
 
 }  // namespace ovid::entities

@@ -29,8 +29,11 @@ std::optional<ImageChunk> decode_chunk(std::string_view bytes) {
 
 ImageSplitter::ImageSplitter(cluster::Image image, std::size_t chunk_bytes)
     : image_(std::move(image)),
-      chunk_bytes_(chunk_bytes),
-      position_{.image_bytes = base::size_of(image_.values)} {}
+      unread_(std::exchange(image_.values, {})),
+      chunk_bytes_(chunk_bytes) {
+  unread_.append(std::exchange(image_.rest, {}));
+  position_.image_bytes = unread_.bytes();
+}
 
 std::string ImageSplitter::next() {
   if (finished_) return {};
@@ -41,22 +44,18 @@ std::string ImageSplitter::next() {
                    .uses_time = image_.uses_time,
                    .version = image_.version,
                    .scripts_off = image_.scripts_off,
-                   .begins_value = image_.level >= agent::kLabeledLevel && !is_inside_value_};
+                   .begins_value = image_.level >= agent::kLabeledLevel && remainder_.size() == 0};
   base::Rope consumed;  // owns the fragments until they are encoded
-  for (std::size_t used = 0; used < chunk_bytes_ && value_ < image_.values.size();) {
-    base::Bytes& value = image_.values[value_];
+  const auto has_more = [this] { return remainder_.size() > 0 || !unread_.empty(); };
+  for (std::size_t used = 0; used < chunk_bytes_ && has_more();) {
+    const base::Bytes& value = consumed.emplace_back(
+        remainder_.size() > 0 ? std::exchange(remainder_, {}) : unread_.take());
     const std::string_view part = value.view().substr(0, chunk_bytes_ - used);
     chunk.fragments.push_back({part, part.size() == value.size()});
     used += part.size() + kFragmentOverheadBytes;
-    is_inside_value_ = part.size() < value.size();
-    if (!is_inside_value_) {
-      consumed.push_back(std::move(value));
-      ++value_;
-    } else {
-      value = value.without_first(part.size());
-    }
+    if (part.size() < value.size()) remainder_ = value.without_first(part.size());
   }
-  chunk.ends_image = finished_ = value_ == image_.values.size();
+  chunk.ends_image = finished_ = !has_more();
   if (finished_) chunk.ports = image_.ports;
   chunk.position = position_;
   const std::string bytes = cluster::encode(chunk);
@@ -93,6 +92,12 @@ bool ImageAssembler::add(std::string_view chunk) {
                      contents->level, contents->ports, contents->time, contents->uses_time,
                      contents->version, contents->scripts_off});
   return true;
+}
+
+base::PieceStream ImageAssembler::abandon() {
+  base::PieceStream all(std::exchange(values_, {}));
+  for (cluster::Image& image : std::exchange(images_, {})) all.append(std::move(image.values));
+  return all;
 }
 
 bool partition_all_slots(const std::vector<cluster::Image>& images) {

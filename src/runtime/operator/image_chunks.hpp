@@ -73,13 +73,15 @@ class ImageSplitter {
   std::string next();
   std::uint64_t next_index() const { return position_.index; }
   bool finished() const { return finished_; }
+  /// Gives up the values that have not been read.
+  base::PieceStream abandon() { return std::exchange(unread_, {}); }
 
  private:
-  cluster::Image image_;
+  cluster::Image image_;  // without its values
+  base::PieceStream unread_;
   std::size_t chunk_bytes_;
   ChunkPosition position_;
-  std::size_t value_ = 0;
-  bool is_inside_value_ = false;
+  base::Bytes remainder_;  // of the value in which the last chunk has ended
   bool finished_ = false;
 };
 
@@ -101,6 +103,8 @@ class ImageAssembler {
   [[nodiscard]] bool add(std::string_view chunk);
   /// Those that are complete.
   const std::vector<cluster::Image>& images() const { return images_; }
+  /// Gives up all values.
+  base::PieceStream abandon();
 
  private:
   ChunkVerifier verifier_;

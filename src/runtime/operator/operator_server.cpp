@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,7 @@ constexpr std::chrono::seconds kTransferIdleMax{30};
 constexpr std::chrono::seconds kCallerSilenceMax{10};
 constexpr const char* kTooManyTransfers = "too many backups and restores are in progress";
 constexpr const char* kTransferExpired = "the transfer has expired, or the box has restarted";
+constexpr const char* kIncompleteData = "the data does not cover every hash slot exactly once";
 constexpr const char* kChunkOutOfOrder = "a chunk is damaged or out of order";
 
 bool permits(OperatorServer::Role role, const rpc::Command& command) {
@@ -29,21 +31,35 @@ bool permits(OperatorServer::Role role, const rpc::Command& command) {
          std::holds_alternative<rpc::Probe>(command);
 }
 
-/// Assigns the uploaded images to the agents. Nullopt unless those of each cover every slot once.
-std::optional<cluster::AgentImages> images_by_agent(const rpc::Restore& restore,
-                                                    std::vector<cluster::Image> images) {
+/// Assigns the uploaded images to the agents. The result is empty if there are too few.
+cluster::AgentImages images_by_agent(const rpc::Restore& restore,
+                                     std::vector<cluster::Image> images) {
   cluster::AgentImages data;
   for (auto each = restore.further.rbegin(); each != restore.further.rend(); ++each) {
-    if (each->images > images.size()) return std::nullopt;
+    if (each->images > images.size()) return {};
     const auto first = images.end() - static_cast<std::ptrdiff_t>(each->images);
     data[each->agent].assign(first, images.end());
     images.erase(first, images.end());
   }
   data[restore.agent] = std::move(images);
-  const auto is_complete = [](const auto& each) { return partition_all_slots(each.second); };
-  if (data.size() != restore.further.size() + 1 || !std::ranges::all_of(data, is_complete))
-    return std::nullopt;
   return data;
+}
+
+bool is_complete(const cluster::RestoredShards& shards) {
+  return std::ranges::all_of(shards, [](const auto& agent) {
+    std::vector<cluster::Image> images;
+    for (const cluster::RestoredShard& shard : agent.second) {
+      if (shard.slots.empty()) return false;
+      images.push_back({shard.slots});
+    }
+    return partition_all_slots(images);
+  });
+}
+
+bool has_agents_of(const rpc::Restore& restore, const cluster::RestoredShards& shards) {
+  std::multiset<std::string> named{restore.agent};
+  for (const rpc::Restore::Further& each : restore.further) named.insert(each.agent);
+  return std::ranges::equal(named, shards, {}, {}, &cluster::RestoredShards::value_type::first);
 }
 
 }  // namespace
@@ -64,7 +80,10 @@ bool OperatorServer::tick() {
     if (host_.now() > call.heard_at + kCallerSilenceMax) abandoned.push_back(number);
   for (const std::uint64_t number : abandoned)
     finish_call(number, {cluster::Outcome::Unknown, "the box has lost contact with the caller"});
-  return expire_transfers();
+  expire_transfers();
+  if (end_of_released_.use_count() != 1) return false;
+  end_of_released_.reset();
+  return true;
 }
 
 std::string OperatorServer::dispatch(std::string_view request, const Sender& sender) {
@@ -113,13 +132,21 @@ rpc::Probe::Reply OperatorServer::probe(const rpc::Probe& request) const {
   return reply;
 }
 
-std::string OperatorServer::execute(const rpc::Status&, const Sender&) {
+std::string OperatorServer::execute(const rpc::Status& status, const Sender&) {
+  if (status.requests_progress) supervisor_.request_progress();
   const Condition box = host_.condition();
   rpc::Status::Reply reply{supervisor_.layout(), supervisor_.refreshed_reports(), box.problems,
                            box.warnings};
   for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
   if (host_.traffic) reply.traffic = host_.traffic();
   reply.workers = box.workers;
+  if (status.is_brief) {
+    reply.layout = {.grid = reply.layout.grid, .version = reply.layout.version};
+    reply.omitted.emplace();
+    for (const auto& [number, report] : reply.reports)
+      if (report.box != host_.box) reply.omitted->push_back(number);
+    for (const cluster::BoxNumber number : *reply.omitted) reply.reports.erase(number);
+  }
   return rpc::success<rpc::Status>(std::move(reply));
 }
 
@@ -154,7 +181,8 @@ std::string OperatorServer::execute(const rpc::BeginBackup& begin, const Sender&
   using Capture = cluster::Supervisor::Capture;
   supervisor_.backup(begin.group, [this, begin, sender](std::optional<Capture> capture) {
     if (!capture) return sender.respond(rpc::rejection("it is no longer the leader"));
-    const rpc::BeginBackup::Reply reply{capture->coverage, base::size_of(capture->image.values)};
+    const rpc::BeginBackup::Reply reply{
+        capture->coverage, base::size_of(capture->image.values) + capture->image.rest.bytes()};
     if (!reply.coverage.served.empty() || reply.coverage.leaving) {
       Transfer* transfer = use_transfer(begin.transfer, true);
       if (!transfer) return sender.respond(rpc::rejection(kTooManyTransfers));
@@ -189,22 +217,44 @@ std::string OperatorServer::execute(const rpc::Upload& upload, const Sender&) {
   return rpc::rejection(kChunkOutOfOrder);
 }
 
+std::string OperatorServer::execute(const rpc::Stage& stage, const Sender&) {
+  if (supervisor_.layout().token == stage.transfer.command) return rpc::success<rpc::Stage>({true});
+  Transfer* transfer = use_transfer(stage.transfer, false);
+  if (!transfer) return rpc::success<rpc::Stage>({});
+  const std::vector<cluster::Image>& images = transfer->upload.images();
+  if (stage.shards.empty() || images.size() != stage.agents.size()) {
+    transfer->expires = {};
+    return rpc::success<rpc::Stage>({});
+  }
+  if (!is_complete(stage.shards)) return rpc::success<rpc::Stage>({true, {kIncompleteData}});
+  if (supervisor_.layout().version != stage.seen)
+    return rpc::rejection("the boxes do not agree on the layout yet");
+  cluster::AgentImages own;
+  for (std::size_t i = 0; i < images.size(); ++i) own[stage.agents[i]].push_back(images[i]);
+  return rpc::success<rpc::Stage>(
+      {true, supervisor_.stage(stage.shards, std::move(own), stage.transfer.command)});
+}
+
 std::string OperatorServer::execute(const rpc::Restore& restore, const Sender&) {
   const std::uint64_t token = restore.transfer.command;
   if (supervisor_.layout().token == token) return rpc::success<rpc::Restore>({});
-  Transfer* transfer = use_transfer(restore.transfer, false);
-  if (!transfer) return rpc::rejection(kTransferExpired);
+  Transfer* transfer = restore.shards.empty() ? use_transfer(restore.transfer, false) : nullptr;
+  if (restore.shards.empty() && !transfer) return rpc::rejection(kTransferExpired);
   if (!is_coordinator() || supervisor_.layout().version != restore.seen)
     return rpc::success<rpc::Restore>({});
-  const auto data = images_by_agent(restore, transfer->upload.images());
+  const auto own =
+      transfer ? images_by_agent(restore, transfer->upload.images()) : cluster::AgentImages();
+  const auto shards = transfer ? cluster::shards_of(own, {}) : restore.shards;
   rpc::Errors refusal;
-  if (!data)
-    refusal = {"the data does not cover every hash slot exactly once"};
+  if (!has_agents_of(restore, shards) || !is_complete(shards))
+    refusal = {kIncompleteData};
   else if (const std::string objection = health().restore_objection(restore); !objection.empty())
     refusal = {objection};
+  else if (transfer)
+    refusal = supervisor_.restore(own, restore.delete_data, token);
   else
-    refusal = supervisor_.restore(*data, restore.delete_data, token);
-  if (!refusal.empty()) transfer->expires = {};
+    refusal = supervisor_.restore_staged(shards, restore.delete_data, token);
+  if (transfer && !refusal.empty()) transfer->expires = {};
   return rpc::success<rpc::Restore>(refusal);
 }
 
@@ -215,7 +265,7 @@ std::string OperatorServer::execute(const rpc::Apply& apply, const Sender&) {
   if (const std::string objection = host_.objection_to(apply.target.file); !objection.empty())
     return rpc::success<rpc::Apply>({objection});
   return rpc::success<rpc::Apply>(
-      supervisor_.apply(apply.target, apply.seen, apply.delete_data, apply.token));
+      supervisor_.apply(apply.target, apply.seen, apply.delete_data, apply.token, apply.rebalance));
 }
 
 std::string OperatorServer::execute(const rpc::Abort& abort, const Sender&) {
@@ -246,16 +296,37 @@ OperatorServer::Transfer* OperatorServer::use_transfer(const rpc::TransferId& id
   if (!transfers_.contains(id.command) && (!create || transfers_.size() >= kTransfersMax))
     return nullptr;
   Transfer& transfer = transfers_[id.command];
-  if (create && id.attempt > transfer.attempt) transfer = {id.attempt};
+  if (create && id.attempt > transfer.attempt) {
+    release(transfer);
+    transfer = {id.attempt, supervisor_.layout().token};
+  }
   if (id.attempt != transfer.attempt) return nullptr;
   transfer.expires = host_.now() + kTransferIdleMax;
   return &transfer;
 }
 
-bool OperatorServer::expire_transfers() {
-  return 0 < std::erase_if(transfers_, [&](const auto& each) {
-           return each.second.expires <= host_.now() || each.first == supervisor_.layout().token;
-         });
+void OperatorServer::expire_transfers() {
+  const std::uint64_t token = supervisor_.layout().token;
+  for (auto next = transfers_.begin(); next != transfers_.end();) {
+    const auto each = next++;
+    auto& [command, transfer] = *each;
+    // The command of a restore gives up once any other change has begun.
+    const bool is_obsolete =
+        command == token || (transfer.uploaded_chunks > 0 && transfer.last_change != token);
+    if (!is_obsolete && transfer.expires > host_.now()) continue;
+    supervisor_.unstage(command);
+    release(transfer);
+    transfers_.erase(each);
+  }
+}
+
+void OperatorServer::release(Transfer& transfer) {
+  if (transfer.attempt == 0) return;
+  base::PieceStream values = transfer.upload.abandon();
+  for (auto& [group, image] : transfer.downloads) values.append(image.abandon());
+  end_of_released_ = std::make_shared<char>();
+  values.append(base::Rope{base::Bytes(end_of_released_, {})});
+  supervisor_.release(std::move(values));
 }
 
 }  // namespace ovid::app

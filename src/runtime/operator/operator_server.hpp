@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -54,7 +55,7 @@ class OperatorServer {
   void handle(std::string_view request, const Sender& sender);
   rpc::Probe::Reply probe(const rpc::Probe& request) const;
   /// About once a second. Ends the calls whose callers have gone, and frees the images of finished
-  /// or abandoned transfers. False if there were no such images.
+  /// or abandoned transfers. Returns true once such images are gone.
   bool tick();
 
  private:
@@ -66,6 +67,7 @@ class OperatorServer {
   };
   struct Transfer {
     std::uint64_t attempt = 0;
+    std::uint64_t last_change = 0;  // the layout's token when the attempt began
     base::Time expires{};
     std::map<cluster::GroupId, ImageSplitter> downloads{};
     ImageAssembler upload{};
@@ -80,6 +82,7 @@ class OperatorServer {
   std::string execute(const rpc::BeginBackup& begin, const Sender& sender);
   std::string execute(const rpc::Download& download, const Sender& sender);
   std::string execute(const rpc::Upload& upload, const Sender& sender);
+  std::string execute(const rpc::Stage& stage, const Sender& sender);
   std::string execute(const rpc::Restore& restore, const Sender& sender);
   std::string execute(const rpc::Apply& apply, const Sender& sender);
   std::string execute(const rpc::Abort& abort, const Sender& sender);
@@ -91,13 +94,16 @@ class OperatorServer {
   bool is_coordinator() const;
   void finish_call(std::uint64_t number, cluster::Result result);
   Transfer* use_transfer(const rpc::TransferId& id, bool create);
-  bool expire_transfers();
+  void expire_transfers();
+  void release(Transfer& transfer);
 
   cluster::Supervisor& supervisor_;
   const Host host_;
   std::map<std::uint64_t, OpenCall> calls_;  // by sequence number
   std::uint64_t last_call_ = 0;
   std::map<std::uint64_t, Transfer> transfers_;  // by command
+  /// It ends the latest stream that the supervisor is to free, which so holds a second reference.
+  std::shared_ptr<char> end_of_released_;
 };
 
 }  // namespace ovid::app

@@ -16,6 +16,7 @@
 #include "replication/cluster/layout/calls.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/cluster/layout/fence.hpp"
+#include "replication/cluster/layout/restore_plan.hpp"
 
 namespace ovid::app::rpc {
 
@@ -63,12 +64,20 @@ struct Status {
     entities::Traffic traffic{};
     /// For each problem or warning about a worker that cannot start, the name of that worker.
     std::map<std::string, std::string> workers{};
+    /// Only a brief reply has this. It lists the peers whose reports it leaves out.
+    std::optional<std::vector<cluster::BoxNumber>> omitted{};
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
-    static auto added(auto& self) { return std::tie(self.reads, self.traffic, self.workers); }
+    static auto added(auto& self) {
+      return std::tie(self.reads, self.traffic, self.workers, self.omitted);
+    }
   };
+  /// A brief reply has only the box's own report, and the grid and the version of its layout.
+  bool is_brief = false;
+  bool requests_progress = false;  ///< See Supervisor::request_progress. Later replies show it.
   static auto fields(auto&) { return std::tie(); }
+  static auto added(auto& self) { return std::tie(self.is_brief, self.requests_progress); }
 };
 
 struct Call {
@@ -125,6 +134,24 @@ struct Upload {
   static auto fields(auto& self) { return std::tie(self.transfer, self.index, self.chunk); }
 };
 
+/// Makes a founder ready for a restore, with the images that it has been sent. It can be repeated.
+/// Without `shards`, the box discards the upload. It is not sent below kSpreadRestoreLevel.
+struct Stage {
+  static constexpr std::string_view kName = "stage";
+  struct Reply {
+    bool has_images = false;  ///< If this is false, the upload has to be repeated.
+    Errors refusal{};
+    static auto fields(auto& self) { return std::tie(self.has_images, self.refusal); }
+  };
+  TransferId transfer{};
+  cluster::Version seen = 0;
+  cluster::RestoredShards shards{};   ///< of all founders
+  std::vector<std::string> agents{};  ///< one for each uploaded image
+  static auto fields(auto& self) {
+    return std::tie(self.transfer, self.seen, self.shards, self.agents);
+  }
+};
+
 // These correspond to the requests of cluster::Supervisor, and are repeated in the same way.
 
 struct Restore {
@@ -143,10 +170,12 @@ struct Restore {
   cluster::Version seen = 0;
   /// The other agents of the restore. Their images follow those of `agent`, in this order.
   std::vector<Further> further{};
+  /// Their founders have staged them. If this is empty, the recipient founds all from its upload.
+  cluster::RestoredShards shards{};
   static auto fields(auto& self) {
     return std::tie(self.transfer, self.agent, self.type, self.delete_data, self.seen);
   }
-  static auto added(auto& self) { return std::tie(self.further); }
+  static auto added(auto& self) { return std::tie(self.further, self.shards); }
 };
 
 struct Apply {
@@ -156,9 +185,11 @@ struct Apply {
   cluster::Version seen = 0;
   bool delete_data = false;
   std::uint64_t token = 0;
+  bool rebalance = false;
   static auto fields(auto& self) {
     return std::tie(self.target, self.seen, self.delete_data, self.token);
   }
+  static auto added(auto& self) { return std::tie(self.rebalance); }
 };
 
 struct Abort {
@@ -188,7 +219,7 @@ struct Resume {
 };
 
 using Command = std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore,
-                             Apply, Abort, Upgrade, Resume>;
+                             Apply, Abort, Upgrade, Resume, Stage>;
 
 /// It names its recipient, because another box may have taken over the address.
 struct Request {

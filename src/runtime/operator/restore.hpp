@@ -1,6 +1,7 @@
 #pragma once
 
-// The client side of `ovid restore`.
+// The client side of `ovid restore`. It uploads each image to the box that founds its shard, has
+// those boxes stage them, and only then asks the controller to begin.
 
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +18,12 @@ struct RestoredAgent {
   std::string agent{};
   std::string type{};                    ///< of the agent that has written the data
   std::vector<cluster::Image> images{};  ///< cover each slot once
+  /// If this is set, it returns one of the images as it is to be uploaded, and always the same data
+  /// for it. So `images` need no values. It calls `on_progress` often, and may throw
+  /// std::runtime_error.
+  std::function<cluster::Image(const cluster::Image&, const std::function<void()>& on_progress)>
+      load{};
+  std::uint64_t bytes = 0;  ///< of all values, for the lines of progress
 };
 
 struct RestoreOrder {

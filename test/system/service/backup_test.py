@@ -1,11 +1,13 @@
 """`ovid backup` and `ovid restore`. $OVID_BACKUP_MIB is the capacity that UnderLoad fills."""
 import itertools
 import os
+import pathlib
 import random
+import re
 import shutil
 import unittest
 
-from support import TIMEOUT, isolate, wait_until
+from support import SANITIZED, TIMEOUT, isolate, wait_until
 from support.configurations import store_service
 from support.service import Service
 from support.service_case import ServiceCase, apply, groups_of
@@ -28,6 +30,12 @@ def read(redis, keys):
     values = redis.pipeline([("GET", key) for key in keys])
     return {key: value.encode(errors="surrogateescape")
             for key, value in zip(keys, values) if value is not None}
+
+
+def peak_bytes(process):
+    """Returns 0 once the process has exited."""
+    found = re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())
+    return int(found[1]) << 10 if found else 0
 
 
 class UnderLoad(ServiceCase):
@@ -59,6 +67,28 @@ class UnderLoad(ServiceCase):
             self.assertEqual(redis("DBSIZE"), size)
             for entries in itertools.chain(map(batch, range(last)), [tail]):
                 self.assertTrue(read(redis, entries) == entries)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer keeps freed memory")
+class Memory(ServiceCase):
+    def test_neither_a_box_nor_the_command_holds_all_shards(self):
+        boxes, keys = "abcdefgh", [f"key{number}" for number in range(1600)]
+        with self.store(boxes, replicas=1, shards=len(boxes)) as service:
+            redis = service.redis("a")
+            for first in range(0, len(keys), 20):
+                write(redis, dict.fromkeys(keys[first:first + 20], b"v" * 100_000))
+            service.check("backup", service.file, "kv", "-o", "backup")
+            service.wipe(*boxes)
+            service.start_all()
+            idle = max(peak_bytes(service.processes[box]) for box in boxes)
+            service.spawn("restore", "restore", service.file, "kv", "backup")
+            command, peaks = service.processes["restore"], []
+            wait_until(lambda: peaks.append(peak_bytes(command)) or command.poll() is not None,
+                       "the restore to end")
+            self.assertEqual(command.returncode, 0)
+            peaks += [peak_bytes(service.processes[box]) for box in boxes]
+            self.assertLess(max(peaks) - idle, 0.75 * (service.directory / "backup").stat().st_size)
+            self.assertEqual(service.redis("b")("DBSIZE"), len(keys) + 1)
 
 
 class Restore(ServiceCase):

@@ -5,6 +5,8 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <map>
+#include <optional>
 #include <utility>
 
 #include <fcntl.h>
@@ -18,6 +20,7 @@
 #include "platform/disk/folder.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "runtime/operator/image_chunks.hpp"
+#include "runtime/operator/restore.hpp"
 
 namespace ovid::app {
 namespace {
@@ -111,44 +114,113 @@ void BackupWriter::write(std::string_view bytes) {
   if (!disk::write_all(file_, bytes)) disk::fail("write " + path_);
 }
 
-Backup read_backup(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) disk::fail("read " + path);
-  if (read_up_to(file, kBackupMagic.size()) != kBackupMagic)
-    throw base::CannotStart(path + " is not an Ovid backup");
-  if (const std::string version = read_up_to(file, kBackupVersion.size());
-      version != kBackupVersion && version != kFirstBackupVersion && file)
-    throw base::CannotStart(path + " has a newer backup format; upgrade Ovid");
-  std::uint64_t offset = kBackupMagic.size() + kBackupVersion.size();
-  std::uint32_t checksum = 0;
-  const auto require = [&](bool condition) {
+/// Keeps the file open, so a later backup may take its name meanwhile.
+class BackupReader {
+ public:
+  explicit BackupReader(const std::string& path) : path_(path), file_(path, std::ios::binary) {
+    if (!file_) disk::fail("read " + path);
+    if (read_up_to(file_, kBackupMagic.size()) != kBackupMagic)
+      throw base::CannotStart(path + " is not an Ovid backup");
+    if (const std::string version = read_up_to(file_, kBackupVersion.size());
+        version != kBackupVersion && version != kFirstBackupVersion && file_)
+      throw base::CannotStart(path + " has a newer backup format; upgrade Ovid");
+  }
+
+  Backup verify(bool keeps_values) {
+    const auto header = cluster::decode<BackupHeader>(next_record());
+    std::error_code is_pipe;
+    const std::uint64_t size = std::filesystem::file_size(path_, is_pipe);
+    ProgressLog progress;
+    const auto show = [&] {
+      if (!is_pipe) progress.show_bytes("verifying", at_.offset + kBackupPrefixBytes, size);
+    };
+    std::vector<cluster::Image> images;
+    for (Position begin = at_; auto image = next_image(show); begin = at_) {
+      for (const agent::SlotRange range : image->slots) extents_[range.first] = {begin, at_};
+      bytes_ += base::size_of(image->values);
+      if (!keeps_values) image->values = base::Rope();
+      images.push_back(*std::move(image));
+    }
+    require(header && partition_all_slots(images) && file_.peek() == EOF);
+    for (const cluster::Image& image : images) cluster::require_level(path_, image.level);
+    return {*header, std::move(images)};
+  }
+
+  base::Rope read_again(const cluster::SlotSet& slots, const std::function<void()>& on_progress) {
+    const auto [begin, end] = extents_.at(slots.front().first);
+    at_ = begin;
+    file_.clear();
+    file_.seekg(static_cast<std::streamoff>(at_.offset));
+    std::optional<cluster::Image> image = next_image(on_progress);
+    if (!image || at_ != end) throw base::CannotStart(path_ + " has changed since it was verified");
+    return std::move(image->values);
+  }
+
+  std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  struct Position {
+    std::uint64_t offset = kBackupMagic.size() + kBackupVersion.size();
+    std::uint32_t checksum = 0;  // It covers all records before the offset.
+    bool operator==(const Position&) const = default;
+  };
+  struct Extent {
+    Position begin;
+    Position end;
+  };
+
+  void require(bool condition) const {
     if (!condition)
       throw base::CannotStart(
-          fmt::format("{} is {} after byte {}; --salvage restores its intact parts", path,
-                      file ? "damaged" : "truncated", offset));
-  };
-  const auto next_record = [&] {
-    const std::string prefix = read_up_to(file, kBackupPrefixBytes);
+          fmt::format("{} is {} after byte {}; --salvage restores its intact parts", path_,
+                      file_ ? "damaged" : "truncated", at_.offset));
+  }
+
+  std::string next_record() {
+    const std::string prefix = read_up_to(file_, kBackupPrefixBytes);
     std::size_t length = 0;
     std::from_chars(prefix.data(), prefix.data() + prefix.size(), length, 16);
     require(length <= kBackupRecordBytesMax);
-    std::string record = read_up_to(file, length);
-    require(prefix == backup_prefix(record, checksum));
-    offset += prefix.size() + length;
+    std::string record = read_up_to(file_, length);
+    require(prefix == backup_prefix(record, at_.checksum));
+    at_.offset += prefix.size() + length;
     return record;
-  };
-  const auto header = cluster::decode<BackupHeader>(next_record());
-  std::error_code is_pipe;
-  const std::uint64_t size = std::filesystem::file_size(path, is_pipe);
-  ImageAssembler assembler;
-  ProgressLog progress;
-  for (std::string chunk = next_record(); !chunk.empty(); chunk = next_record()) {
-    require(assembler.add(chunk));
-    if (!is_pipe) progress.show_bytes("verifying", offset + kBackupPrefixBytes, size);
   }
-  require(header && partition_all_slots(assembler.images()) && file.peek() == EOF);
-  for (const cluster::Image& image : assembler.images()) cluster::require_level(path, image.level);
-  return {*header, assembler.images()};
+
+  /// Returns nullopt at the end record.
+  std::optional<cluster::Image> next_image(const std::function<void()>& on_progress) {
+    ImageAssembler assembler;
+    while (assembler.images().empty()) {
+      const std::string chunk = next_record();
+      if (chunk.empty()) return std::nullopt;
+      require(assembler.add(chunk));
+      if (on_progress) on_progress();
+    }
+    return assembler.images().front();
+  }
+
+  const std::string path_;
+  std::ifstream file_;
+  Position at_;
+  std::map<std::uint16_t, Extent> extents_;  // of the images, by the first slot of each range
+  std::uint64_t bytes_ = 0;
+};
+
+cluster::Image Backup::load(cluster::Image image, const std::function<void()>& on_progress) const {
+  if (reader) image.values = reader->read_again(image.slots, on_progress);
+  return image;
+}
+
+std::uint64_t Backup::bytes() const {
+  return reader ? reader->bytes() : bytes_in(images);
+}
+
+Backup read_backup(const std::string& path, bool streams) {
+  auto reader = std::make_shared<BackupReader>(path);
+  const bool keeps_values = !streams || !std::filesystem::is_regular_file(path);
+  Backup backup = reader->verify(keeps_values);
+  if (!keeps_values) backup.reader = std::move(reader);
+  return backup;
 }
 
 }  // namespace ovid::app

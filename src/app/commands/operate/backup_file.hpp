@@ -11,6 +11,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -62,15 +64,25 @@ class BackupWriter {
   std::uint32_t checksum_ = 0;
 };
 
+class BackupReader;
+
 struct Backup {
   BackupHeader header{};
   std::vector<cluster::Image> images{};
   bool is_salvaged = false;  ///< from a damaged source
   salvage::Report report{};
   std::vector<cluster::Image> partial_imports{};  ///< see salvage::SalvagedAgent
+  /// If this is set, the values of `images` are still in the file.
+  std::shared_ptr<BackupReader> reader{};
+
+  /// Returns one of `images` with its values. Throws like BackupWriter if the file has changed.
+  cluster::Image load(cluster::Image image, const std::function<void()>& on_progress = {}) const;
+  /// Returns the size of all values.
+  std::uint64_t bytes() const;
 };
 
-/// Verifies the whole file and shows progress. Throws like BackupWriter.
-Backup read_backup(const std::string& path);
+/// Verifies the whole file and shows progress. With `streams`, the values stay in the file, unless
+/// that is a pipe. Throws like BackupWriter.
+Backup read_backup(const std::string& path, bool streams);
 
 }  // namespace ovid::app

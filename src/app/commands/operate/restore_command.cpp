@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <functional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -33,11 +34,14 @@ void rehearse_restore(const Backup& backup, const OperatorOptions& options) {
   const auto* service = std::get_if<config::Configuration>(&file);
   if (!service) throw base::CannotStart("cannot use " + options.file);
   const std::string prefix = "the agent cannot start from this source: ";
-  const std::string failure = cluster::rehearse_start(
-      spec_of(*service, options.kinds), options.agent, backup.images, kind_finder(options.kinds));
+  const auto load = [&](const cluster::Image& image) { return backup.load(image); };
+  const std::string failure =
+      cluster::rehearse_start(spec_of(*service, options.kinds), options.agent, backup.images,
+                              kind_finder(options.kinds), load);
   if (!failure.empty()) throw base::CannotStart(prefix + failure);
   if (const auto application = target_application(backup.header.type, options)) {
-    const entities::DecodingReport report = entities::decode_images(backup.images, *application);
+    const entities::DecodingReport report =
+        entities::decode_images(backup.images, *application, load);
     for (const std::string& warning : report.warnings) print_error("warning: " + warning + "\n");
     if (!report.objection.empty()) throw DataMismatch(prefix + report.objection);
   }
@@ -52,16 +56,17 @@ RestoreOrder read_sources(const OperatorOptions& options) {
     one.agent = each.agent;
     one.sources = each.paths;
     if (has_several) print_error(fmt::format("{}:\n", base::on_one_line(each.agent)));
-    Backup backup = read_restore_source(one);
+    const Backup backup = read_restore_source(one);
     one.skipped_calls.clear();  // they are calls of the first agent
     if (options.dry_run) {
       rehearse_restore(backup, one);
       print_result(fmt::format("{}{}: {} in {}\n", has_several ? each.agent + ": " : "",
                                backup.is_salvaged ? "salvaged" : "the source is intact",
-                               format_size(bytes_in(backup.images)),
+                               format_size(backup.bytes()),
                                base::counted(backup.images.size(), "shard")));
     }
-    order.agents.push_back({each.agent, backup.header.type, std::move(backup.images)});
+    order.agents.push_back({each.agent, backup.header.type, backup.images,
+                            std::bind_front(&Backup::load, backup), backup.bytes()});
   }
   return order;
 }
@@ -91,6 +96,15 @@ OperatorOptions restoring(const std::string& agent, OperatorOptions options) {
   return options;
 }
 
+void preserve_replies_of(RestoredAgent& application) {
+  const base::Duration now = std::chrono::system_clock::now().time_since_epoch();
+  application.load = [load = std::move(application.load), now](const auto&... arguments) {
+    cluster::Image image = load(arguments...);
+    entities::preserve_replies(image, now);
+    return image;
+  };
+}
+
 bool has_run_scripts(const std::vector<cluster::Image>& images) {
   return std::ranges::any_of(images, [](const cluster::Image& each) {
     return each.level > cluster::kFirstLevel && !each.scripts_off;
@@ -109,11 +123,10 @@ int run_restore(const OperatorOptions& options) {
   std::vector<std::string> applications;
   std::vector<std::string> had_scripts;
   for (RestoredAgent& each : order.agents) {
-    summary += fmt::format("restored {}: {}\n", each.agent, format_size(bytes_in(each.images)));
+    summary += fmt::format("restored {}: {}\n", each.agent, format_size(each.bytes));
     if (target_application(each.type, restoring(each.agent, options))) {
       applications.push_back(each.agent);
-      for (cluster::Image& image : each.images)
-        entities::preserve_replies(image, std::chrono::system_clock::now().time_since_epoch());
+      preserve_replies_of(each);
       summary += with_complete_commands(
           fmt::format("{0} is paused; inspect it, and then run `ovid resume FILE {0}`\n",
                       each.agent),

@@ -143,7 +143,7 @@ salvage::Remainder remainder_of(const std::string& type, const OperatorOptions& 
 /// The shards of an application must agree on what they have sent each other.
 void reconcile_shards(Backup& backup, const OperatorOptions& options) try {
   entities::LaneAudit lanes;
-  lanes.add(backup.images);
+  for (const cluster::Image& image : backup.images) lanes.add({backup.load(image)});
   const std::string objection = lanes.objection();
   if (!objection.empty() && !options.salvage)
     throw base::CannotStart(objection + "; use a backup, or accept that with --salvage");
@@ -158,7 +158,8 @@ void reconcile_shards(Backup& backup, const OperatorOptions& options) try {
 }
 
 Backup read_or_salvage(const std::string& path, const OperatorOptions& options) try {
-  return read_backup(path);
+  // Repairs and other sources need all shards at hand.
+  return read_backup(path, !options.salvage && options.sources.size() == 1);
 } catch (const std::runtime_error& error) {
   if (!options.salvage || !std::filesystem::is_regular_file(path)) throw;
   const std::string type = target_type(options);

@@ -7,6 +7,26 @@
 #include "replication/cluster/layout/upgrade.hpp"
 
 namespace ovid::cluster {
+namespace {
+
+/// A box knows only its own code.
+FounderCode code_known_to(const Context& box) {
+  return [&box](BoxNumber founder, const std::string& agent) -> std::optional<Kind> {
+    if (founder != box.self) return std::nullopt;
+    return *box.settings.find_kind(box.latest.spec.agents.at(agent).type);
+  };
+}
+
+/// A layout of an earlier release lacks the hosts of the boxes, which a restore needs for
+/// placement.
+Layout latest_with_hosts(const Context& box) {
+  Layout layout = box.latest;
+  for (const auto& each : box.settings.spec.hosts)
+    if (layout.spec.boxes.contains(each.first)) layout.spec.hosts.insert(each);
+  return layout;
+}
+
+}  // namespace
 
 void Box::backup(GroupId group, std::function<void(std::optional<Capture>)> done) {
   Term* term = group == latest.controller() ? nullptr : replicas_.term(group);
@@ -18,6 +38,10 @@ void Box::backup(GroupId group, std::function<void(std::optional<Capture>)> done
   });
 }
 
+void Box::release(base::PieceStream values) {
+  garbage.append(std::move(values));
+}
+
 Term* Box::controller(Refusal& refusal) {
   if (!is_lost(latest, up, latest.controller())) return replicas_.term(latest.controller());
   for (const auto& [number, report] : up)
@@ -27,11 +51,15 @@ Term* Box::controller(Refusal& refusal) {
   return nullptr;
 }
 
-Box::Refusal Box::apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) {
+Box::Refusal Box::apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token,
+                        bool rebalance) {
   Refusal refusal;
   Term* term = controller(refusal);
   if (!term || latest.token == token || seen > latest.version) return refusal;
-  Change change = plan_change(latest, target);
+  // The command of an earlier release sends no hosts.
+  Spec located = target;
+  if (located.hosts.empty()) located.hosts = latest_with_hosts(*this).spec.hosts;
+  Change change = plan_change(latest, std::move(located), rebalance);
   refusal = objections(latest, change, up, delete_data);
   if (const std::string missing = missing_type(target); !missing.empty())
     refusal.push_back(missing);
@@ -65,33 +93,40 @@ Box::Refusal Box::upgrade(Level level, std::uint64_t token) {
   Term* term = replicas_.term(latest.controller());
   if (!term || latest.token == token) return {};
   Refusal refusal = upgrade_objections(latest, up, level);
-  if (refusal.empty()) term->configure(begin_upgrade(latest, level, token));
+  if (refusal.empty()) term->configure(begin_upgrade(latest_with_hosts(*this), level, token));
   return refusal;
 }
 
-Box::Refusal Box::restore(const AgentImages& data, bool delete_data, std::uint64_t token) {
+Box::Refusal Box::stage(const RestoredShards& shards, AgentImages own, std::uint64_t token) {
+  if (latest.token == token) return {};
+  const Layout layout = latest_with_hosts(*this);
+  if (std::string why = founding_refusal(layout, up, shards, code_known_to(*this)); !why.empty())
+    return {why};
+  replicas_.stage(token, std::move(own));
+  return {};
+}
+
+Box::Refusal Box::restore_staged(const RestoredShards& shards, bool delete_data,
+                                 std::uint64_t token) {
   Refusal refusal;
   Term* term = controller(refusal);
   if (!term || latest.token == token || (latest.change && latest.aborted)) return refusal;
-  const auto own_code = [this](const std::string& agent) {
-    return settings.find_kind(latest.spec.agents.at(agent).type);
-  };
-  if (std::string why = restore_refusal(latest, up, data, self, own_code); !why.empty())
-    return {why};
-  // An agent starts before its group has a majority of clocks. The start of a keyed agent needs no
-  // date, and its group would count its age from this one.
+  const Layout layout = latest_with_hosts(*this);
+  if (std::string why = restore_refusal(layout, up, shards); !why.empty()) return {why};
   const std::optional<base::Duration> wall = clocks.earliest_wall();
   if (!wall) return {};
-  AgentImages dated = data;
-  for (auto& [agent, images] : dated)
-    for (Image& image : images)
-      if (image.time.unix_time == base::Duration() &&
-          latest.spec.agents.at(agent).logging != Logging::Keyed)
-        image.time.unix_time = *wall;
-  const Voters founder{{self, generations_->store()}};
-  if (term->configure(begin_restore(latest, data, founder, delete_data, token)))
-    replicas_.stage(token, std::move(dated));
+  Layout next = begin_restore(layout, up, shards, delete_data, token);
+  next.change->restored_at = *wall;
+  term->configure(next);
   return {};
+}
+
+Box::Refusal Box::restore(const AgentImages& data, bool delete_data, std::uint64_t token) {
+  const RestoredShards shards = shards_of(data, self);
+  Refusal refusal;
+  if (!controller(refusal)) return refusal;
+  if (!latest.change) refusal = stage(shards, data, token);
+  return refusal.empty() ? restore_staged(shards, delete_data, token) : refusal;
 }
 
 }  // namespace ovid::cluster

@@ -1,5 +1,6 @@
 #include "replication/cluster/box/replicas.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "replication/cluster/box/box_store.hpp"
@@ -26,6 +27,26 @@ Replica& Replicas::create(GroupId group, ReplicaId id) {
   return replicas_.try_emplace(group, box_, std::move(store)).first->second;
 }
 
+/// Returns nullopt if the group is restored from an image that this process does not have.
+std::optional<Image> Replicas::take_first_image(const GroupPlan& plan) {
+  if (!plan.restored) return Image();
+  std::vector<Image>& images = staged_[box_.latest.token][plan.agent];
+  const auto found = std::ranges::find(images, plan.slots, &Image::slots);
+  if (found == images.end()) {
+    box_.count_state("founder lacks its image");
+    return std::nullopt;
+  }
+  Image image = std::exchange(*found, {});
+  // An agent starts before its group has a majority of clocks. The start of a keyed agent needs no
+  // date, and its group would count its age from this one.
+  base::Duration& date = image.time.unix_time;
+  if (date != base::Duration() || plan.logging == Logging::Keyed) return image;
+  date = box_.latest.change->restored_at;
+  // An earlier release drops that field. The founder has then led the controller itself.
+  if (date == base::Duration()) date = box_.clocks.earliest_wall().value_or(date);
+  return image;
+}
+
 void Replicas::update(Version before, std::uint64_t store) {
   const Layout& layout = box_.latest;
   const auto is_here = [&](GroupId group) {
@@ -36,7 +57,6 @@ void Replicas::update(Version before, std::uint64_t store) {
     if (!is_here(group)) replica.retire();
   std::erase_if(replicas_, [&](const auto& each) { return !is_here(each.first); });
 
-  const auto [token, images] = std::exchange(staged_, {});
   for (const auto& [group, plan] : layout.groups) {
     if (!is_here(group) || replicas_.contains(group)) continue;
     // A store founds a group at most once. Any later replica is a new member, without a vote.
@@ -44,17 +64,19 @@ void Replicas::update(Version before, std::uint64_t store) {
                         plan.founders.at(box_.self) == store;
     if (!plan.is_durable())
       create(group, store).found({{box_.self, store}}, {});
-    else if (founds && (!plan.restored || token == layout.token))
-      create(group, store)
-          .found(plan.founders,
-                 plan.restored ? images.at(plan.agent).at(plan.shard - 1U) : Image());
+    else if (const auto image = founds ? take_first_image(plan) : std::nullopt)
+      create(group, store).found(plan.founders, *image);
     else
       create(group, box_.next_nonzero());
   }
+  unstage(layout.token);
 }
 
 bool Replicas::apply_backlogs() {
-  bool has_applied = false;
+  constexpr std::size_t kFreedBytesPerTurn = std::size_t{1} << 20;
+  for (std::size_t freed = 0; freed < kFreedBytesPerTurn && !box_.garbage.empty();)
+    freed += box_.garbage.take().size() + sizeof(base::Bytes);
+  bool has_applied = !box_.garbage.empty();
   auto each = replicas_.upper_bound(last_to_apply_);
   for (std::size_t left = replicas_.size(); left > 0 && box_.turn_cost < kStepsCostMax; --left) {
     if (each == replicas_.end()) each = replicas_.begin();

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "replication/cluster/replica/replica.hpp"
@@ -18,11 +19,12 @@ class Replicas {
   void recover();
   /// Follows the latest layout. `before` is the version that this store had until now.
   void update(Version before, std::uint64_t store);
-  /// The data for the restored groups of the change with this token.
-  void stage(std::uint64_t token, AgentImages data) { staged_ = {token, std::move(data)}; }
+  /// Keeps the images from which this box founds groups in the change with this token.
+  void stage(std::uint64_t token, AgentImages data) { staged_[token] = std::move(data); }
+  void unstage(std::uint64_t token) { staged_.erase(token); }
 
   /// Applies slots that had to wait, until the turn has used its budget. The replica that exhausts
-  /// it goes last in the next turn. False if no replica had any.
+  /// it goes last in the next turn. It also frees some garbage. False if there was no such work.
   bool apply_backlogs();
 
   Replica* find(GroupId group);
@@ -33,10 +35,11 @@ class Replicas {
 
  private:
   Replica& create(GroupId group, ReplicaId id);
+  std::optional<Image> take_first_image(const GroupPlan& plan);
 
   Context& box_;
   std::map<GroupId, Replica> replicas_;
-  std::pair<std::uint64_t, AgentImages> staged_;
+  std::map<std::uint64_t, AgentImages> staged_;  // by token
   GroupId last_to_apply_ = 0;
 };
 

@@ -21,7 +21,8 @@ Layout stored_layout(const ReadStream& read) {
 }
 
 std::string rehearse_start(const Spec& spec, const std::string& agent,
-                           const std::vector<Image>& images, const FindKind& find_kind) {
+                           const std::vector<Image>& images, const FindKind& find_kind,
+                           const LoadImage& load) {
   std::vector<SlotSet> slots(images.size());
   std::ranges::transform(images, slots.begin(), &Image::slots);
   const auto objections = objections_to_restore({.spec = spec}, agent, slots);
@@ -30,7 +31,8 @@ std::string rehearse_start(const Spec& spec, const std::string& agent,
   if (std::string why = version_refusal(images, agent, *find_kind(wanted.type)); !why.empty())
     return why;
   GroupPlan plan{agent, 1, wanted.logging};
-  for (const Image& image : images) {
+  for (const Image& each : images) {
+    const Image image = load(each);
     Instance instance(plan, find_kind(wanted.type), [](std::string_view) {});
     instance.load(image);
     Step step = instance.run(Boot{wanted.attributes, image, {1}, image.level}, image.time);

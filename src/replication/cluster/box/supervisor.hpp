@@ -15,6 +15,7 @@
 #include "core/agent/platform.hpp"
 #include "replication/cluster/layout/calls.hpp"
 #include "replication/cluster/layout/fence.hpp"
+#include "replication/cluster/layout/restore_plan.hpp"
 #include "replication/cluster/layout/settings.hpp"
 
 namespace ovid::cluster {
@@ -32,10 +33,13 @@ class Supervisor : public agent::Agent {
   virtual Calls& calls() = 0;
   /// Until the box has joined a grid, it has only the `spec` of the local file.
   virtual const Layout& layout() const = 0;
-  /// With this box's own, once it has started. Their counters are up to 200 ms old.
+  /// With this box's own, once it has started. The counters of its own groups are up to 200 ms old.
+  /// Those of other groups are as old as the last request_progress().
   virtual const Reports& reports() const = 0;
   /// A copy in which this box's own counters are current.
   virtual Reports refreshed_reports() = 0;
+  /// Asks the peers for the counters that their reports have left out.
+  virtual void request_progress() = 0;
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
   /// For the simulator. Null unless the group's leader is here.
   virtual Term* term(GroupId group) = 0;
@@ -59,6 +63,8 @@ class Supervisor : public agent::Agent {
   };
   /// On the group's leader: a linearizable image, or nullopt if this box does not lead.
   virtual void backup(GroupId group, std::function<void(std::optional<Capture>)> done) = 0;
+  /// Frees the values of an abandoned image over several turns.
+  virtual void release(base::PieceStream values) = 0;
 
   // Requests to the leader of the controller group. Each returns the reasons for a refusal. An
   // empty result promises nothing: repeat the request, at the current leader, until the layout
@@ -66,21 +72,29 @@ class Supervisor : public agent::Agent {
   // the box with the lowest number, which rebuilds it.
   using Refusal = std::vector<std::string>;
   /// `seen` is the version that the operator has compared the file with.
-  virtual Refusal apply(const Spec& target, Version seen, bool delete_data,
-                        std::uint64_t token) = 0;
+  virtual Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token,
+                        bool rebalance) = 0;
   virtual Refusal abort() = 0;
   /// Lets a paused application run. The layout then shows that, and no token.
   virtual Refusal resume(const std::string& agent) = 0;
   /// Raises the level of the grid.
   virtual Refusal upgrade(Level level, std::uint64_t token) = 0;
-  /// Replaces the data of all these agents, or of none. The images of each must cover each slot
-  /// once. Without `delete_data`, the change aborts if an agent has been used by the time that it
-  /// stops.
+  /// Replaces the data of all these agents, or of none. The shards of each must cover each slot
+  /// once. The change aborts if a founder lacks its images when it learns of the change. Without
+  /// `delete_data`, it also aborts if an agent has been used by the time that it stops.
+  virtual Refusal restore_staged(const RestoredShards& shards, bool delete_data,
+                                 std::uint64_t token) = 0;
+  /// Does the same with this box as the founder of all shards, and stages their images.
   virtual Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) = 0;
   Refusal restore(const std::string& agent, const std::vector<Image>& shards, bool delete_data,
                   std::uint64_t token) {
     return restore(AgentImages{{agent, shards}}, delete_data, token);
   }
+
+  /// Gives a founder its images for the restore with this token. The box keeps them in memory until
+  /// that restore begins, or until unstage(). A token must always stand for the same data.
+  virtual Refusal stage(const RestoredShards& shards, AgentImages own, std::uint64_t token) = 0;
+  virtual void unstage(std::uint64_t token) = 0;
 };
 
 std::unique_ptr<Supervisor> make_supervisor(Settings settings);
@@ -93,6 +107,7 @@ Layout stored_layout(const ReadStream& read);
 
 /// Starts the agent from each image, as a restore would. Returns the failure, if any.
 std::string rehearse_start(const Spec& spec, const std::string& agent,
-                           const std::vector<Image>& images, const FindKind& find_kind);
+                           const std::vector<Image>& images, const FindKind& find_kind,
+                           const LoadImage& load = std::identity());
 
 }  // namespace ovid::cluster

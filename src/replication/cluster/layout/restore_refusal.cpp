@@ -1,12 +1,12 @@
 #include "replication/cluster/layout/restore_refusal.hpp"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "replication/cluster/layout/agent_versions.hpp"
-#include "replication/cluster/layout/controller.hpp"
 #include "replication/cluster/layout/planner.hpp"
 #include "replication/cluster/layout/scripts.hpp"
 #include "replication/cluster/layout/upgrade.hpp"
@@ -14,54 +14,110 @@
 namespace ovid::cluster {
 namespace {
 
-/// Why this code must not start the agent from the images. `next` is the layout of the restore.
-std::string code_refusal(const Layout& layout, const Layout& next, const Reports& reports,
-                         const AgentImages::value_type& data, const Kind& kind) {
-  const std::string& agent = data.first;
-  if (std::string why = version_refusal(data.second, agent, kind); !why.empty()) return ": " + why;
-  std::string why = missing_route(layout.spec, agent, kind);
-  const bool would_switch = std::ranges::any_of(
-      data.second, [&](const Image& each) { return each.version < kind.version; });
+/// Returns why plan_restore() must not be called; empty if it may.
+std::string planning_refusal(const Layout& layout, const RestoredShards& shards) {
+  if (std::string why = restore_refusal(layout, shards); !why.empty()) return why;
+  for (const auto& [agent, own] : shards) {
+    std::vector<SlotSet> slots(own.size());
+    std::ranges::transform(own, slots.begin(), &RestoredShard::slots);
+    if (const auto found = objections_to_restore(layout, agent, slots); !found.empty())
+      return found.front();
+  }
+  return {};
+}
+
+/// Returns why this code must not found a group of `next` from data of the version `saved`.
+std::string code_refusal(const Layout& next, const Reports& reports, const GroupPlan& plan,
+                         AgentVersion saved, const std::optional<Kind>& kind) {
+  if (!kind) return {};
+  std::string why = version_refusal({Image{.version = saved}}, plan.agent, *kind);
+  if (!why.empty()) return ": " + why;
+  why = missing_route(next.spec, plan.agent, *kind);
+  // Slots move only between shards of one version, so all of them must be able to follow a switch.
   for (const auto& [group, goal] : next.change->goals)
-    if (why.empty() && would_switch && goal.agent == agent)
-      why = founder_refusal(layout, reports, agent, goal.boxes, kind.version);
+    if (why.empty() && saved < kind->version && goal.agent == plan.agent)
+      why = founder_refusal(next, reports, plan.agent, goal.boxes, kind->version);
   return why.empty() ? "" : " cannot restore: " + why;
 }
 
+/// Remembers the results of code_refusal(), which are equal for most shards of a founder.
+class FounderReview {
+ public:
+  FounderReview(const Layout& next, const Reports& reports, const FounderCode& code_of)
+      : next_(next), reports_(reports), code_of_(code_of) {}
+
+  const std::string& refusal(BoxNumber box, const GroupPlan& plan, AgentVersion saved) {
+    const auto [at, is_new] = known_.try_emplace({box, plan.agent, saved});
+    if (is_new) at->second = code_refusal(next_, reports_, plan, saved, code_of_(box, plan.agent));
+    return at->second;
+  }
+
+ private:
+  const Layout& next_;
+  const Reports& reports_;
+  const FounderCode& code_of_;
+  std::map<std::tuple<BoxNumber, std::string, AgentVersion>, std::string> known_;
+};
+
 }  // namespace
 
-std::string restore_refusal(const Layout& layout, const AgentImages& data) {
-  for (const auto& [agent, images] : data)
-    for (const Image& each : images)
+std::string restore_refusal(const Layout& layout, const RestoredShards& shards) {
+  for (const auto& [agent, own] : shards)
+    for (const RestoredShard& each : own)
       if (each.level > layout.level) return data_too_new(each.level, layout.level);
-  if (data.size() < 2 || layout.level >= agent::kPauseLevel) return {};
+  if (shards.size() < 2 || layout.level >= agent::kPauseLevel) return {};
   return fmt::format(
       "restoring several agents together needs level {}, but the grid is at level {}; run "
       "`ovid upgrade` first",
       agent::kPauseLevel, layout.level);
 }
 
-std::string restore_refusal(const Layout& layout, const Reports& reports, const AgentImages& data,
-                            BoxNumber founder, const FounderCode& code_of) {
-  if (std::string why = restore_refusal(layout, data); !why.empty()) return why;
-  for (const auto& [agent, images] : data) {
-    std::vector<SlotSet> slots(images.size());
-    std::ranges::transform(images, slots.begin(), &Image::slots);
-    if (const auto found = objections_to_restore(layout, agent, slots); !found.empty())
-      return found.front();
-  }
-  const Layout next = begin_restore(layout, data, {{founder, 0}}, true, 0);
+std::string restore_refusal(const Layout& layout, const Reports& reports,
+                            const RestoredShards& shards) {
+  if (std::string why = planning_refusal(layout, shards); !why.empty()) return why;
+  const Layout next = plan_restore(layout, shards);
+  std::set<BoxNumber> needed;
   for (const auto& [group, goal] : next.change->goals)
-    for (const BoxNumber box : goal.boxes)
-      if (data.contains(goal.agent) && !reports.contains(box))
-        return "box " + layout.box_name(box) +
-               " is down; start it, with an empty directory if need be";
-  for (const auto& each : data) {
-    const Kind* kind = code_of(each.first);
-    const std::string why = kind ? code_refusal(layout, next, reports, each, *kind) : "";
-    if (!why.empty()) return "box " + layout.box_name(founder) + why;
-  }
+    if (shards.contains(goal.agent)) needed.merge(goal.hosts());
+  for (const auto& [agent, own] : shards)
+    for (const RestoredShard& each : own) needed.insert(each.founder);
+  for (const BoxNumber box : needed)
+    if (!reports.contains(box))
+      return "box " + layout.box_name(box) +
+             " is down; start it, with an empty directory if need be";
   return script_objection(next, *next.change, reports);
+}
+
+std::string founding_refusal(const Layout& layout, const Reports& reports,
+                             const RestoredShards& shards, const FounderCode& code_of) {
+  if (std::string why = planning_refusal(layout, shards); !why.empty()) return why;
+  const Layout next = plan_restore(layout, shards);
+  FounderReview review(next, reports, code_of);
+  for (const auto& [group, plan] : next.groups) {
+    if (!plan.restored) continue;
+    const RestoredShard& shard = shards.at(plan.agent).at(plan.shard - 1U);
+    if (const std::string& why = review.refusal(shard.founder, plan, shard.version); !why.empty())
+      return "box " + layout.box_name(shard.founder) + why;
+  }
+  return {};
+}
+
+void spread_founders(const Layout& layout, const Reports& reports, RestoredShards& shards,
+                     const FounderCode& code_of, const std::set<BoxNumber>& unreachable) {
+  if (layout.level < agent::kSpreadRestoreLevel || !planning_refusal(layout, shards).empty())
+    return;
+  const Layout next = plan_restore(layout, shards);
+  FounderReview review(next, reports, code_of);
+  for (const auto& group : next.groups) {
+    const GroupPlan& plan = group.second;
+    if (!plan.restored) continue;
+    RestoredShard& shard = shards.at(plan.agent).at(plan.shard - 1U);
+    std::vector<BoxNumber> boxes = plan.boxes;
+    std::erase_if(boxes, [&](BoxNumber box) { return unreachable.contains(box); });
+    if (boxes.empty()) continue;
+    shard.founder = *std::ranges::max_element(
+        boxes, {}, [&](BoxNumber box) { return review.refusal(box, plan, shard.version).empty(); });
+  }
 }
 
 }  // namespace ovid::cluster

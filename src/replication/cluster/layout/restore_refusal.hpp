@@ -1,24 +1,35 @@
 #pragma once
 
-// Decides whether the box that leads the controller may begin a restore. That box asks before it
-// does, and `ovid restore --dry-run` asks with what a survey of the grid has shown.
+// Decides whether a restore may begin, and which boxes may found its groups. The controller's
+// leader and the founders ask before they act, and `ovid restore` asks with what a survey has
+// shown.
 
 #include <functional>
+#include <optional>
+#include <set>
 #include <string>
 
-#include "replication/cluster/layout/report.hpp"
-#include "replication/cluster/layout/settings.hpp"
+#include "replication/cluster/layout/restore_plan.hpp"
 
 namespace ovid::cluster {
 
-/// What the layout alone says against the restore; empty if nothing.
-std::string restore_refusal(const Layout& layout, const AgentImages& data);
+/// Returns why the grid's level is too low for the restore; empty if it suffices.
+std::string restore_refusal(const Layout& layout, const RestoredShards& shards);
+/// Returns why the restore must not begin now, whatever code the founders have; empty if it may.
+std::string restore_refusal(const Layout& layout, const Reports& reports,
+                            const RestoredShards& shards);
 
-/// Returns the code that the founding box has for an agent, or null if that is not known.
-using FounderCode = std::function<const Kind*(const std::string& agent)>;
+/// Returns the code that a box has for an agent, if that is known.
+using FounderCode = std::function<std::optional<Kind>(BoxNumber, const std::string& agent)>;
 
-/// Why box `founder` must not found the restored groups now; empty if it may.
-std::string restore_refusal(const Layout& layout, const Reports& reports, const AgentImages& data,
-                            BoxNumber founder, const FounderCode& code_of);
+/// Returns why a founder must not start the agent from its shard; empty if all may.
+std::string founding_refusal(const Layout& layout, const Reports& reports,
+                             const RestoredShards& shards, const FounderCode& code_of);
+
+/// Assigns each shard to the first of its own boxes whose code may found it, or else to the first.
+/// A shard keeps its founder if all of its boxes are `unreachable` for the operator. Nothing
+/// changes below kSpreadRestoreLevel, or if the layout does not admit the restore.
+void spread_founders(const Layout& layout, const Reports& reports, RestoredShards& shards,
+                     const FounderCode& code_of, const std::set<BoxNumber>& unreachable);
 
 }  // namespace ovid::cluster

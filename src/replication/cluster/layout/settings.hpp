@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/piece_stream.hpp"
 #include "core/observe/agent_event.hpp"
 #include "ovid/agent/agent.hpp"
 #include "replication/cluster/layout/layout.hpp"
@@ -83,6 +84,8 @@ struct Tuning {
   /// after which it would time out. The other times of a LoadShedder are in proportion.
   base::Duration overload_wait = std::chrono::seconds(5);
   std::size_t overload_calls = 8;  ///< Fewer open calls are never an overload.
+  /// A box that has been down leads again once it has been fit for this long; see Failback.
+  base::Duration settling_time = std::chrono::seconds(10);
 };
 
 struct ClockValues {
@@ -126,9 +129,20 @@ struct Image {
   bool uses_time = false;                     ///< the agent has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< that has saved it
   bool scripts_off = false;  ///< where it was taken; a restore keeps the setting of its target
+  /// These values follow `values`. A running replica has too many to list them in one turn.
+  base::PieceStream rest{};
+
+  /// Returns a copy that has all its values in `values`, in a time that grows with their number.
+  Image listed() const {
+    Image all = *this;
+    while (!all.rest.empty()) all.values.push_back(all.rest.take());
+    return all;
+  }
 };
 /// The data of a restore: the images of each agent, by its name.
 using AgentImages = std::map<std::string, std::vector<Image>>;
+/// Returns the image with its values, which a large source keeps on disk until they are needed.
+using LoadImage = std::function<Image(const Image&)>;
 
 /// Of one replica, since its process started.
 struct GroupMetrics {

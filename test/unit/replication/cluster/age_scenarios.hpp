@@ -105,7 +105,7 @@ class AgingGrid : public ProbeGrid {
     const std::size_t before = images.size();
     for (const char box : {'a', 'b', 'c'})
       (*this)[box].supervisor->backup(id, [this](const auto& taken) {
-        if (taken) images.push_back(taken->image);
+        if (taken) images.push_back(taken->image.listed());
       });
     until([&] { return images.size() > before; });
   }

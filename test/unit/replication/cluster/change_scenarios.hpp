@@ -51,7 +51,7 @@ OVID_SCENARIO(a_dead_box_is_replaced_and_leaders_spread) {
   grid.kill("a");
   same(grid.call('d', "list"), "a b c");
   grid.start("a");
-  grid.run(4000);
+  grid.run(13'000);
   std::set<cluster::BoxNumber> leaders;
   for (const auto& [id, plan] : grid.layout().groups)
     if (plan.agent == "x") leaders.insert(leader_of(grid['a'].supervisor->reports(), id).value());
@@ -74,7 +74,7 @@ OVID_SCENARIO(a_distant_box_deposes_no_working_leader) {
   grid.run(2000);
   grid['c'].delay = std::chrono::milliseconds(100);
   grid.start("c");
-  grid.run(6000);
+  grid.run(15'000);
   require(!leads(), "the distant box has taken over");
   grid['c'].delay = {};
   grid.until(leads);
@@ -163,7 +163,7 @@ OVID_SCENARIO(an_unreachable_agent_is_not_deleted) {
   grid.spec.agents["x"].type = kStore;
   grid.spec.agents["x"].boxes = {"a"};
   const auto apply = [&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.apply(grid.spec, box.layout().version, true, token);
+    return box.apply(grid.spec, box.layout().version, true, token, false);
   };
   contains(error_of([&] { grid.operate(apply); }), "may still be serving");
   grid.wipe("c");

@@ -48,7 +48,7 @@ class BoxesWithoutLua : public testing::Test {
     std::optional<cluster::Image> image;
     for (const char box : {'a', 'b', 'c'})
       grid[box].supervisor->backup(grid.group('a'), [&](auto taken) {
-        if (taken) image = taken->image;
+        if (taken) image = taken->image.listed();
       });
     grid.until([&] { return image.has_value(); });
     return *image;
@@ -192,7 +192,7 @@ TEST_F(BoxesWithoutLua, EachNewStoreIsDecidedByItsOwnFounders) {
   start("c");
   const auto removed = grid.spec.agents.extract("z");
   grid.operate([&](cluster::Supervisor& box, std::uint64_t token) {
-    return box.apply(grid.spec, box.layout().version, true, token);
+    return box.apply(grid.spec, box.layout().version, true, token, false);
   });
   grid.settle();
   EXPECT_EQ(grid.layout().scripts_off, std::set<std::string>{"x"});

@@ -47,6 +47,10 @@ struct TestBox final : agent::Platform, agent::AsValues {
   agent::Recovery recover(agent::StreamId id) override {
     return {disk[id].checkpoint, {disk[id].appended.begin(), disk[id].appended.end()}};
   }
+  std::vector<std::string> read_back(agent::StreamId id, std::size_t part) override {
+    if (part >= readable_parts) return {};
+    return {disk[id].appended.at(part)};
+  }
   void write(agent::StreamId id, std::string_view value) override {
     unsynced.emplace_back(id, false, value);
   }
@@ -92,6 +96,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
   std::uint64_t syncs = 0;
   bool disk_hangs = false;
+  std::size_t readable_parts = SIZE_MAX;  // Reading back any later part of a stream hangs.
   int sync_rounds = 1;
   int rounds_waited = 0;
   std::size_t bytes_per_round = 0;  // that it can send; 0: unlimited
@@ -241,7 +246,7 @@ class TestGrid {
   }
   void apply() {
     operate([&](cluster::Supervisor& box, std::uint64_t token) {
-      return box.apply(spec, box.layout().version, false, token);
+      return box.apply(spec, box.layout().version, false, token, false);
     });
   }
   void settle() {

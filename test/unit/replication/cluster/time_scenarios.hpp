@@ -408,7 +408,7 @@ OVID_SCENARIO(a_move_and_a_backup_carry_the_remaining_time) {
   source.run(10'000);
   std::vector<cluster::Image> images;
   source[source.leader()].supervisor->backup(
-      source.group('a'), [&](auto capture) { images.push_back(capture.value().image); });
+      source.group('a'), [&](auto capture) { images.push_back(capture.value().image.listed()); });
   source.until([&] { return !images.empty(); });
   LeaseGrid target;
   target.clock_errors['a'].wall = std::chrono::hours(1);
@@ -429,8 +429,8 @@ OVID_SCENARIO(a_restore_that_reshards_revives_no_expired_key) {
   const std::string key = "{3560}";  // in slot 0, which does not move
   grid.call('a', resp::command({"SET", key, "valid", "EXAT", std::to_string(deadline + 2)}));
   std::vector<cluster::Image> images;
-  grid['a'].supervisor->backup(grid.group('a'),
-                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid['a'].supervisor->backup(
+      grid.group('a'), [&](auto capture) { images.push_back(capture.value().image.listed()); });
   grid.place("abc", 3, 2);
   grid.apply();
   grid.settle();
@@ -609,8 +609,8 @@ OVID_SCENARIO(a_restore_repairs_a_wrong_date) {
 
   // The first image stands for a backup that was taken before the timer had deleted the keys.
   std::vector<cluster::Image> images;
-  grid['a'].supervisor->backup(grid.group('a'),
-                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid['a'].supervisor->backup(
+      grid.group('a'), [&](auto capture) { images.push_back(capture.value().image.listed()); });
   grid.until([&] { return !images.empty(); });
   for (const char box : {'a', 'b', 'c'})
     grid.clock_errors[box].wall = std::chrono::seconds(365 * kDay);
@@ -620,8 +620,8 @@ OVID_SCENARIO(a_restore_repairs_a_wrong_date) {
   require(warnings().size() == 1, "expected one warning");
   contains(warnings()[0], "x: its Unix time is 3153599");
   contains(warnings()[0], "`ovid restore`");
-  grid['a'].supervisor->backup(grid.group('a'),
-                               [&](auto capture) { images.push_back(capture.value().image); });
+  grid['a'].supervisor->backup(
+      grid.group('a'), [&](auto capture) { images.push_back(capture.value().image.listed()); });
   grid.until([&] { return images.size() == 2; });
   images[0].time.unix_time = images[1].time.unix_time;
 

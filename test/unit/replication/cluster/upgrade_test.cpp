@@ -116,7 +116,7 @@ TEST_F(RaisingTheLevel, ExcludesOtherChangesUntilItIsAborted) {
   grid[last].disk_hangs = true;
   begin();
   cluster::Supervisor& box = *grid[leader].supervisor;
-  contains(box.apply(grid.spec, box.layout().version, false, 78).at(0), "another change");
+  contains(box.apply(grid.spec, box.layout().version, false, 78, false).at(0), "another change");
   EXPECT_TRUE(box.abort().empty());
   EXPECT_EQ(final_level(), older.max);
 }

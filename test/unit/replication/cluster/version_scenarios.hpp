@@ -43,7 +43,7 @@ struct VersionGrid : ProbeGrid {
   std::function<cluster::Supervisor::Refusal(cluster::Supervisor&, std::uint64_t)> backup() {
     std::optional<cluster::Image> image;
     (*this)['a'].supervisor->backup(group('a'),
-                                    [&](auto capture) { image = capture.value().image; });
+                                    [&](auto capture) { image = capture.value().image.listed(); });
     until([&] { return image.has_value(); });
     return [image](cluster::Supervisor& box, std::uint64_t token) {
       return box.restore("x", {*image}, true, token);

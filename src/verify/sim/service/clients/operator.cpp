@@ -43,6 +43,8 @@ constexpr std::uint64_t kResumeOdds = 15;
 constexpr std::uint64_t kDropOdds = 8;
 constexpr std::uint64_t kTaskRetryOdds = 10;
 constexpr std::uint64_t kRaiseOdds = 40;
+/// These odds are per step of a restore.
+constexpr std::uint64_t kFounderCrashOdds = 8;
 constexpr std::uint32_t kDropTimeoutMs = 3000;
 
 constexpr std::array kStoreRareStates{"backup completed", "data replaced by a restore",
@@ -60,8 +62,10 @@ class CommandProcess final : public app::Transport {
 
   /// The error with which it gives up in this turn, if any.
   std::string advance() try {
-    while (const auto delivery = has_ended ? std::nullopt : inbox_->take(now()))
+    while (const auto delivery = has_ended ? std::nullopt : inbox_->take(now())) {
+      has_missed_a_box |= !delivery->error.empty();
       session.receive(*delivery);
+    }
     if (!has_ended) session.tick();
     return {};
   } catch (const base::CannotStart& error) {
@@ -72,6 +76,7 @@ class CommandProcess final : public app::Transport {
   app::OperatorSession session{*this};
   std::function<void(const app::rpc::Command&)> on_send{};
   bool has_ended = false;
+  bool has_missed_a_box = false;
   std::string progress{};
 
  private:
@@ -170,6 +175,8 @@ class Operator final : public Plugin {
   bool turn() {
     checker_.review();
     const cluster::Layout& layout = run_.groups.layout();
+    if (layout.change && std::exchange(reviewed_token_, layout.token) != layout.token)
+      review_founders(layout);
     // A command may send its token again after the change has begun.
     if (changes_left_ > 0 && apply_tokens_.contains(layout.token) &&
         std::exchange(begun_token_, layout.token) != layout.token) {
@@ -235,8 +242,10 @@ class Operator final : public Plugin {
   void choose_change(base::Time now) {
     if (changes_left_ == 0) return;
     next_spec_ = (next_spec_ + 1 + run_.random(specs_.size() - 1)) % specs_.size();
-    const auto pause_max = static_cast<std::uint64_t>(run_.scenario.length.count()) * 2 / 3 /
-                           (specs_.size() > 2 ? 3 : 1);
+    // An early change leaves time for further ones, or for the loss of a zone.
+    const bool is_early = specs_.size() > 2 || !specs_[next_spec_].zones.empty();
+    const auto pause_max =
+        static_cast<std::uint64_t>(run_.scenario.length.count()) * 2 / 3 / (is_early ? 3 : 1);
     change_due_ = now + base::Duration(static_cast<std::int64_t>(run_.random(pause_max + 1)));
   }
 
@@ -259,6 +268,34 @@ class Operator final : public Plugin {
     if (!action.left.empty() && !action.right.empty()) inject(std::move(action));
   }
 
+  /// Checks the founders of a restore that has just begun, and may crash one or the controller.
+  void review_founders(const cluster::Layout& layout) {
+    Boxes founders;
+    for (const auto& [id, plan] : layout.groups) {
+      if (!plan.restored) continue;
+      const cluster::BoxNumber founder = plan.founders.begin()->first;
+      founders.insert(founder);
+      if (layout.level >= agent::kSpreadRestoreLevel && !detoured_tokens_.contains(layout.token) &&
+          std::ranges::count(plan.boxes, founder) == 0)
+        run_.fail(layout.group_name(id) + " is restored on a box that is not among its own");
+    }
+    if (founders.empty()) return;
+    const bool has_crashed = may_crash_one_of(founders);
+    may_crash_one_of(layout.groups.at(layout.controller()).hosts());
+    if (founders.size() == 1) return;
+    ++run_.coverage.states["restore with several founders"];
+    if (has_crashed) ++run_.coverage.states["one of several founders crashed"];
+  }
+
+  bool may_crash_one_of(const Boxes& boxes) {
+    if (boxes.empty() || !one_in(kFounderCrashOdds)) return false;
+    sim::Action action;
+    action.verb = one_in(2) ? sim::Verb::Crash : sim::Verb::PowerCut;
+    action.left = {
+        {*std::next(boxes.begin(), static_cast<std::ptrdiff_t>(run_.random(boxes.size())))}};
+    return inject(std::move(action));
+  }
+
   /// So that its log falls behind the layout.
   void slow_down(const cluster::GroupPlan& group) {
     sim::Action action;
@@ -270,10 +307,11 @@ class Operator final : public Plugin {
     }
   }
 
-  void inject(sim::Action action) {
+  bool inject(sim::Action action) {
     action.lasting = std::chrono::milliseconds(1000 + run_.random(9000));
-    if (may_inject(action.verb) && action.lasting < time_for_faults())
-      run_.world().inject(std::move(action));
+    if (!may_inject(action.verb) || action.lasting >= time_for_faults()) return false;
+    run_.world().inject(std::move(action));
+    return true;
   }
 
   Boxes majority_of(const cluster::GroupPlan& group) {
@@ -299,7 +337,9 @@ class Operator final : public Plugin {
         if (const auto* sent = std::get_if<app::rpc::Apply>(&command))
           apply_tokens_.insert(sent->token);
       };
-      app::find_grid(process.session, [&process, &target](const app::Survey& survey) {
+      app::find_grid(process.session, [this, &process, &target](const app::Survey& survey) {
+        const bool rebalance = run_.scenario.randomize && run_.seed % 3 != 0 &&
+                               survey.layout.level >= agent::kPlacementLevel;
         const auto end = [&process](const app::Survey&) { process.has_ended = true; };
         switch (app::start_of_apply(survey, target)) {
           case app::ApplyStart::Follow:
@@ -307,9 +347,9 @@ class Operator final : public Plugin {
           case app::ApplyStart::Rebuild:
             return app::abort_change(process.session, survey.layout, end);
           case app::ApplyStart::Plan:
-            app::refuse_on(
-                app::apply_objections(survey, cluster::plan_change(survey.layout, target), true));
-            return app::apply_file(process.session, survey.layout, target, true, end);
+            app::refuse_on(app::apply_objections(
+                survey, cluster::plan_change(survey.layout, target, rebalance), true));
+            return app::apply_file(process.session, survey.layout, target, true, end, rebalance);
         }
       });
     });
@@ -453,9 +493,15 @@ class Operator final : public Plugin {
     });
   }
 
-  /// From the latest backup, or else from that of an empty store.
-  app::RestoredAgent backup_of(const std::string& store) const {
-    BackupChecker::Images images{{cluster::SlotSet(1)}};
+  /// Returns the latest backup, or else that of an empty store with any number of shards.
+  app::RestoredAgent backup_of(const std::string& store) {
+    const auto& agents = run_.groups.layout().spec.agents;
+    const bool is_sharded = agents.contains(store) && agents.at(store).shards > 1;
+    const int slots = agent::kHashSlots >> (is_sharded ? run_.random(3) : 0);
+    BackupChecker::Images images;
+    for (int first = 0; first < agent::kHashSlots; first += slots)
+      images.push_back({{agent::SlotRange{static_cast<std::uint16_t>(first),
+                                          static_cast<std::uint16_t>(first + slots)}}});
     if (backups_.contains(store)) images = backups_.at(store);
     return {store, run_.grid.agents.at(run_.id_of(store)).type, std::move(images)};
   }
@@ -467,11 +513,16 @@ class Operator final : public Plugin {
       if (stores_.size() > 1 && one_in(2))
         for (const std::string& other : stores_)
           if (other != store) order.agents.push_back(backup_of(other));
-      process.on_send = [this, order](const app::rpc::Command& command) {
+      process.on_send = [this, order, &process](const app::rpc::Command& command) {
         // Held clients begin when it is too late for the command to see their writes.
         if (std::holds_alternative<app::rpc::Upload>(command)) run_.holds_clients = false;
         const auto* sent = std::get_if<app::rpc::Restore>(&command);
         if (!sent) return;
+        if (process.has_missed_a_box) detoured_tokens_.insert(sent->transfer.command);
+        Boxes founders;
+        for (const auto& [agent, shards] : sent->shards)
+          for (const cluster::RestoredShard& shard : shards) founders.insert(shard.founder);
+        may_crash_one_of(founders);
         for (const app::RestoredAgent& each : order.agents) {
           run_.tell(&Plugin::restoring, each.agent, sent->transfer.command);
           checker_.restoring(sent->transfer.command, each.agent, each.images, order.delete_data);
@@ -525,6 +576,8 @@ class Operator final : public Plugin {
   base::Time change_due_{};
   std::set<std::uint64_t> apply_tokens_;  // of all attempts at a change
   std::uint64_t begun_token_ = 0;
+  std::uint64_t reviewed_token_ = 0;
+  std::set<std::uint64_t> detoured_tokens_;  // of restores that may have avoided some founders
 };
 
 }  // namespace
