@@ -38,6 +38,12 @@ class Router final : public Calls {
                                     BackgroundQueue queue) override;
   void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
+  void watch(base::ClientId listener, std::uint16_t slot) override {
+    listeners_.watch(listener, slot);
+  }
+  void unwatch(base::ClientId listener, std::uint16_t slot) override {
+    listeners_.unwatch(listener, slot);
+  }
   void disconnect(base::ClientId client) override;
   Level level() const override { return box_.latest.level; }
   bool refuses_scripts(const std::string& agent) const override {

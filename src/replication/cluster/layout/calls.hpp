@@ -2,16 +2,19 @@
 
 // How gateways and other callers outside the grid reach an agent.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
 
 #include "core/agent/level.hpp"
+#include "ovid/agent/state.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
 
@@ -39,12 +42,19 @@ struct Result {
 struct Notice {
   enum class Kind : std::uint8_t {
     Text,
-    Start,      ///< a shard's notices arrive from now on
+    Start,      ///< The notices of some slots arrive from now on. Earlier ones may be missing.
     Gap,        ///< some may have been lost, or later ones may overtake earlier ones
     NewLeader,  ///< A shard needs or has a new leader, which may run other code.
   };
   Kind kind = Kind::Text;
   std::string_view text{};
+  std::span<const agent::SlotRange> slots{};  ///< If it is empty, the notice may concern any slot.
+
+  bool concerns(std::uint16_t slot) const {
+    return slots.empty() || std::ranges::any_of(slots, [slot](agent::SlotRange each) {
+             return each.contains(slot);
+           });
+  }
 };
 
 /// A caller that may not read its results should have no more calls open than this. Further ones
@@ -79,6 +89,10 @@ class Calls {
   virtual void call(base::ClientId client, std::string_view request) = 0;
   /// Until disconnect(), delivers each notice at most once, and those of a shard in order.
   virtual base::ClientId listen(std::string agent, OnNotice on_notice) = 0;
+  /// A listener can rely only on the notices of the slots that it watches. For each step after this
+  /// call, it gets the notices, or else a later Start or Gap. Watches of one slot add up.
+  virtual void watch(base::ClientId /*listener*/, std::uint16_t /*slot*/) {}
+  virtual void unwatch(base::ClientId /*listener*/, std::uint16_t /*slot*/) {}
   /// No further results are delivered. Open calls may or may not take effect.
   virtual void disconnect(base::ClientId client) = 0;
   /// Whether the agent is known to be a store that refuses scripts.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "agents/entities/records.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::gateways::http {
@@ -13,29 +14,32 @@ constexpr base::Duration kPollSpacing = std::chrono::milliseconds(5);
 constexpr base::Duration kReadRetryDelay = std::chrono::milliseconds(500);
 constexpr std::size_t kReadsPerTurn = 256;
 
+/// Returns the slot by which the call is routed.
+std::uint16_t slot_of_call(std::string_view text) {
+  const auto parsed = entities::parse_call(text);
+  const auto* call = std::get_if<entities::Call>(&parsed);
+  return call ? entities::slot_of(entities::partition_of(call->entity.key)) : std::uint16_t{0};
+}
+
 }  // namespace
 
 SharedQueries::Query::Query(SharedQueries& owner, Index::iterator indexed)
     : id(indexed->second),
       entry(indexed),
       time_notice(entities::time_notice_of(indexed->first.second)),
+      watch(owner.feed_, slot_of_call(indexed->first.second)),
       caller(
           owner.calls_, owner.settings_.agent,
           [this, &owner](cluster::Result result) { owner.end_read(*this, std::move(result)); },
           kHttpReplyTimeout) {}
 
 SharedQueries::SharedQueries(cluster::Calls& calls, Settings settings)
-    : calls_(calls), settings_(std::move(settings)) {}
-
-SharedQueries::~SharedQueries() {
-  if (subscription_) calls_.disconnect(*subscription_);
-}
+    : calls_(calls),
+      settings_(std::move(settings)),
+      feed_(calls, settings_.agent, [this](const cluster::Notice& each) { receive(each); }) {}
 
 SharedQueries::QueryId SharedQueries::join(const std::string& notice, const std::string& text,
                                            ListenerId listener) {
-  if (!subscription_)
-    subscription_ =
-        calls_.listen(settings_.agent, [this](const cluster::Notice& each) { receive(each); });
   const Index::iterator entry = index_.try_emplace({notice, text}, ++last_id_).first;
   Query& query = queries_.try_emplace(entry->second, *this, entry).first->second;
   base::check(query.listeners.insert(listener).second, "a listener joins once");
@@ -68,7 +72,7 @@ void SharedQueries::leave(QueryId id, ListenerId listener) {
 }
 
 void SharedQueries::receive(const cluster::Notice& notice) {
-  if (notice.kind != cluster::Notice::Kind::Text) return wake_all();
+  if (notice.kind != cluster::Notice::Kind::Text) return wake_all(notice);
   for (auto each = index_.lower_bound({std::string(notice.text), {}});
        each != index_.end() && each->first.first == notice.text; ++each)
     wake(queries_.at(each->second));
@@ -84,8 +88,9 @@ void SharedQueries::poll_later(const Query& query) {
              now_ + std::max(settings_.poll_interval, kPollSpacing * std::ssize(polled_)));
 }
 
-void SharedQueries::wake_all() {
-  for (auto& [id, query] : queries_) wake(query);
+void SharedQueries::wake_all(const cluster::Notice& notice) {
+  for (auto& [id, query] : queries_)
+    if (notice.concerns(query.watch.slot())) wake(query);
 }
 
 void SharedQueries::wake(Query& query) {

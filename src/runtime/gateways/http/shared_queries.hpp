@@ -10,7 +10,7 @@
 //     +----> Queued --------^
 //
 // - No wake-up is lost: a query is watched before its first read, and one that is woken during a
-//   read makes another.
+//   read makes another. So does one whose shard the box has only just begun to listen to.
 // - No listener goes back in time: reads are linearizable, a query has one at a time, and a
 //   listener gets no result of a read that began before it joined.
 // - A turn stays short, however many listen: it begins and delivers a bounded number of reads.
@@ -22,7 +22,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,6 +31,7 @@
 #include "core/base/timers.hpp"
 #include "runtime/gateways/http/event_stream.hpp"
 #include "runtime/gateways/protocol/caller.hpp"
+#include "runtime/gateways/protocol/notice_feed.hpp"
 
 namespace ovid::gateways::http {
 
@@ -72,7 +72,6 @@ class SharedQueries {
   SharedQueries(cluster::Calls& calls, Settings settings);
   SharedQueries(const SharedQueries&) = delete;
   SharedQueries& operator=(const SharedQueries&) = delete;
-  ~SharedQueries();
 
   /// Requests a first read of the call `text`, whose result may change with `notice`.
   QueryId join(const std::string& notice, const std::string& text, ListenerId listener);
@@ -99,6 +98,7 @@ class SharedQueries {
     const QueryId id;
     const Index::iterator entry;
     const std::string time_notice;
+    const NoticeFeed::Watch watch;
     State state = State::Idle;
     bool is_due = false;  // It needs another read, without waiting for a turn.
     base::Time queued_at{};
@@ -112,7 +112,7 @@ class SharedQueries {
 
   void receive(const cluster::Notice& notice);
   void poll_later(const Query& query);
-  void wake_all();
+  void wake_all(const cluster::Notice& notice);
   void wake(Query& query);
   void schedule(Query& query);
   base::Time next_last_read() const;
@@ -123,13 +123,13 @@ class SharedQueries {
 
   cluster::Calls& calls_;
   const Settings settings_;
+  NoticeFeed feed_;
   Index index_;
   std::set<std::pair<std::string_view, QueryId>> time_notices_;  // borrowed from the queries
   std::map<QueryId, Query> queries_;                             // Each has a listener.
   QueryId last_id_ = 0;
-  std::optional<base::ClientId> subscription_;  // to notices, from the first query on
-  base::Timers<QueryId> polls_;                 // These include the retries of failed reads.
-  std::set<QueryId> polled_;                    // Their latest reads may depend on the time.
+  base::Timers<QueryId> polls_;  // These include the retries of failed reads.
+  std::set<QueryId> polled_;     // Their latest reads may depend on the time.
   std::set<std::pair<base::Time, QueryId>> queued_;
   std::set<QueryId> last_reads_;  // the queries that have a turn
   base::Time last_read_at_{};     // when the latest turn was given

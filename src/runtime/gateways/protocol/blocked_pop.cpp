@@ -27,7 +27,8 @@ void Waiters::wake(std::string_view queue, std::size_t streak) const {
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return;
   std::size_t left = streak < kSingleWakeUps ? 1 : kWakeUpGroup;
-  for (auto each = found->second.begin(); each != found->second.end() && left > 0; ++each, --left)
+  const auto& waiting = found->second.clients;
+  for (auto each = waiting.begin(); each != waiting.end() && left > 0; ++each, --left)
     clients_.at(each->second)->wake(streak);
 }
 
@@ -38,8 +39,9 @@ void Waiters::wake_readers(std::string_view notice) const {
     wake(each->first);
 }
 
-void Waiters::wake_all() const {
-  for (const auto& [queue, waiting] : queues_) wake(queue);
+void Waiters::wake_all(const cluster::Notice& notice) const {
+  for (const auto& [name, queue] : queues_)
+    if (notice.concerns(queue.watch.slot())) wake(name);
 }
 
 void Waiters::run_timers(base::Time now) {
@@ -65,8 +67,11 @@ BlockedPop::BlockedPop(Waiters& waiters, std::uint64_t client,
     suffix = '\0' + (group != 0 ? agents::sha1_hex(args[group + 1]) : std::to_string(client));
     timeout = std::string(args[agents::redis::find_read_option(args, "block") + 1]) + "e-3";
   }
-  for (const std::string_view key : keys)
-    waiters_.queues_[queues_.emplace_back(prefix + std::string(key) + suffix)][arrival_] = client;
+  for (const std::string_view key : keys) {
+    const std::string& name = queues_.emplace_back(prefix + std::string(key) + suffix);
+    Waiters::Queue& queue = waiters_.queues_.try_emplace(name, waiters_.feed_, key).first->second;
+    queue.clients[arrival_] = client;
+  }
   bytes_ = request_.size();
   for (const std::string& name : queues_) bytes_ += 2 * name.size() + kQueueOverheadBytes;
   ++waiters_.count_;
@@ -83,8 +88,8 @@ BlockedPop::~BlockedPop() {
   for (const std::string& name : queues_) {
     const auto queue = waiters_.queues_.find(name);
     if (queue == waiters_.queues_.end()) continue;  // the command names the key twice
-    queue->second.erase(arrival_);
-    if (queue->second.empty()) waiters_.queues_.erase(queue);
+    queue->second.clients.erase(arrival_);
+    if (queue->second.clients.empty()) waiters_.queues_.erase(queue);
   }
   if (streak_)
     for (const std::string& name : queues_) waiters_.wake(name, *streak_ + 1);

@@ -22,6 +22,7 @@
 
 #include "agents/kvs/command.hpp"
 #include "core/base/timers.hpp"
+#include "runtime/gateways/protocol/notice_feed.hpp"
 #include "runtime/gateways/protocol/resp_client.hpp"
 
 namespace ovid::gateways {
@@ -29,12 +30,13 @@ namespace ovid::gateways {
 /// The queues of one gateway. A queue is named by the notice that wakes it.
 class Waiters {
  public:
-  explicit Waiters(const RespClients& clients) : clients_(clients) {}
+  Waiters(const RespClients& clients, NoticeFeed& feed) : clients_(clients), feed_(feed) {}
 
   void wake(std::string_view queue, std::size_t streak = 0) const;
   /// The first in each queue of a stream.
   void wake_readers(std::string_view notice) const;
-  void wake_all() const;
+  /// Wakes the first in each queue whose slot the notice concerns.
+  void wake_all(const cluster::Notice& notice) const;
   void run_timers(base::Time now);
   base::Time deadline() const { return timers_.next(); }
   std::size_t count() const { return count_; }
@@ -42,9 +44,17 @@ class Waiters {
  private:
   friend class BlockedPop;
 
+  struct Queue {
+    Queue(NoticeFeed& feed, std::string_view key) : watch(feed, agent::hash_slot(key)) {}
+
+    NoticeFeed::Watch watch;
+    std::map<std::uint64_t, std::uint64_t> clients;  // by arrival
+  };
+
   const RespClients& clients_;
-  std::map<std::string, std::map<std::uint64_t, std::uint64_t>, std::less<>> queues_;  // by arrival
-  base::Timers<std::uint64_t> timers_;                                                 // by client
+  NoticeFeed& feed_;
+  std::map<std::string, Queue, std::less<>> queues_;
+  base::Timers<std::uint64_t> timers_;  // by client
   std::uint64_t arrivals_ = 0;
   std::size_t count_ = 0;
 };

@@ -10,11 +10,8 @@ namespace ovid::gateways {
 RespServer::RespServer(cluster::Calls& to_store, Settings given)
     : calls(to_store),
       settings(std::move(given)),
-      subscriptions(calls, settings.agent, settings.box + " " + settings.gateway, clients) {}
-
-RespServer::~RespServer() {
-  if (listener_) calls.disconnect(*listener_);
-}
+      feed(calls, settings.agent, [this](const cluster::Notice& notice) { receive(notice); }),
+      subscriptions(calls, settings.agent, settings.box + " " + settings.gateway, clients, feed) {}
 
 std::unique_ptr<StreamSession> RespServer::open(std::uint64_t id, std::function<void()> on_output,
                                                 std::string address) {
@@ -32,12 +29,10 @@ void RespServer::set_passwords(std::vector<std::string> passwords) {
 
 void RespServer::begin_turn(base::Time now) {
   now_ = now;
-  if (!listener_) {
+  if (!std::exchange(has_begun_, true)) {
     started_ = now;
     if (isolated_at_) isolated_at_ = now;  // the first view can precede the first turn
     leader_watch_.restart(now);
-    listener_ =
-        calls.listen(settings.agent, [this](const cluster::Notice& notice) { receive(notice); });
   }
   waiters.run_timers(now);
   if (now < review_at_) return;
@@ -67,12 +62,13 @@ base::Time RespServer::deadline() const {
 void RespServer::receive(const cluster::Notice& notice) {
   if (notice.kind == cluster::Notice::Kind::NewLeader) return;
   if (notice.kind != cluster::Notice::Kind::Text) {
-    waiters.wake_all();
+    waiters.wake_all(notice);
+    if (!notice.concerns(Subscriptions::kSlot)) return;
     subscriptions.drop_all(notice.kind == cluster::Notice::Kind::Start);
   } else if (agents::redis::is_message_notice(notice.text)) {
     subscriptions.deliver(notice.text);
   } else if (notice.text == "*") {  // SWAPDB, FLUSHDB
-    waiters.wake_all();
+    waiters.wake_all(notice);
   } else if (notice.text.starts_with('x')) {
     waiters.wake_readers(notice.text);
   } else if (!subscriptions.take_marker(notice.text)) {

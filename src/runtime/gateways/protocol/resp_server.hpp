@@ -44,7 +44,6 @@ class RespServer final : public StreamServer {
   RespServer(cluster::Calls& to_store, Settings given);
   RespServer(const RespServer&) = delete;
   RespServer& operator=(const RespServer&) = delete;
-  ~RespServer() override;
 
   std::unique_ptr<StreamSession> open(std::uint64_t id, std::function<void()> on_output,
                                       std::string address) override;
@@ -68,7 +67,8 @@ class RespServer final : public StreamServer {
   Settings settings;  ///< Only the passwords change.
   Counters counters;
   RespClients clients;
-  Waiters waiters{clients};
+  NoticeFeed feed;
+  Waiters waiters{clients, feed};
   Subscriptions subscriptions;
   Sentinel sentinel{settings.box, settings.agent};
   agents::ScriptCache scripts;
@@ -76,7 +76,7 @@ class RespServer final : public StreamServer {
  private:
   void receive(const cluster::Notice& notice);
 
-  std::optional<base::ClientId> listener_;  // from the first turn on
+  bool has_begun_ = false;
   std::optional<base::Time> isolated_at_;
   LeaderWatch leader_watch_;
   base::Time review_at_ = base::kNever;  // of the isolation, by all clients

@@ -20,13 +20,15 @@ constexpr std::array kTopics{Topic::Channel, Topic::Pattern};
 }  // namespace
 
 Subscriptions::Subscriptions(cluster::Calls& calls, std::string agent, std::string gateway,
-                             const RespClients& clients)
+                             const RespClients& clients, NoticeFeed& feed)
     : gateway_(std::move(gateway)),
       clients_(clients),
+      feed_(feed),
       caller_(calls, std::move(agent),
               [this](const cluster::Result& result) { complete(result); }) {}
 
 void Subscriptions::add(Topic topic, const std::string& name, std::uint64_t client) {
+  if (!watch_) watch_.emplace(feed_, kSlot);
   of(topic)[name].insert(client);
   changed_.emplace(topic, name);
 }
@@ -119,9 +121,15 @@ std::string Subscriptions::take_changes() {
   return commands;
 }
 
+bool Subscriptions::needs_notices() const {
+  return count(Topic::Channel) + count(Topic::Pattern) > 0 || !marker_.empty() ||
+         !lingering_[0].empty() || !lingering_[1].empty();
+}
+
 void Subscriptions::flush(base::Time now) {
   namespace redis = agents::redis;
   pushed_bytes_ = 0;
+  if (watch_ && !needs_notices()) watch_.reset();
   if (now < deadline()) return;
   if (!marker_.empty()) return drop_lingering();
   std::string request = agents::encode_envelope({agents::kHiddenDatabase}).append(resp::kMulti);

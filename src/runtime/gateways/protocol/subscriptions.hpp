@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 
 #include "agents/kvs/pubsub.hpp"
 #include "runtime/gateways/protocol/caller.hpp"
+#include "runtime/gateways/protocol/notice_feed.hpp"
 #include "runtime/gateways/protocol/resp_client.hpp"
 
 namespace ovid::gateways {
@@ -24,9 +26,12 @@ using agents::redis::Topic;
 
 class Subscriptions {
  public:
+  /// All messages pass through the owner of this slot.
+  static constexpr std::uint16_t kSlot = 0;
+
   /// `gateway` names it among those of all boxes.
   Subscriptions(cluster::Calls& calls, std::string agent, std::string gateway,
-                const RespClients& clients);
+                const RespClients& clients, NoticeFeed& feed);
 
   void add(Topic topic, const std::string& name, std::uint64_t client);
   /// If it `lingers`, the client awaits its registration, and until then still gets the messages
@@ -58,9 +63,13 @@ class Subscriptions {
   void drop(const std::set<std::uint64_t>& subscribers, bool if_confirmed);
   void drop_lingering();
   void confirm();
+  bool needs_notices() const;
 
   const std::string gateway_;
   const RespClients& clients_;
+  NoticeFeed& feed_;
+  // It begins before the registration is sent, so the notices start before that is confirmed.
+  std::optional<NoticeFeed::Watch> watch_;
   std::array<Names, 2> names_;
   std::array<Names, 2> lingering_;
   std::string marker_;            // that has yet to arrive

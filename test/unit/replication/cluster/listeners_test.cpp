@@ -1,4 +1,4 @@
-// A box gets every notice of an agent, or tells its listeners of a gap.
+// A box gets every notice of the watched slots, or tells its listeners of a gap.
 
 #include "replication/cluster/box/listeners.hpp"
 
@@ -18,6 +18,8 @@ class ListeningBox final : public Context, private agent::Platform {
  public:
   static constexpr BoxNumber kLeader = 2;
   static constexpr GroupId kShard = 2;
+  static constexpr agent::SlotRange kLower{0, 8192};
+  static constexpr agent::SlotRange kUpper{8192, agent::kHashSlots};
 
   ListeningBox() : Context({}) {
     platform = this;
@@ -29,7 +31,10 @@ class ListeningBox final : public Context, private agent::Platform {
     listeners.add({1}, "kv", [this](const Notice& notice) {
       if (notice.kind == Notice::Kind::Gap) ++gaps;
       if (notice.kind == Notice::Kind::NewLeader) ++new_leaders;
+      if (notice.kind == Notice::Kind::Start)
+        starts.emplace_back(notice.slots.begin(), notice.slots.end());
     });
+    listeners.watch({1}, 0);
   }
 
   void follow(Version version, GroupId last_group) {
@@ -39,7 +44,31 @@ class ListeningBox final : public Context, private agent::Platform {
     listeners.flush();
   }
 
+  /// Moves the upper half of the slots to a second shard.
+  void split() {
+    up_[self].box = "a";
+    latest_.groups[kShard].slots = {kLower};
+    latest_.groups[kShard + 1] = {.agent = "kv", .slots = {kUpper}};
+    up_[kLeader].replicas[kShard + 1].leads = true;
+    follow(latest.version + 1, kShard + 1);
+  }
+  /// Answers the open requests after a second, and returns their groups.
+  std::vector<GroupId> answer() {
+    time += std::chrono::seconds(1);
+    follow(latest.version, latest.last_group);
+    peers.flush();
+    std::vector<GroupId> asked;
+    for (const std::string& text : std::exchange(sent, {}))
+      if (const auto message = decode<Message>(text);
+          const auto* listen = std::get_if<Listen>(&message.value()))
+        listeners.receive({asked.emplace_back(listen->group), listen->id});
+    std::ranges::sort(asked);
+    return asked;
+  }
+
+  using Context::latest_;
   using Context::up_;
+  std::vector<SlotSet> starts;
   std::vector<std::string> sent;
   int gaps = 0;
   int new_leaders = 0;
@@ -133,10 +162,48 @@ TEST(Listeners, SkippingTheWholeLifeOfAShardIsOneGap) {
   box.peers.publish({.box = "a"});
   box.follow(5, ListeningBox::kShard);
   EXPECT_EQ(box.gaps, 0);
+  box.latest_.revision += 2;
+  box.latest_.groups[ListeningBox::kShard].last_move = 6;
   box.follow(9, ListeningBox::kShard + 1);
   EXPECT_EQ(box.gaps, 1);
   box.follow(12, ListeningBox::kShard + 1);
   EXPECT_EQ(box.gaps, 1);
+}
+
+TEST(Listeners, AShardIsAskedOnlyWhileOneOfItsSlotsIsWatched) {
+  ListeningBox box;
+  const std::vector<GroupId> first{2}, both{2, 3};
+  box.split();
+  EXPECT_EQ(box.answer(), first);
+  for (int round = 0; round < 2; ++round) {
+    box.starts.clear();
+    for (int client = 0; client < 2; ++client) box.listeners.watch({1}, 9000);
+    box.listeners.unwatch({1}, 9000);
+    for (int second = 0; second < 5; ++second) EXPECT_EQ(box.answer(), both);
+    EXPECT_EQ(box.starts, std::vector(1, SlotSet{ListeningBox::kUpper}));
+    box.listeners.unwatch({1}, 9000);
+    for (int second = 0; second < 3; ++second) box.answer();
+    EXPECT_EQ(box.answer(), first);
+  }
+  box.listeners.remove({1});
+  for (int second = 0; second < 3; ++second) box.answer();
+  EXPECT_TRUE(box.answer().empty());
+  EXPECT_EQ(box.gaps, 0);
+}
+
+TEST(Listeners, AWatchedSlotStartsAgainAtEachNewOwner) {
+  ListeningBox box;
+  box.up_[box.self].box = "a";
+  box.listeners.watch({1}, 9000);
+  box.answer();
+  box.starts.clear();
+  box.split();
+  box.answer();
+  EXPECT_EQ(box.starts, std::vector(1, SlotSet{ListeningBox::kUpper}));
+  box.latest_.groups[2].slots = SlotSet(1);
+  box.latest_.groups[3].slots.clear();
+  box.follow(3, 3);
+  EXPECT_EQ(box.starts, std::vector(2, SlotSet{ListeningBox::kUpper}));
 }
 
 TEST(NoticeLog, SkipsOldNoticesAlthoughNoNewOneHasEvictedThem) {

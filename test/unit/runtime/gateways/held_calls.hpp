@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -25,6 +26,8 @@ class HeldCalls final : public cluster::Calls {
     notify = std::move(on_notice);
     return {++last_};
   }
+  void watch(base::ClientId, std::uint16_t slot) override { watched.insert(slot); }
+  void unwatch(base::ClientId, std::uint16_t slot) override { watched.extract(slot); }
   void disconnect(base::ClientId client) override { clients_.erase(client); }
   agent::Level level() const override { return reached; }
 
@@ -37,6 +40,7 @@ class HeldCalls final : public cluster::Calls {
 
   agent::Level reached = agent::kFirstLevel;
   OnNotice notify;
+  std::multiset<std::uint16_t> watched;
   std::deque<std::pair<base::ClientId, std::string>> open;
 
  private:

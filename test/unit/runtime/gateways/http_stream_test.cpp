@@ -5,6 +5,8 @@
 #include "http_session_fixture.hpp"
 #include <gtest/gtest.h>
 
+#include "agents/entities/records.hpp"
+
 namespace ovid::gateways::http {
 namespace {
 
@@ -64,6 +66,20 @@ TEST_F(HttpStream, IsPolledOnlyWhileItsQueryReadsTheTime) {
   reply("ok 3");
   pass(seconds(1000));
   EXPECT_EQ(called(), "");
+}
+
+TEST_F(HttpStream, WatchesItsEntityAndIsReadAgainWhenItsNoticesStart) {
+  const std::uint16_t slot = entities::slot_of(entities::partition_of("17"));
+  send(stream_request());
+  reply("ok 1");
+  EXPECT_EQ(calls.watched, std::multiset{slot});
+  for (const agent::SlotRange started : {agent::SlotRange{0, slot}, agent::SlotRange{slot}}) {
+    calls.notify({cluster::Notice::Kind::Start, {}, {&started, 1}});
+    pass({});
+    ASSERT_EQ(calls.open.size(), started.contains(slot) ? 1U : 0U);
+  }
+  reply("refused closed");
+  EXPECT_TRUE(calls.watched.empty());
 }
 
 TEST_F(HttpStream, HasNoChunksInHttp10) {

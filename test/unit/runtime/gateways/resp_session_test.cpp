@@ -374,6 +374,38 @@ TEST_F(RespSessionTest, ASubscriberIsDisconnectedIfItMayHaveMissedAMessage) {
   EXPECT_FALSE(other_.finished());
 }
 
+TEST_F(RespSessionTest, ABlockedClientWatchesItsKeyAndTriesAgainWhenItsNoticesStart) {
+  const agent::SlotRange own = agent::SlotRange::of_key("k"), other{0, 1};
+  after_sending("BLPOP k 0\n");
+  after_reply("*-1\r\n");
+  EXPECT_EQ(calls_.watched, std::multiset{own.first});
+  for (const agent::SlotRange started : {other, own}) {
+    calls_.notify({cluster::Notice::Kind::Start, {}, {&started, 1}});
+    replies();
+    ASSERT_EQ(calls_.open.size(), started == own ? 1U : 0U);
+  }
+  after_reply(resp::command({"k", "v"}));
+  EXPECT_TRUE(calls_.watched.empty());
+}
+
+TEST_F(RespSessionTest, ASubscriberWatchesOnlyTheSlotOfMessages) {
+  const auto register_command = [&](std::string_view command) {
+    after_sending(command);
+    server_.end_turn();
+    after_failure();
+    server_.end_turn();
+  };
+  register_command("SUBSCRIBE c\n");
+  EXPECT_EQ(calls_.watched, std::multiset{Subscriptions::kSlot});
+  const agent::SlotRange others{1, agent::kHashSlots};
+  calls_.notify({cluster::Notice::Kind::Start, {}, {&others, 1}});
+  register_command("UNSUBSCRIBE c\n");
+  EXPECT_TRUE(calls_.watched.empty());
+  after_sending("SUBSCRIBE c\n");
+  after_notice(cluster::Notice::Kind::Start);
+  EXPECT_FALSE(session_.finished());
+}
+
 TEST_F(RespSessionTest, APartlyExecutedSplitCommandDoesNotClaimToHaveNoEffect) {
   after_sending("MSET a 1 b 2\nMGET a b\n");
   EXPECT_EQ(after_reply("+OK\r\n"), "");
