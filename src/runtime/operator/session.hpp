@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,6 +27,13 @@ inline constexpr base::Duration kRequestTimeout = std::chrono::seconds(15);
 /// How long a survey waits for the other boxes once a member of the grid has replied.
 inline constexpr base::Duration kSurveyGrace = std::chrono::milliseconds(250);
 
+/// A command renews its transfers this often at the boxes that wait for their turn.
+inline constexpr base::Duration kTransferKeepAliveInterval = std::chrono::seconds(5);
+
+/// Each request comes with the name of its box.
+template <typename Sent>
+using BoxRequests = std::vector<std::pair<std::string, Sent>>;
+
 /// By box.
 using BoxErrors = std::map<std::string, std::string>;
 /// "a, b: connection refused; c: no such name".
@@ -35,6 +43,7 @@ std::string summarize(const BoxErrors& errors);
 struct Survey {
   cluster::Layout layout{};
   cluster::Reports reports{};  ///< a box's own report, if it has replied, replaces its peer's copy
+  /// These may be brief. The reports of a box's peers are then present, but empty.
   std::map<std::string, rpc::Status::Reply> replies{};
   BoxErrors errors{};
   std::set<std::string> key_rejected_by{};
@@ -58,6 +67,9 @@ class Transport : public base::RandomSource {
   virtual std::vector<std::string> discover(const cluster::Layout& layout) = 0;
   /// A line of progress for the operator. Called often, and with repeated lines.
   virtual void show(const std::string& line) = 0;
+
+  /// This box had the best view in the last survey. The next one asks all others to be brief.
+  std::string informant;
 };
 
 /// Of one command. Borrows the transport.
@@ -77,11 +89,19 @@ class OperatorSession {
   template <typename Sent, typename Done>
   void ask(const std::string& box, Sent command, Done done,
            base::Duration timeout = kRequestTimeout) {
-    send(box, std::move(command), timeout, [done](const rpc::Delivery& delivery) {
-      const auto response = rpc::decode<Sent>(delivery);
-      if (response.error == rpc::kNotPermitted)
-        throw base::CannotStart("box " + delivery.box + ": " + response.error);
-      done(response);
+    send(box, std::move(command), timeout,
+         [done](const rpc::Delivery& delivery) { done(response_of<Sent>(delivery)); });
+  }
+  /// Sends the requests concurrently, as far as the connection to each box has room. `done` gets a
+  /// vector of rpc::Response<Sent> in the same order, and runs at once if there are no requests.
+  template <typename Sent, typename Done>
+  void ask_all(const BoxRequests<Sent>& requests, Done done,
+               base::Duration timeout = kRequestTimeout) {
+    send_all({requests.begin(), requests.end()}, timeout, [done](const Deliveries& deliveries) {
+      std::vector<rpc::Response<Sent>> responses;
+      responses.reserve(deliveries.size());
+      for (const rpc::Delivery& each : deliveries) responses.push_back(response_of<Sent>(each));
+      done(responses);
     });
   }
   void after(base::Duration delay, Next next);
@@ -97,7 +117,20 @@ class OperatorSession {
 
  private:
   using OnDelivery = std::function<void(const rpc::Delivery&)>;
+  using Deliveries = std::vector<rpc::Delivery>;
   class Surveying;
+  struct Batch;
+
+  template <typename Sent>
+  static rpc::Response<Sent> response_of(const rpc::Delivery& delivery) {
+    auto response = rpc::decode<Sent>(delivery);
+    if (response.error == rpc::kNotPermitted)
+      throw base::CannotStart("box " + delivery.box + ": " + response.error);
+    return response;
+  }
+  void send_all(BoxRequests<rpc::Command> requests, base::Duration timeout,
+                std::function<void(const Deliveries&)> done);
+  void send_next(const std::shared_ptr<Batch>& batch, const std::string& box);
   void send(const std::string& box, rpc::Command command, base::Duration timeout, OnDelivery done);
 
   Transport& transport_;

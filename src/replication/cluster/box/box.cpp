@@ -156,9 +156,7 @@ void Box::post_durably(BoxNumber to, std::string message) {
 void Box::receive(BoxNumber from, std::string_view text) {
   if (generations_->rolled_back()) return;
   auto message = decode<Message>(text);
-  if (!message)
-    return perform(agent::Note{base::Severity::Warning,
-                               "dropped a malformed message from box " + latest.box_name(from)});
+  if (!message) return warn_of_malformed(from);
   if (from != self && !peers_.is_compatible(from, *message)) return;
   if (const auto* chunk = std::get_if<Chunk>(&*message)) {
     transfers.receive(from, *chunk, now());
@@ -178,6 +176,13 @@ void Box::receive(BoxNumber from, std::string_view text) {
     const Layout& next = configure->layout;
     if (latest.grid == 0 ? next.box_name(self) == settings.box : next.grid == latest.grid)
       adopt(std::move(configure->layout));
+  } else if (const auto* delta = std::get_if<LayoutDelta>(&*message)) {
+    const std::string* whole = peers_.expand(from, *delta);
+    if (!whole) return warn_of_malformed(from);
+    if (delta->version > latest.version) receive(from, *whole);
+  } else if (std::holds_alternative<ProgressRequest>(*message)) {
+    peers_.release_progress(from);
+    needs_report_ = true;
   } else if (const auto* fragment = std::get_if<Fragment>(&*message)) {
     if (const auto whole = peers_.join(from, *fragment)) receive(from, *whole);
   } else if (const auto* sightings = std::get_if<Sightings>(&*message)) {
@@ -187,6 +192,11 @@ void Box::receive(BoxNumber from, std::string_view text) {
   } else if (from == self || up.contains(from)) {
     receive_for_group(from, *std::move(message), text);
   }
+}
+
+void Box::warn_of_malformed(BoxNumber from) {
+  perform(agent::Note{base::Severity::Warning,
+                      "dropped a malformed message from box " + latest.box_name(from)});
 }
 
 void Box::receive_for_group(BoxNumber from, Message message, std::string_view text) {
@@ -217,6 +227,7 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                      if (Forwarder* forwarder = router_.forwarder(other.group))
                        forwarder->receive(std::move(other));
                    } else if constexpr (requires { other.group; }) {
+                     generations_->record_activity(other.group);
                      if (Replica* replica = replicas_.find(other.group))
                        replica->receive(from, other);
                    }
@@ -372,13 +383,12 @@ void Box::watch_disk() {
                       text_of(disk_.health())});
 }
 
-/// Leaders need the clocks of their voters, and a shard's planned leader its round trips to them.
+/// Leaders need the clocks of their voters, and a replica that bids its round trips to them.
 /// The controller's leader compares all for `ovid status`.
 void Box::read_peer_clocks() {
   Voters boxes;
   for (auto& [group, replica] : replicas_.all())
-    if (const ReplicaStatus* own = status_of(up, self, group);
-        own && (replica.term() || latest.groups.at(group).prefers_leader_on(self)))
+    if (const ReplicaStatus* own = status_of(up, self, group); own && (replica.term() || own->bid))
       boxes.insert(own->voters.begin(), own->voters.end());
   if (replicas_.term(latest.controller()))
     for (const auto& [box, report] : up) boxes.try_emplace(box);
@@ -467,6 +477,12 @@ Reports Box::refreshed_reports() {
     relays_.complete(own->second);
   }
   return all;
+}
+
+void Box::request_progress() {
+  if (latest.level < agent::kDeltaLevel) return;
+  for (const auto& [box, report] : up)
+    if (box != self) post(box, tagged(ProgressRequest{}));
 }
 
 std::map<GroupId, GroupMetrics> Box::metrics() const {

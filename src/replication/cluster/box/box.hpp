@@ -34,17 +34,24 @@ class Box final : public Supervisor, private Context {
   const Layout& layout() const override { return latest; }
   const Reports& reports() const override { return up; }
   Reports refreshed_reports() override;
+  void request_progress() override;
   std::map<GroupId, GroupMetrics> metrics() const override;
   Term* term(GroupId group) override { return replicas_.term(group); }
   bool drain() override;
   void shut_down(std::function<bool()> has_requests) override;
   bool may_exit() const override { return may_exit_; }
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
-  Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token) override;
+  void release(base::PieceStream values) override;
+  Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token,
+                bool rebalance) override;
   Refusal abort() override;
   Refusal resume(const std::string& agent) override;
   Refusal upgrade(Level level, std::uint64_t token) override;
   Refusal restore(const AgentImages& data, bool delete_data, std::uint64_t token) override;
+  Refusal stage(const RestoredShards& shards, AgentImages own, std::uint64_t token) override;
+  void unstage(std::uint64_t token) override { replicas_.unstage(token); }
+  Refusal restore_staged(const RestoredShards& shards, bool delete_data,
+                         std::uint64_t token) override;
 
  private:
   struct Held {
@@ -61,6 +68,7 @@ class Box final : public Supervisor, private Context {
 
   void start(const agent::Start& start);
   void receive(BoxNumber from, std::string_view text);
+  void warn_of_malformed(BoxNumber from);
   void receive_for_group(BoxNumber from, Message message, std::string_view text);
   void receive_local();
   void adopt(Layout next);

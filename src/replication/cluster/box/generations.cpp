@@ -1,5 +1,6 @@
 #include "replication/cluster/box/generations.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -152,13 +153,54 @@ void Generations::compare(const SightingKey& key, const Generation& seen) {
   if (has_own) queue(key.witness, own->first);
 }
 
+std::set<BoxNumber> Generations::take_prompt_witnesses() {
+  if (!box_.up.contains(box_.self)) return {};
+  const auto has_witnessed = [this](BoxNumber host) {
+    const auto session = sessions_.find(host);
+    return host == box_.self || (session != sessions_.end() && session->second.confirmed);
+  };
+  auto earlier = std::exchange(reported_, box_.up.at(box_.self).replicas);
+  const std::set<GroupId> active = std::exchange(active_, {});
+  std::set<BoxNumber> witnesses;
+  bool needs_all = false;
+  for (const auto& [group, status] : reported_) {
+    const auto plan = box_.latest.groups.find(group);
+    if (plan == box_.latest.groups.end() || !plan->second.is_durable()) continue;
+    std::set<BoxNumber> hosts = plan->second.hosts();
+    // A host may have failed just before an earlier write, so an idle group counts too.
+    needs_all |= !std::ranges::all_of(hosts, has_witnessed);
+    if (!active.contains(group) && earlier[group] == status) continue;
+    needs_all |= status.voters.size() < 2 || status.voters != earlier[group].voters;
+    witnesses.merge(hosts);
+  }
+  if (needs_all)
+    for (const auto& [peer, session] : sessions_) witnesses.insert(peer);
+  return witnesses;
+}
+
+void Generations::choose_witnesses() {
+  const auto choose = [this](Session& session) {
+    if (!std::exchange(session.awaits_turn, false)) return false;
+    session.due = has_changed_ = true;
+    return true;
+  };
+  for (const BoxNumber peer : take_prompt_witnesses())
+    if (sessions_.contains(peer)) choose(sessions_.at(peer));
+  auto next = sessions_.upper_bound(last_turn_);
+  for (std::size_t left = sessions_.size(); left > 0; --left, ++next) {
+    if (next == sessions_.end()) next = sessions_.begin();
+    last_turn_ = next->first;
+    if (choose(next->second)) return;
+  }
+}
+
 void Generations::tick() {
   if (++ticks_ % kGenerationTicks != 0) return;
   if (std::exchange(has_new_data_, false) || last_write_.has_later_writes()) {
-    for (auto& [peer, session] : sessions_) session.due = true;
-    has_changed_ |= !sessions_.empty();
+    for (auto& [peer, session] : sessions_) session.awaits_turn = true;
     last_write_.arm(*box_.platform);
   }
+  choose_witnesses();
   must_persist_ |= has_changed_;
 }
 

@@ -3,9 +3,13 @@
 // Detects that a box runs on an older copy of its store, or on one of two copies.
 //
 // A store has a generation for each peer, its witness. It advances when a process first meets the
-// witness and then about once a second while the box writes, but only after the witness has
-// confirmed the previous one. Restarts alone therefore change nothing, and of two copies only one
-// can continue what a witness has seen.
+// witness and then after the box has written, but only once the witness has confirmed the previous
+// one. Restarts alone therefore change nothing, and of two copies only one can continue what a
+// witness has seen.
+//
+// A copy can form a majority only with the hosts of its groups, so those of an active group witness
+// a write within a second. The other peers take turns, one in each second. They all witness it at
+// once if such a host is absent or slow, or if the group has no other voter.
 //
 // Right after its first report, a box tells each peer what has been seen of that peer's store. A
 // process whose store does not continue this stops before it acts on any other message. Boxes that
@@ -41,6 +45,8 @@ class Generations {
   void receive(BoxNumber from, const Sightings& message);
   /// After the layout has changed.
   void review();
+  /// The replica of this group has got a message, and so may vote.
+  void record_activity(GroupId group) { active_.insert(group); }
   void tick();
   /// After the report, and before any other message.
   void send();
@@ -54,11 +60,14 @@ class Generations {
     bool offers = false;             // its generation is to be sent
     bool confirmed = false;          // the peer has seen this store's generation for it
     bool due = true;                 // that generation is to advance
+    bool awaits_turn = false;        // The box has written since that was last due.
     std::set<BoxNumber> subjects{};  // boxes that share a group with both
     std::set<SightingKey> unsent{};
   };
 
   Generation generation_for(BoxNumber witness) const;
+  std::set<BoxNumber> take_prompt_witnesses();
+  void choose_witnesses();
   void offer(BoxNumber witness);
   void witness(const SightingKey& key, const Generation& offered);
   void compare(const SightingKey& key, const Generation& seen);
@@ -71,6 +80,9 @@ class Generations {
   BoxIdentity identity_;
   StoreStamp stamp_;
   std::map<BoxNumber, Session> sessions_;
+  std::set<GroupId> active_;                   // since the witnesses were last chosen
+  std::map<GroupId, ReplicaStatus> reported_;  // at that time
+  BoxNumber last_turn_ = 0;
   Barrier first_write_;
   Barrier last_write_;
   bool has_unsent_ = false;    // in some session

@@ -2,6 +2,7 @@ cluster_box_files = files(
   'box.cpp',
   'box_store.cpp',
   'call_parts.cpp',
+  'delta.cpp',
   'forwarder.cpp',
   'generations.cpp',
   'listeners.cpp',

@@ -9,22 +9,37 @@
 #include <fmt/ranges.h>
 
 #include "core/base/shown.hpp"
+#include "replication/cluster/box/delta.hpp"
 
 namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kFragmentBytes = agent::kContentsBytesMax - 64;
 
-/// Leaves out the unchanged replicas, so that a change costs only the groups that it touches.
-Report changes_since(const Report& before, Report now) {
-  now.partial = std::ranges::all_of(
-      before.replicas, [&](const auto& each) { return now.replicas.contains(each.first); });
-  std::erase_if(now.replicas, [&](const auto& each) {
-    const auto old = before.replicas.find(each.first);
-    return now.partial && old != before.replicas.end() && old->second == each.second;
-  });
-  return now;
-}
+/// How a box's report differs from its previous one.
+struct ReportChanges {
+  ReportChanges(Report before, Report now) : header(std::move(now)) {
+    const auto earlier = std::exchange(before.replicas, {});
+    const auto replicas = std::exchange(header.replicas, {});
+    before.drained = header.drained;  // Only the controller needs it.
+    has_news = before != header;
+    header.partial = true;
+    has_removal = std::ranges::any_of(
+        earlier, [&](const auto& each) { return !replicas.contains(each.first); });
+    for (const auto& [group, status] : replicas) {
+      const auto old = earlier.find(group);
+      if (old != earlier.end() && old->second == status) continue;
+      changed.insert(group);
+      if (old == earlier.end() || !is_mere_progress(old->second, status)) for_all.insert(group);
+    }
+  }
+
+  Report header;             // This is a partial report without replicas.
+  bool has_news = false;     // Every peer needs the header.
+  bool has_removal = false;  // Only a whole report can say that a replica is gone.
+  std::set<GroupId> changed;
+  std::set<GroupId> for_all;
+};
 
 }  // namespace
 
@@ -85,6 +100,13 @@ std::optional<std::string> Peers::join(BoxNumber peer, const Fragment& fragment)
   return fragment.last ? std::optional(std::exchange(joined, {})) : std::nullopt;
 }
 
+const std::string* Peers::expand(BoxNumber peer, const LayoutDelta& delta) {
+  std::string& text = sessions_.at(peer).received_base;
+  text = apply_delta(text, delta.splices).value_or("");
+  const bool is_intact = text.starts_with(Configure::kName) && base::text_hash(text) == delta.hash;
+  return is_intact ? &text : nullptr;
+}
+
 void Peers::post(BoxNumber peer, std::string message) {
   const auto session = sessions_.find(peer);
   if (session == sessions_.end() || session->second.incompatible) return;
@@ -112,32 +134,65 @@ void Peers::complete(BoxNumber peer, Report& report) {
   known = report.replicas;
 }
 
+/// Below kDeltaLevel, an operator's command may take the counters of all boxes from any one.
+bool Peers::gets_all_progress(BoxNumber peer, const Session& session) const {
+  return session.wants_progress || box_.latest.level < agent::kDeltaLevel ||
+         may_control_change(box_.latest, peer);
+}
+
 void Peers::publish(const Report& own) {
-  Report& published = reports_[box_.self];
-  std::string update;
-  if (published != own) {
-    update = tagged(changes_since(published, own));
-    published = own;
-  }
+  const ReportChanges changes(std::exchange(reports_[box_.self], own), own);
+  std::map<std::vector<GroupId>, std::string> updates;  // Most peers get the same one.
   for (auto& [peer, session] : sessions_) {
-    if (!std::exchange(session.greeted, true))
+    const bool gets_all = gets_all_progress(peer, session);
+    session.wants_progress = false;
+    if (!std::exchange(session.greeted, true) || changes.has_removal) {
+      session.withheld.clear();
+      session.drained_sent = own.drained;
       post(peer, tagged(own));
-    else if (!update.empty())
-      post(peer, update);
+      continue;
+    }
+    session.withheld.insert(changes.changed.begin(), changes.changed.end());
+    std::vector<GroupId> due;
+    for (const GroupId group : session.withheld)
+      if (gets_all || changes.for_all.contains(group) || needs_progress(box_.latest, peer, group))
+        due.push_back(group);
+    if (due.empty() && !changes.has_news && (!gets_all || session.drained_sent == own.drained))
+      continue;
+    std::string& text = updates[due];
+    if (text.empty()) {
+      Report update = changes.header;
+      for (const GroupId group : due) update.replicas[group] = own.replicas.at(group);
+      text = tagged(update);
+    }
+    for (const GroupId group : due) session.withheld.erase(group);
+    session.drained_sent = own.drained;
+    post(peer, text);
   }
 }
 
 void Peers::spread_layout() {
   const Layout& layout = box_.latest;
-  std::string text;
+  std::shared_ptr<const std::string> text;
+  std::map<Version, std::string> deltas;  // by the version that they build on
   for (auto& [peer, session] : sessions_) {
     if (!session.greeted || !session.report ||
         std::max(session.report->version, session.layout_sent) >= layout.version)
       continue;
     if (session.report->grid != layout.grid && !box_.up.contains(peer)) continue;
-    if (text.empty()) text = tagged(Configure{layout});
-    session.layout_sent = layout.version;
-    post(peer, text);
+    if (!text) text = std::make_shared<const std::string>(tagged(Configure{layout}));
+    const Version before = std::exchange(session.layout_sent, layout.version);
+    if (session.report->levels.max < agent::kDeltaLevel ||
+        box_.settings.levels.max < agent::kDeltaLevel) {
+      post(peer, *text);
+      continue;
+    }
+    const auto earlier = std::exchange(session.sent_base, text);
+    std::string& delta = deltas[earlier ? before : 0];
+    if (delta.empty())
+      delta = tagged(LayoutDelta{layout.version, base::text_hash(*text),
+                                 delta_between(earlier ? *earlier : std::string_view(), *text)});
+    post(peer, delta);
   }
 }
 

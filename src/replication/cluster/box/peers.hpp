@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +35,9 @@ class Peers {
   void hear(BoxNumber peer, Report report);
   /// The message, after its last fragment.
   std::optional<std::string> join(BoxNumber peer, const Fragment& fragment);
+  /// Returns the Configure message that the delta stands for, or null if it is malformed. It must
+  /// see every delta of the session. Like a partial report, it relies on a session losing nothing.
+  const std::string* expand(BoxNumber peer, const LayoutDelta& delta);
   /// Updates Context::up after the layout has changed.
   void review();
 
@@ -41,9 +46,12 @@ class Peers {
   /// Sends what has been posted, peer by peer. The links begin a new batch whenever the receiver
   /// changes, so the messages of all groups to one peer travel together and wake it once.
   void flush();
-  /// Sends this box's report to the peers that do not have it.
+  /// Sends each peer the changes to this box's report, but mere progress only if it needs that.
   void publish(const Report& own);
-  /// Sends the layout to the peers that have an older one.
+  /// The next publish() sends this peer all progress too.
+  void release_progress(BoxNumber peer) { sessions_.at(peer).wants_progress = true; }
+  /// Sends the layout to the peers that may have an older one. Every box does so, and thus a layout
+  /// takes any path that works, and precedes the calls that it routes on each of them.
   void spread_layout();
   /// Why the grid cannot be founded now; empty if it can.
   std::string founding_obstacle(std::uint64_t fingerprint) const;
@@ -55,13 +63,20 @@ class Peers {
     std::optional<Report> report{};
     std::map<GroupId, ReplicaStatus> replicas{};
     bool greeted = false;
+    std::set<GroupId> withheld{};  ///< The peer lacks the latest status of these replicas.
+    Version drained_sent = 0;
+    bool wants_progress = false;
     Version layout_sent = 0;
+    // The next delta in each direction builds on these messages.
+    std::shared_ptr<const std::string> sent_base{};
+    std::string received_base{};
     std::string fragments{};
     std::vector<std::string> unsent{};
     bool incompatible = false;  ///< then it is sent nothing more
   };
 
   bool is_member(BoxNumber peer, const Report& report) const;
+  bool gets_all_progress(BoxNumber peer, const Session& session) const;
 
   Context& box_;
   Reports& reports_;

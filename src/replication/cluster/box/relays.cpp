@@ -1,10 +1,16 @@
 #include "replication/cluster/box/relays.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace ovid::cluster {
 namespace {
+
+/// A box stays up after a failback, so only the timeouts of its attempts limit that drain.
+constexpr base::Duration kUnlimitedDrainTime = std::chrono::years(1);
+/// A successor may still win this long after the leader has last named it.
+constexpr base::Duration kFailbackTimeMax = std::chrono::seconds(5);
 
 const TaskClaims& claims_in(const std::map<std::string, TaskClaims>& all,
                             const std::string& agent) {
@@ -48,7 +54,9 @@ void Relays::retire() {
       continue;
     }
     const Running& old = each->second;
-    drains_.push_back({old.agent, old.type, old.relay->retire(drain_time(old.agent, old.type))});
+    const base::Duration limit =
+        box_.now() < old.failback_until ? kUnlimitedDrainTime : drain_time(old.agent, old.type);
+    drains_.push_back({old.agent, old.type, old.relay->retire(limit)});
     each = relays_.erase(each);
     has_new_claims_ = true;
   }
@@ -108,6 +116,8 @@ bool Relays::work() {
     if (!machine) continue;
     const SlotSet& served = machine->wiring().served_slots;
     Running& running = running_for(group, machine->wiring());
+    const ReplicaStatus* own = status_of(box_.up, box_.self, group);
+    if (own && own->successor) running.failback_until = box_.now() + kFailbackTimeMax;
     if (box_.draining ? !running.claimed.empty() : running.claimed != served) {
       running.claimed = box_.draining ? SlotSet() : served;
       has_new_claims_ = true;

@@ -42,6 +42,7 @@ class Relays {
     std::unique_ptr<Relay> relay;
     SlotSet claimed{};                          // for which it may start tasks
     base::Time contested_until = base::kNever;  // set while another box claims some of them
+    base::Time failback_until{};                // A term that ends earlier ends by a failback.
   };
   struct Draining {
     std::string agent;

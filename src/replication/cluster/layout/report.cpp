@@ -22,6 +22,36 @@ std::string text_of(DiskHealth health) {
   return "the disk is healthy";
 }
 
+bool is_mere_progress(const ReplicaStatus& before, ReplicaStatus now) {
+  // Any box may have to explain why a group has no leader, or to tell whether it holds data.
+  if (!now.leads && !now.follows) return now == before;
+  if (before.deliveries > 0 && now.deliveries > 0) now.deliveries = before.deliveries;
+  now.retained = before.retained;
+  now.applied = before.applied;
+  now.configured = before.configured;
+  now.bytes = before.bytes;
+  now.digest = before.digest;
+  now.time.move = before.time.move;
+  now.time.elapsed = before.time.elapsed;
+  if (now.keyed && before.keyed && now.keyed->is_backlogged == before.keyed->is_backlogged &&
+      now.keyed->exhausted == before.keyed->exhausted)
+    now.keyed = before.keyed;
+  return now == before;
+}
+
+bool needs_progress(const Layout& layout, BoxNumber box, GroupId group) {
+  const auto hosts = [&](GroupId id) {
+    const auto plan = layout.groups.find(id);
+    return plan != layout.groups.end() && plan->second.is_on(box);
+  };
+  return hosts(group) || may_control_change(layout, box) ||
+         (layout.move && layout.move->from == group && hosts(layout.move->to));
+}
+
+bool may_control_change(const Layout& layout, BoxNumber box) {
+  return layout.change && layout.groups.at(layout.controller()).is_on(box);
+}
+
 std::vector<std::string> blocked_boxes(const Reports& reports,
                                        const std::vector<BoxNumber>& boxes) {
   std::vector<std::string> names;

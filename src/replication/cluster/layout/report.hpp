@@ -2,6 +2,7 @@
 
 // What each box tells all others about itself, when a session begins and whenever it has changed.
 // Elections, catch-up, routing, the controller and `ovid status` all work from these reports.
+// Mere progress, which every write makes, goes only to the boxes that need it.
 
 #include <compare>
 #include <cstdint>
@@ -123,6 +124,15 @@ struct TaskClaims {
   bool operator==(const TaskClaims&) const = default;
 };
 
+/// A follower offers to replace a leader to which the plan prefers it; see replica/failback.hpp.
+struct LeaderBid {
+  bool is_near = false;             ///< Its round trip to a majority is short.
+  std::set<BoxNumber> unreached{};  ///< It has no session with these boxes of the grid.
+
+  static auto fields(auto& self) { return std::tie(self.is_near, self.unreached); }
+  bool operator==(const LeaderBid&) const = default;
+};
+
 struct ReplicaStatus {
   ReplicaId id = 0;
   /// The first log slot of the present membership. 0: the replica has no durable state yet.
@@ -151,6 +161,9 @@ struct ReplicaStatus {
   std::string warning{};               ///< see Executor::warning
   std::optional<KeyedStatus> keyed{};  ///< while it runs a Relay
   base::Duration stall{};              ///< that has lately cost it a large batch; see StallWatch
+  std::optional<LeaderBid> bid{};
+  std::optional<BoxNumber> successor{};  ///< The leader has accepted the bid of this box.
+  bool is_behind = false;  ///< It has not applied what its leader reported a while ago.
 
   bool is_eligible() const { return ElectionPriority::from_wire(priority).is_eligible(); }
   bool is_ready() const { return ElectionPriority::from_wire(priority).is_ready(); }
@@ -162,7 +175,7 @@ struct ReplicaStatus {
   }
   static auto added(auto& self) {
     return std::tie(self.flushed, self.connected, self.code, self.cause, self.failing, self.time,
-                    self.warning, self.keyed, self.stall);
+                    self.warning, self.keyed, self.stall, self.bid, self.successor, self.is_behind);
   }
   void decoded() { cause = decoded_cause(cause, problem); }
   bool operator==(const ReplicaStatus&) const = default;
@@ -241,6 +254,15 @@ struct Report {
 
 /// Of the boxes that are up.
 using Reports = std::map<BoxNumber, Report>;
+
+/// Returns whether the two differ at most in counters that only the boxes of needs_progress() use.
+/// Any other change is sent with current counters, so most_advanced() finds the latest voters in
+/// every box.
+bool is_mere_progress(const ReplicaStatus& before, ReplicaStatus now);
+/// Returns whether the box hosts the group, imports slots from it, or may_control_change().
+bool needs_progress(const Layout& layout, BoxNumber box, GroupId group);
+/// Returns whether a change is running, and the box hosts the controller.
+bool may_control_change(const Layout& layout, BoxNumber box);
 
 /// The names of those of `boxes` whose disks are blocked.
 std::vector<std::string> blocked_boxes(const Reports& reports, const std::vector<BoxNumber>& boxes);

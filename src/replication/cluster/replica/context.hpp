@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/agent/platform.hpp"
+#include "core/base/piece_stream.hpp"
 #include "core/base/random.hpp"
 #include "core/base/text_hash.hpp"
 #include "replication/cluster/machine/machine.hpp"
@@ -126,6 +127,7 @@ class Context : public base::RandomSource {
   const Layout& latest = latest_;
   const Reports& up = up_;           ///< of the boxes that are up, this one included
   std::set<std::string> backlogged;  ///< the agents of which a shard reports a full backlog
+  base::PieceStream garbage;         ///< The box frees this discarded state over several turns.
   TransferBudget transfers;
   ParkedReplies parked;
   Quarantine quarantine;

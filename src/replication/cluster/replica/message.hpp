@@ -212,9 +212,37 @@ struct Fragment {
   static auto fields(auto& self) { return std::tie(self.last, self.bytes); }
 };
 
-using Message = std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet,
-                             Report, Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices,
-                             Pull, Piece, ClockProbe, Chosen, Withdrawal>;
+/// One step in building a text from an earlier one: new bytes, and then a range of the earlier
+/// text.
+struct Splice {
+  std::string_view inserted{};
+  std::uint64_t offset = 0;
+  std::uint64_t length = 0;
+
+  static auto fields(auto& self) { return std::tie(self.inserted, self.offset, self.length); }
+};
+
+/// Stands for a Configure message, which it builds from the previous one of its session.
+struct LayoutDelta {
+  static constexpr std::string_view kName = "delta";
+  Version version = 0;
+  std::uint64_t hash = 0;  ///< of the whole message
+  std::vector<Splice> splices{};
+
+  static auto fields(auto& self) { return std::tie(self.version, self.hash, self.splices); }
+};
+
+/// Asks a box for a report with the progress that it has withheld from the sender.
+struct ProgressRequest {
+  static constexpr std::string_view kName = "progress";
+
+  static auto fields(auto&) { return std::tie(); }
+};
+
+using Message =
+    std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet, Report,
+                 Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices, Pull, Piece,
+                 ClockProbe, Chosen, Withdrawal, LayoutDelta, ProgressRequest>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

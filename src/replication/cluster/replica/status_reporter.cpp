@@ -36,7 +36,9 @@ void StatusReporter::update(const Parts& parts) {
              .code = parts.code,
              .time = time_status(box_, applier),
              .warning = warning_,
-             .stall = parts.stalls.report(box_.clocks.own().monotonic)};
+             .stall = parts.stalls.report(box_.clocks.own().monotonic),
+             .bid = status_.bid,
+             .successor = status_.successor};
   if (status_.problem.empty()) status_.problem = applier.move_problem();
   status_.cause = state.cause;
   if (state.cause == Cause::None && !status_.problem.empty()) status_.cause = Cause::Other;

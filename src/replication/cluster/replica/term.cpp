@@ -189,18 +189,18 @@ void Term::send_notices() {
   });
 }
 
-std::optional<base::Rope> Term::export_move(Version move) try {
+std::optional<base::PieceStream> Term::export_move(Version move) try {
   const auto& fenced = applier_.machine().wiring().layout.move;
   if (!fenced || fenced->id != move || latest().wiring().layout.move != fenced || !applier_.warm())
     return std::nullopt;
-  base::Rope values = applier_.executor().export_slots(fenced->slots);
   MoveHeader header{latest().state().calls.borrowed_ports(fenced->slots)};
   header.version = applier_.code().version;
   if (latest().state().uses_time) {
     header.time = latest().state().timestamp.time;
     header.time->elapsed = std::max(header.time->elapsed, timekeeper_.estimate().elapsed);
   }
-  values.insert(values.begin(), base::Bytes::of(encode(header)));
+  base::PieceStream values(base::Rope{base::Bytes::of(encode(header))});
+  values.append(applier_.executor().export_slots(fenced->slots));
   return values;
 } catch (const std::exception& error) {
   const std::string failure = std::string("export_slots threw: ") + error.what();

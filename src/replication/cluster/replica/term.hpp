@@ -44,7 +44,7 @@ class Term {
   const ReadQueue& reads() const { return reads_; }
   const Timekeeper& timekeeper() const { return timekeeper_; }
   /// The slots of a move, once they are fenced here.
-  std::optional<base::Rope> export_move(Version move);
+  std::optional<base::PieceStream> export_move(Version move);
 
   /// Applies a decided slot.
   void commit(std::string_view command);
