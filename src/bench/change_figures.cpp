@@ -4,7 +4,9 @@
 #include <array>
 #include <csignal>
 #include <cstdint>
+#include <fstream>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -92,6 +94,47 @@ class ShardedStore {
   Row servers_;
 };
 
+double loopback_kilobytes() {
+  std::ifstream counters("/proc/net/dev");
+  double bytes = 0;
+  for (std::string word; counters >> word;)
+    if (word == "lo:" && counters >> bytes) return bytes / 1e3;
+  throw BenchError("cannot read the loopback interface's counter in /proc/net/dev");
+}
+
+/// Makes ten writes a second, and returns the row with the traffic of each beyond the idle traffic.
+Row measure_sparse_writes(const Choice& choice, const ServiceGrid& grid, Table& table) {
+  constexpr std::chrono::milliseconds kInterval{100};
+  constexpr std::int64_t kKeys = 1000;
+  const auto boxes = static_cast<int>(grid.ports().size());
+  const std::string of = fmt::format("{} boxes", boxes);
+  Row idle{"traffic, idle", of, boxes, 0, "kB/s", {}};
+  Row write{"traffic, write", of, boxes, 0, "kB", {}};
+  RespClients::fill(grid.gateway_port(0), kKeys);
+  RespClients client(grid.gateway_port(0), {.keys = kKeys});
+  const std::int64_t writes = choice.seconds / kInterval;
+  for (int round = 0; round < choice.rounds; ++round) {
+    // A box tells one peer in each second that it has written; see cluster::Generations.
+    std::this_thread::sleep_for(std::chrono::seconds(boxes + 1));
+    const double before = loopback_kilobytes();
+    std::this_thread::sleep_for(choice.seconds);
+    const double between = loopback_kilobytes();
+    const auto began = Clock::now();
+    for (std::int64_t i = 1; i <= writes; ++i) {
+      if (client.run_until([](std::int64_t) { return true; }).failed > 0)
+        throw BenchError("a write failed");
+      std::this_thread::sleep_until(began + i * kInterval);
+    }
+    idle.samples.push_back((between - before) / Seconds(choice.seconds).count());
+    const double unrelated = idle.samples.back() * Seconds(Clock::now() - began).count();
+    write.samples.push_back((loopback_kilobytes() - between - unrelated) /
+                            static_cast<double>(writes));
+  }
+  table.add(idle);
+  table.add(write);
+  return write;
+}
+
 }  // namespace
 
 void measure_failover(const Choice& choice, Table& table) {
@@ -149,6 +192,29 @@ void measure_shards(const Choice& choice, Table& table) {
   one.show(table);
   four.show(table);
   table.add_ratio(four.servers(), one.servers());
+}
+
+void measure_traffic(const Choice& choice, Table& table) {
+  const Row narrow = measure_sparse_writes(choice, ServiceGrid(choice, {}), table);
+  StoreShape shape{.boxes = std::max(3, std::ranges::max(choice.nodes)), .shards = 64};
+  ServiceGrid grid(choice, shape);
+  const Row wide = measure_sparse_writes(choice, grid, table);
+  table.add_ratio(wide, narrow);
+
+  ++shape.shards;
+  grid.configure(shape);
+  const double before = loopback_kilobytes();
+  const auto deadline = Clock::now() + kApplyTimeout;
+  const Child apply = Child::run({choice.program, "apply", grid.file(), "--yes"}, choice.sessions);
+  while (!apply.ended() && Clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  if (!apply.succeeded()) throw BenchError("ovid apply: " + apply.ended().value_or("timed out"));
+  table.add({"traffic, 65th shard",
+             wide.of,
+             shape.boxes,
+             0,
+             "MB",
+             {(loopback_kilobytes() - before) / 1e3}});
 }
 
 }  // namespace ovid::bench

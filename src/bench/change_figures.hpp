@@ -10,5 +10,7 @@ void measure_failover(const Choice& choice, Table& table);
 void measure_absent(const Choice& choice, Table& table);
 void measure_changes(const Choice& choice, Table& table);
 void measure_shards(const Choice& choice, Table& table);
+/// Counts all bytes on the loopback interface, so nothing else should use it meanwhile.
+void measure_traffic(const Choice& choice, Table& table);
 
 }  // namespace ovid::bench

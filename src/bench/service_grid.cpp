@@ -16,11 +16,18 @@
 namespace ovid::bench {
 
 ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
-    : choice_(choice), folder_(choice.folder), port_(free_ports(2 * kShapeBoxesMax)) {
+    : choice_(choice),
+      folder_(choice.folder),
+      boxes_max_(std::max(shape.boxes, kShapeBoxesMax)),
+      port_(free_ports(2 * boxes_max_)) {
   if (!shape.code.empty()) link_code(shape.code);
   configure(shape);
   leader();
   for (const auto& [box, child] : boxes_) connect_to(gateway_port(box), child);
+}
+
+std::string ServiceGrid::name(int box) {
+  return box <= 'z' - 'a' ? std::string{static_cast<char>('a' + box)} : fmt::format("z{}", box);
 }
 
 void ServiceGrid::link_code(const std::string& code) const {
@@ -95,8 +102,8 @@ int ServiceGrid::leader() const {
     const auto status = nlohmann::json::parse(
         output_of({choice_.program, "status", file(), "--json", "--wait", "30"}));
     for (const auto& group : status.at("groups"))
-      if (group.at("agent") == "kv" && group.at("leader").is_string())
-        return group.at("leader").get<std::string>().at(0) - 'a';
+      for (const auto& [box, child] : boxes_)
+        if (group.at("agent") == "kv" && group.at("leader") == name(box)) return box;
   } catch (const BenchError&) {
     for (const auto& [box, child] : boxes_)
       if (const auto how = child.ended()) throw BenchError("a box exited: " + *how);

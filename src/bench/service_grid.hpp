@@ -16,7 +16,7 @@
 namespace ovid::bench {
 
 struct StoreShape {
-  int boxes = 3;  ///< at most 5
+  int boxes = 3;  ///< A grid can grow to at most 5.
   int replicas = 3;
   int shards = 1;
   std::int64_t capacity = 0;  ///< of a shard, in bytes; 0: the default
@@ -42,12 +42,12 @@ class ServiceGrid {
   void start(int box);
   void stop(int box);
 
-  static std::string name(int box) { return {static_cast<char>('a' + box)}; }
+  static std::string name(int box);
   std::string directory(int box) const { return folder_.path() + "/store/" + name(box); }
   std::string file() const { return folder_.path() + "/store.toml"; }
   /// The box that leads the first shard. Waits until the grid is healthy.
   int leader() const;
-  int gateway_port(int box) const { return port_ + kShapeBoxesMax + box; }
+  int gateway_port(int box) const { return port_ + boxes_max_ + box; }
   /// Of all gateways.
   std::vector<int> ports() const;
   const Child& process(int box) const { return boxes_.at(box); }
@@ -67,6 +67,7 @@ class ServiceGrid {
 
   const Choice& choice_;
   const Folder folder_;
+  const int boxes_max_;
   const int port_;
   StoreShape shape_;
   std::map<int, Child> boxes_;
