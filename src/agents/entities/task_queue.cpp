@@ -149,8 +149,8 @@ void TaskQueue::review(OutboxId id, const View& shard) {
   entry.attempts = std::max({entry.attempts, progress.attempts, progress.failures});
 
   base::Time expiry = base::kNever;
-  if (const Schema::Task* known = schema_.stored_task(entry.name);
-      known && known->give_up_after && !progress.is_unstorable)
+  const Schema::Task* known = schema_.stored_task(entry.name);
+  if (known && known->give_up_after && !progress.is_unstorable)
     expiry =
         progress.since ? when(*progress.since + *known->give_up_after, id.partition, shard) : now;
   if (expiry <= now && !attempts_.is_reporting(id)) {
@@ -162,7 +162,9 @@ void TaskQueue::review(OutboxId id, const View& shard) {
 
   const base::Time retry = progress.retry_at ? when(*progress.retry_at, id.partition, shard) : now;
   if (claimed_.contains(id) && !entry.held_until) {
-    entry.held_until = now + cluster::with_drain_margin(shard.drain_time);
+    // After a failback, the former leader goes on until the attempt times out.
+    const base::Duration timeout = known ? known->timeout : base::Duration();
+    entry.held_until = now + cluster::with_drain_margin(std::max(shard.drain_time, timeout));
     // The list lags, so it may still name an attempt whose failure has been recorded.
     if (retry <= now) entry.attempts = std::max(entry.attempts, progress.attempts + 1);
   }

@@ -38,6 +38,18 @@ def grid():
         yield made
 
 
+@pytest.fixture(autouse=True)
+def preferred_leader(grid):
+    """Hands the lead back to box a, which would otherwise take it in the middle of a case."""
+    def has_returned():
+        if (box := leader(grid)) != "a":
+            grid.stop(box)
+            grid.start_all()
+        return box == "a"
+
+    wait_until(has_returned, "the preferred leader")
+
+
 class Stream(contextlib.AbstractContextManager):
     """Reads from its connection only while the test asks for an event."""
 

@@ -15,8 +15,6 @@ namespace {
 constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
 /// How long a restarted box may take to connect to a distant voter.
 constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
-/// A planned leader that is farther from a majority would slow down every call of its shard.
-constexpr base::Duration kTakeoverRoundTripMax = std::chrono::milliseconds(100);
 /// How long a new group's voters may take to hear of a distant replica, and to report back.
 constexpr base::Duration kFirstReportDelayMax = std::chrono::milliseconds(500);
 constexpr int kBackoffDoublingsMax = 3;
@@ -29,6 +27,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   const Survey seen = survey(own);
   update_status(own, seen, candidate);
   update_timers(own, seen);
+  failback_.review(own, candidate.lacks_worker);
   const Action action = decide(own, seen, candidate);
   if (action == Action::Campaign) back_off();
   return action;
@@ -96,11 +95,13 @@ ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& s
   // A box that keeps restarting would otherwise win every election and never serve a distant voter.
   if (!seen.sees_all && box_.now() < started_at_ + kConnectTimeMax) return {Readiness::Ready};
   const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
+  const auto rank = boxes.end() - std::ranges::find(boxes, box_.self) +
+                    (failback_.is_in_leader_zone(box_.self) ? kReplicasMax : 0);
   return {.readiness = Readiness::Ready,
           .campaigning = candidate.campaigning,
           .warm = candidate.warm,
           .led_last = candidate.led_last,
-          .rank = static_cast<std::uint32_t>(boxes.end() - std::ranges::find(boxes, box_.self))};
+          .rank = static_cast<std::uint32_t>(rank)};
 }
 
 void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
@@ -109,7 +110,6 @@ void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
   worse_disk_since_ = seen.has_worse_disk ? std::min(worse_disk_since_, now) : base::kNever;
   minority_since_ = seen.sees_majority ? base::kNever : std::min(minority_since_, now);
   eligible_since_ = own.is_eligible() ? std::min(eligible_since_, now) : base::kNever;
-  if (has_new_ballot || seen.lags || !own.follows || !seen.sees_all) steady_since_ = now;
   // A new leader may stall before it has reported that it leads.
   if (has_new_ballot || seen.staying_peer_leads)
     awaited_ = {own.ballot.leader.value, now + 2 * seen.stall};
@@ -131,7 +131,8 @@ Election::Action Election::decide(const ReplicaStatus& own, const Survey& seen,
   if (candidate.campaigning || box_.now() < backoff_until_) return Action::None;
   // A silent leader may be busy with a large step, which a successor would only repeat.
   if (box_.now() < awaited_.until && !box_.up.contains(awaited_.box)) return Action::None;
-  const bool starts = has_leader(own, seen) ? takes_over(own, candidate) : fills_vacancy(own, seen);
+  const bool starts =
+      has_leader(own, seen) ? failback_.is_successor(own) : fills_vacancy(own, seen);
   return starts ? Action::Campaign : Action::None;
 }
 
@@ -154,14 +155,6 @@ bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const
     return priority == peer.second ? box_.self < peer.first : priority > peer.second;
   });
   return is_best || box_.now() >= defers_until_;
-}
-
-/// A working leader is deposed only for the planned one, and only while that costs no restart.
-bool Election::takes_over(const ReplicaStatus& own, const Candidate& candidate) const {
-  return candidate.warm && box_.latest.groups.at(group_).prefers_leader_on(box_.self) &&
-         !box_.latest.change && !box_.stopping && !box_.draining &&
-         box_.now() > steady_since_ + kElectionTimeout &&
-         box_.clocks.replies_within(own.voters, kTakeoverRoundTripMax);
 }
 
 void Election::back_off() {

@@ -1,8 +1,8 @@
 #pragma once
 
 // Decides when a replica campaigns. Links detect failures and reports say who leads, so an idle
-// group sends nothing, and a replica that returns does not depose a working leader. Safety never
-// depends on any of this.
+// group sends nothing, and a working leader is deposed only with its consent (failback.hpp). Safety
+// never depends on any of this.
 //
 // Each review takes three steps:
 //   measure  survey() reads the other voters' reports, and changes nothing.
@@ -15,6 +15,7 @@
 
 #include "replication/cluster/layout/priority.hpp"
 #include "replication/cluster/replica/context.hpp"
+#include "replication/cluster/replica/failback.hpp"
 
 namespace ovid::cluster {
 
@@ -24,14 +25,15 @@ class Election {
   struct Candidate {
     bool campaigning = false;  ///< or leading
     bool led_last = false;
-    bool warm = false;     ///< it can lead without restarting the agent
-    bool fit = true;       ///< it needs no snapshot, and its disk keeps up
-    bool stalled = false;  ///< it leads, and its own stall may have ended its sessions
+    bool warm = false;          ///< it can lead without restarting the agent
+    bool fit = true;            ///< it needs no snapshot, and its disk keeps up
+    bool stalled = false;       ///< it leads, and its own stall may have ended its sessions
+    bool lacks_worker = false;  ///< Its handler worker cannot start.
   };
 
   Election(Context& box, GroupId group) : box_(box), group_(group), started_at_(box.now()) {}
 
-  /// Also sets `priority` and `follows`.
+  /// Also sets `priority`, `follows`, `bid` and `successor`.
   Action review(ReplicaStatus& own, const Candidate& candidate);
   /// For a box that is stopping: the group can go on without it, but has no other leader yet.
   bool awaits_successor(const ReplicaStatus& own) const;
@@ -67,7 +69,6 @@ class Election {
   Action decide(const ReplicaStatus& own, const Survey& seen, const Candidate& candidate) const;
   bool has_leader(const ReplicaStatus& own, const Survey& seen) const;
   bool fills_vacancy(const ReplicaStatus& own, const Survey& seen) const;
-  bool takes_over(const ReplicaStatus& own, const Candidate& candidate) const;
   void back_off();
 
   Context& box_;
@@ -76,12 +77,12 @@ class Election {
   paxos::Ballot ballot_;                        // at the previous review
   base::Time worse_disk_since_ = base::kNever;  // kNever while it is not worse
   base::Time eligible_since_ = base::kNever;    // kNever while it is not eligible
-  base::Time steady_since_{};                   // all voters have been up under one leader
   base::Time defers_until_ = base::kNever;      // to better candidates, in a vacancy
   base::Time backoff_until_{};                  // no campaign starts earlier
   int campaigns_ = 0;                           // since there was a leader; they double both waits
   base::Time minority_since_ = base::kNever;    // it has seen no majority
   Awaited awaited_;
+  Failback failback_{box_, group_};
 };
 
 }  // namespace ovid::cluster

@@ -51,6 +51,24 @@ TEST(Draining, ALeaderHandsOverAtOnceAndServesUntilItsTasksHaveEnded) {
   EXPECT_TRUE(grid.drains(old, 10));
 }
 
+TEST(Draining, AFailbackRepeatsNoTaskHoweverLongItRuns) {
+  for (const cluster::Level level : {cluster::kLevels.max, cluster::Level{4}}) {
+    ApplicationGrid grid(1, 3, {cluster::kLevels.min, level});
+    grid.code->task().timeout = 1h;
+    grid.kill("a");
+    grid.run(1000);
+    grid.start("a");
+    grid.run(1000);
+    grid.start_tasks(kDrainedTasks);
+    grid.run(45'000);
+    // Without draining, the failback waits for the tasks.
+    EXPECT_EQ(grid.status('a').leads, level >= agent::kDrainLevel);
+    grid.tasks->end_all({.text = "1"});
+    grid.until([&] { return grid.runs["done"] == kDrainedTasks && grid.status('a').leads; });
+    EXPECT_EQ(grid.tasks->starts, kDrainedTasks);
+  }
+}
+
 TEST(Draining, TheOnlyReplicaServesAllBoxesAndStartsNoTask) {
   BusyGrid grid(1, 1);
   const char only = grid.leader();

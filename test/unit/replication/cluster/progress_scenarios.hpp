@@ -66,7 +66,7 @@ OVID_SCENARIO(a_campaign_deposes_nobody_before_it_is_durable) {
   grid.start("a");
   grid.run(500);
   grid['a'].disk_hangs = true;  // while it is idle, so that it does not know
-  for (int ms = 0; ms < 3000; ms += 10, grid.run(10))
+  for (int ms = 0; ms < 12'000; ms += 10, grid.run(10))
     for (const auto& [group, plan] : grid.layout('b').groups)
       require(leader_of(grid['b'].supervisor->reports(), group).has_value(),
               "a group has no leader");
