@@ -127,6 +127,13 @@ node::Recovery Disk::recover(agent::AgentId agent) {
   return {values.checkpoint_bytes(), values.appended_bytes()};
 }
 
+std::vector<std::string> Disk::read_back(agent::AgentId agent, std::size_t part) {
+  std::vector<std::string> values = commit().read_back(number_of(agent), part);
+  if (!values.empty()) return values;
+  base::check(!go_on(), "durable values can be read back");
+  return commit().read_back(number_of(agent), part);
+}
+
 void Disk::append(agent::AgentId agent, std::string_view value) {
   commit().append(number_of(agent), value);
 }

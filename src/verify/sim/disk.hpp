@@ -39,6 +39,7 @@ class Disk final : public node::Store {
   std::optional<std::string> open();
 
   node::Recovery recover(agent::AgentId agent) override;
+  std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

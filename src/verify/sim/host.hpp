@@ -139,6 +139,9 @@ class Host final : private link::Transport,
   void give_lines(node::Node& to) override;
   // node::Store
   node::Recovery recover(agent::AgentId agent) override { return disk_.recover(agent); }
+  std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override {
+    return disk_.read_back(agent, part);
+  }
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

@@ -2,7 +2,8 @@
 
 It passes if all invariants hold and requests are answered. It runs a quarter of a batch of seeds,
 at least five, and only two with OVID_QUICK=1. With OVID_LONG=1 it runs whole batches until the
-named rare states have been reached, so that no state depends on a particular seed.
+named rare states have been reached, so that no state depends on a particular seed. The short
+form of a costly campaign does the same with batches of one seed.
 """
 import configparser
 import os
@@ -57,9 +58,11 @@ def main(program, name):
         return 77
     campaign = read_campaign(name)
     batch = campaign.getint("seeds", 40)
-    if os.environ.get("OVID_LONG") == "1":
+    is_long = os.environ.get("OVID_LONG") == "1"
+    if is_long or campaign.getboolean("costly"):
         states = set(campaign.get("reaches", "").strip().splitlines())
-        reach(states, lambda seeds: simulate(program, campaign, seeds), batch, BATCHES_MAX)
+        reach(states, lambda seeds: simulate(program, campaign, seeds), batch if is_long else 1,
+              BATCHES_MAX)
     else:
         quick = os.environ.get("OVID_QUICK") == "1"
         simulate(program, campaign, f"1..{QUICK_SEEDS if quick else max(SEEDS_MIN, batch // 4)}")

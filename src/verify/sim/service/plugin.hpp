@@ -51,6 +51,9 @@ class Plugin {
                        bool /*is_read*/) {}
   virtual void decided(cluster::GroupId /*group*/, paxos::Slot /*slot*/,
                        std::string_view /*command*/) {}
+  /// The leader on this box proposes other voters.
+  virtual void proposed(SimulatedBox& /*box*/, cluster::GroupId /*group*/,
+                        const cluster::Voters& /*voters*/) {}
   virtual void applied(const cluster::Machine& /*machine*/) {}
   /// The unreliable network has lost a message, perhaps before the step that sends it is traced.
   virtual void lost(std::uint64_t /*trace_id*/) {}

@@ -14,7 +14,9 @@
 #include "verify/sim/service/checkers/entity_checker.hpp"
 #include "verify/sim/service/checkers/expiry_checker.hpp"
 #include "verify/sim/service/checkers/http_checker.hpp"
+#include "verify/sim/service/checkers/leader_checker.hpp"
 #include "verify/sim/service/checkers/message_checker.hpp"
+#include "verify/sim/service/checkers/placement_checker.hpp"
 #include "verify/sim/service/checkers/progress_checker.hpp"
 #include "verify/sim/service/checkers/salvage_checker.hpp"
 #include "verify/sim/service/clients/caller.hpp"
@@ -32,6 +34,7 @@
 #include "verify/sim/service/faults/scriptless_boxes.hpp"
 #include "verify/sim/service/faults/upgrades.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
+#include "verify/sim/service/faults/zone_outage.hpp"
 #include "verify/sim/service/judged.hpp"
 
 namespace ovid::harness {
@@ -80,6 +83,10 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   network_ = find<AgentNetwork>();
   if (!scenario.is_unreliable) plugins_.push_back(make_message_checker(*this));
   plugins_.push_back(make_change_stress(*this));
+  plugins_.push_back(std::make_unique<ZoneOutage>(*this));
+  if (scenario.files.size() > 1) plugins_.push_back(make_placement_checker(*this));
+  if (scenario.files.size() > 1 || scenario.checks_progress)
+    plugins_.push_back(make_leader_checker(*this));
   plugins_.push_back(std::make_unique<ProgressChecker>(*this));
   plugins_.push_back(std::make_unique<Upgrades>(*this));
   plugins_.push_back(make_operator(*this));
@@ -123,6 +130,8 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
     settings.tuning.queue_bytes = 2048;
   // These seeds have slow steps; see SimulatedBox::cost_of.
   if (scenario.randomize && seed % 8 == 0) settings.tuning.snapshot_cost = cluster::kStepsCostMax;
+  // Most runs are too short for the default to let leadership return between their faults.
+  if (scenario.randomize && seed % 5 != 0) settings.tuning.settling_time = std::chrono::seconds(1);
   const auto expects_overload = [this](const auto& each) {
     return std::ranges::count(kind_of(each.first).rare_states, kOverloadState) > 0;
   };

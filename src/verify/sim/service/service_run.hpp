@@ -130,6 +130,7 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   }
   void proposed(cluster::GroupId group, const cluster::Voters& voters) override {
     run_.groups.proposed(group, voters);
+    for (const auto& plugin : run_.plugins_) plugin->proposed(*this, group, voters);
   }
   void batched(std::string_view entries, std::size_t limit) override {
     cost_.batched(entries, limit);

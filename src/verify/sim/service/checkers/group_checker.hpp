@@ -46,6 +46,8 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
 
   /// The latest that any box has.
   const cluster::Layout& layout() const { return layout_; }
+  /// Returns the last report of each box, even if it is down.
+  const cluster::Reports& reports() const { return reports_; }
   /// Permits a wipe, and remembers it, if every group keeps a majority with its data.
   bool permit_wipe(cluster::BoxNumber box);
   void wiped(cluster::BoxNumber box);

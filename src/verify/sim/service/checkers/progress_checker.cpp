@@ -12,6 +12,7 @@
 
 #include "verify/sim/overload.hpp"
 #include "verify/sim/service/clients/caller.hpp"
+#include "verify/sim/service/faults/zone_outage.hpp"
 
 namespace ovid::harness {
 namespace {
@@ -122,10 +123,12 @@ bool ProgressChecker::has_only_a_slow_disk(base::Time called) const {
          std::ranges::all_of(run_.scenario.boxes, is_well);
 }
 
-bool ProgressChecker::are_all_healthy(base::Time since) const {
+bool ProgressChecker::are_all_healthy(base::Time since,
+                                      const std::set<cluster::BoxNumber>& ignored) const {
   for (const auto& [name, box] : run_.scenario.boxes)
     for (const auto& [other_name, other] : run_.scenario.boxes)
-      if (std::max(last_fault(box), run_.world().last_path_fault({box}, {other})) >= since)
+      if (!ignored.contains(box) && !ignored.contains(other) &&
+          std::max(last_fault(box), run_.world().last_path_fault({box}, {other})) >= since)
         return false;
   return true;
 }
@@ -158,7 +161,10 @@ void ProgressChecker::returned(SimulatedBox& box, const std::string& agent, base
       (layout.change && !layout.change->target.agents.contains(agent)))
     return;
   const bool is_changing = changing_at_ >= since;
-  if (is_changing && !are_all_healthy(since)) return;
+  const ZoneOutage& outage = *run_.find<ZoneOutage>();
+  std::set<cluster::BoxNumber> ignored = outage.dispensable_boxes();
+  ignored.erase(box.number);
+  if (is_changing && !are_all_healthy(since, ignored)) return;
   int unhealthy = 0;
   for (const auto& [group, plan] : layout.groups) {
     if (plan.agent != agent || is_changing) continue;
@@ -171,6 +177,8 @@ void ProgressChecker::returned(SimulatedBox& box, const std::string& agent, base
   if (!replied || latency > (has_only_a_slow_disk(called) ? kSlowDiskLatencyMax : kLatencyMax))
     run_.fail(fmt::format("despite a healthy majority, a request to {} took {:.0f} ms{}", agent,
                           base::in_ms(latency), replied ? "" : " and failed: " + result.text));
+  else if (layout.change && outage.is_active())
+    ++run_.coverage.states["request answered during a change despite a lost zone"];
   else if (unhealthy > 0)
     ++run_.coverage.states[kServedDespiteMinority];
   else if (layout.move)

@@ -2,13 +2,15 @@
 
 // Checks that no minority stalls a store or an application: a request that enters at a healthy box
 // is answered within 3 s, across a failover too, if that box is connected to a healthy majority of
-// every shard. During a change, that is required only while all boxes are healthy.
+// every shard. During a change, that is required only while all boxes are healthy, apart from
+// those of a lost zone (faults/zone_outage.hpp).
 //
 // Scheduled faults are mostly too short to stall anything, so each seed also gives one box a long
 // one. Enabled by `ovid sim --progress`.
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "verify/sim/service/service_run.hpp"
@@ -37,7 +39,7 @@ class ProgressChecker final : public Plugin {
   void handicap_a_box();
   base::Time last_fault(cluster::BoxNumber box) const;
   bool has_only_a_slow_disk(base::Time called) const;
-  bool are_all_healthy(base::Time since) const;
+  bool are_all_healthy(base::Time since, const std::set<cluster::BoxNumber>& ignored) const;
   /// How many voters are unhealthy, if a majority is connected to the box and healthy since then.
   std::optional<int> unhealthy_minority(cluster::BoxNumber box, const cluster::GroupPlan& plan,
                                         base::Time since) const;

@@ -77,6 +77,8 @@ class Appender final : public Client {
     for (std::uint64_t left = 1 + random_(4); left > 0; --left) {
       const std::uint64_t list = random_(kSalvagedLists);
       open_.emplace_back(list, fmt::format("{}#{:06}", list_name(list), ++shared_.sent));
+      // Some lists outgrow the pages of their keys, and get pieces of their own.
+      if (list % 32 == 0) open_.back().second.append(600, '.');
       calls_.call(*client_, resp::command({"RPUSH", list_name(list), open_.back().second}));
     }
   }

@@ -66,6 +66,10 @@ class CheckedCalls final : public cluster::Calls {
   base::ClientId listen(std::string agent, OnNotice on_notice) override {
     return calls_.listen(std::move(agent), std::move(on_notice));
   }
+  void watch(base::ClientId listener, std::uint16_t slot) override { calls_.watch(listener, slot); }
+  void unwatch(base::ClientId listener, std::uint16_t slot) override {
+    if (!detached_) calls_.unwatch(listener, slot);
+  }
 
   void disconnect(base::ClientId client) override {
     if (detached_) return;

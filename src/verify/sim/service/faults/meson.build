@@ -10,4 +10,5 @@ sim_service_faults_files = files(
   'scriptless_boxes.cpp',
   'upgrades.cpp',
   'wrong_clocks.cpp',
+  'zone_outage.cpp',
 )

@@ -1,0 +1,14 @@
+#pragma once
+
+// Checks rebalancings, without using the planner. Each must replace one voter of a group at a time,
+// give no zone or host a majority on its way, and end with a spread and even placement.
+
+#include <memory>
+
+#include "verify/sim/service/service_run.hpp"
+
+namespace ovid::harness {
+
+std::unique_ptr<Plugin> make_placement_checker(ServiceRun& run);
+
+}  // namespace ovid::harness
