@@ -4,8 +4,10 @@
 // the time, a step at the end of each turn, independent streams in the store that hold back no
 // message, and control of the links' acknowledgements.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -40,6 +42,12 @@ class Platform {
   /// All writes so far are durable once durable() has reached this mark.
   virtual std::uint64_t written() const = 0;
   virtual std::uint64_t durable() const = 0;
+  /// Returns the values of one part of a stream, or none while the disk is still reading them. The
+  /// parts have a bounded size, and are numbered from 0. This process must have replaced the
+  /// stream, and all its writes to it must be durable. A platform without a disk has no parts.
+  virtual std::vector<std::string> read_back(StreamId /*stream*/, std::size_t /*part*/) {
+    return {};
+  }
 
   // A platform without links keeps these defaults.
 

@@ -114,6 +114,12 @@ Recovery Recorder::recover(agent::AgentId agent) {
   return recovery;
 }
 
+std::vector<std::string> Recorder::read_back(agent::AgentId agent, std::size_t part) {
+  std::vector<std::string> values = driver_.store->read_back(agent, part);
+  entries_.emplace_back(GotRecovered{agent, std::nullopt, values});
+  return values;
+}
+
 void Recorder::append(agent::AgentId agent, std::string_view value) {
   entries_.emplace_back(DidAppend{agent, std::string(value)});
   driver_.store->append(agent, value);

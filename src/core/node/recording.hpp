@@ -132,6 +132,7 @@ class Recorder final : private link::Transport,
   std::uint64_t next() override;
   // Store
   Recovery recover(agent::AgentId agent) override;
+  std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

@@ -118,6 +118,10 @@ class Replay final : private link::Transport,
     if (got->checkpoint) recovery.checkpoint = *got->checkpoint;
     return recovery;
   }
+  std::vector<std::string> read_back(agent::AgentId agent, std::size_t /*part*/) override {
+    const Recovery got = recover(agent);
+    return {got.appended.begin(), got.appended.end()};
+  }
   void append(agent::AgentId agent, std::string_view value) override {
     expect_same(DidAppend{agent, std::string(value)});
   }

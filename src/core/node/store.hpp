@@ -20,8 +20,10 @@
 // The simplest store keeps both: it writes nothing before sync(), and a value that a kill has left
 // incomplete at the end of its file does not count.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -40,6 +42,10 @@ class Store {
   /// when the node starts. The agent is stepped with it, and may append, before the next one
   /// recovers.
   virtual Recovery recover(agent::AgentId agent) = 0;
+  /// See agent::Platform::read_back. Only the store of a service's box needs it.
+  virtual std::vector<std::string> read_back(agent::AgentId /*agent*/, std::size_t /*part*/) {
+    return {};
+  }
   virtual void append(agent::AgentId agent, std::string_view value) = 0;
   /// Replaces all that was appended and checkpointed for this agent so far.
   virtual void checkpoint(agent::AgentId agent, std::string_view value) = 0;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/link/link_manager.hpp"
 #include "core/node/held_effects.hpp"
@@ -74,6 +75,9 @@ class TurnEffects final : public agent::Platform {
  private:
   // agent::Platform
   Recovery recover(agent::StreamId stream) override { return services_.store->recover({stream}); }
+  std::vector<std::string> read_back(agent::StreamId stream, std::size_t part) override {
+    return obeys() ? services_.store->read_back({stream}, part) : std::vector<std::string>();
+  }
   void write(agent::StreamId stream, std::string_view value) override {
     if (obeys()) append({stream}, value);
   }

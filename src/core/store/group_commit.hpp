@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "core/store/contents.hpp"
 #include "core/store/log.hpp"
@@ -41,6 +42,9 @@ class GroupCommit {
   /// Everything up to here is to become durable. What was appended after the last call never goes
   /// to the disk. Numbers ascend.
   void sync(std::uint64_t number);
+  /// Returns the values of a part (see Log::file_of) once its file has been read, and none until
+  /// then. The caller repeats the call, and asks next_work() after it. Reads take turns with plans.
+  std::vector<std::string> read_back(AgentNumber agent, std::size_t part);
 
   /// nullopt if the disk is still busy, or if there is nothing to do.
   std::optional<Work> next_work();
@@ -66,10 +70,19 @@ class GroupCommit {
   std::size_t under_way() const { return under_way_; }
 
  private:
+  struct ReadBack {
+    AgentNumber agent;
+    std::size_t part = 0;
+    bool has_begun = false;
+    std::vector<std::string> values{};
+  };
+
   Log log_;
-  bool busy_ = false;                   // the disk has work
-  bool mark_unsynced_ = true;           // open() writes the first slot
-  bool second_slot_ = false;            // of the mark; the other one is durable
+  std::vector<ReadBack> read_backs_;  // Only the first is read, so one part is in memory at a time.
+  bool reads_back_ = false;           // The disk's latest work was for one of them.
+  bool busy_ = false;                 // the disk has work
+  bool mark_unsynced_ = true;         // open() writes the first slot
+  bool second_slot_ = false;          // of the mark; the other one is durable
   std::optional<std::string> to_read_;  // a segment whose live values are to be moved
   std::size_t in_turn_ = 0;             // values since the last sync(), which may have to be lost
   std::size_t waiting_ = 0;             // values before it that no plan contains

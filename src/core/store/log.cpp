@@ -37,11 +37,15 @@ Log::Log(const Contents& contents, const Settings& settings, std::uint64_t salt)
 
 void Log::append(AgentNumber agent, std::string_view value) {
   add(agent, ++last_number_, Kind::Append, value);
+  std::vector<Part>& parts = parts_[agent];
+  if (parts.empty() || parts.back().segment != 0) parts.push_back({.first = last_number_});
+  parts.back().last = last_number_;
 }
 
 void Log::checkpoint(AgentNumber agent, std::string_view value) {
   segments_.make_obsolete(agent);
   pending_live_.erase(agent);
+  parts_.erase(agent);
   checkpoints_[agent] = ++last_number_;
   add(agent, last_number_, Kind::Checkpoint, value);
 }
@@ -139,8 +143,20 @@ std::string Log::take_pending(bool is_new) {
   }
   last_ = {transaction, checksum};
   segments_.add(pending_.size(), pending_live_);
+  place_pending_parts();
   pending_live_.clear();
   return std::exchange(pending_, {});
+}
+
+void Log::place_pending_parts() {
+  for (const auto& [agent, bytes] : pending_live_) {
+    std::vector<Part>& parts = parts_[agent];
+    if (parts.empty() || parts.back().segment != 0) continue;
+    parts.back().segment = segments_.last().number;
+    if (parts.size() == 1 || parts[parts.size() - 2].segment != parts.back().segment) continue;
+    parts[parts.size() - 2].last = parts.back().last;
+    parts.pop_back();
+  }
 }
 
 Position Log::end() const {
@@ -177,10 +193,10 @@ std::optional<std::string> Log::wanted(Gain gain) const {
   return file_name(segments_.first_needed().number);
 }
 
-std::optional<Refusal> Log::move(const File& file) {
-  base::check(!sealed_, "a segment is moved when nothing else is going on");
-  const Segment segment = segments_.first_needed();
-  base::check(file.name == file_name(segment.number), "the wanted segment is moved");
+std::optional<Refusal> Log::visit(const Segment& segment, const File& file,
+                                  const ValueVisitor& visitor) const {
+  base::check(!sealed_, "a segment is read when nothing else is going on");
+  base::check(file.name == file_name(segment.number), "the wanted segment is read");
   const auto decoded = decode_segment(file.bytes);
   const auto* const header = std::get_if<SegmentHeader>(&decoded);
   if (!header || header->segment != segment.number || header->identity != identity_)
@@ -190,10 +206,41 @@ std::optional<Refusal> Log::move(const File& file) {
   while (reader.position().offset < end) {
     const std::optional<ValueReader::Read> read = reader.next();
     if (!read) return damage(file.name, reader.position().offset);
-    const ValueHeader& value = read->header;
-    if (segment.live.contains(value.agent) && value.number >= checkpoints_[value.agent])
-      add(value.agent, value.number, value.kind, read->value);
+    visitor(read->header, read->value);
   }
+  return {};
+}
+
+std::string Log::file_of(AgentNumber agent, std::size_t part) const {
+  return file_name(parts_.at(agent).at(part).segment);
+}
+
+std::optional<Refusal> Log::read_part(AgentNumber agent, std::size_t part, const File& file,
+                                      std::vector<std::string>& values) const {
+  const Part& wanted = parts_.at(agent).at(part);
+  std::map<std::uint64_t, std::string_view> found;  // Moved values may follow later ones.
+  auto refusal = visit(
+      segments_.all().at(wanted.segment - segments_.all().front().number), file,
+      [&](const ValueHeader& value, std::string_view bytes) {
+        if (value.agent == agent && value.number >= wanted.first && value.number <= wanted.last)
+          found[value.number] = bytes;
+      });
+  if (refusal) return refusal;
+  base::check(found.contains(wanted.first) && found.contains(wanted.last), "a file has its parts");
+  for (const auto& [number, bytes] : found) values.emplace_back(bytes);
+  return {};
+}
+
+std::optional<Refusal> Log::move(const File& file) {
+  const Segment segment = segments_.first_needed();
+  auto refusal = visit(segment, file, [&](const ValueHeader& value, std::string_view bytes) {
+    if (segment.live.contains(value.agent) && value.number >= checkpoints_[value.agent])
+      add(value.agent, value.number, value.kind, bytes);
+  });
+  if (refusal) return refusal;
+  for (const auto& [agent, bytes] : segment.live)
+    for (Part& part : parts_[agent])
+      if (part.segment == segment.number) part.segment = segments_.last().number + 1;
   segments_.make_obsolete(segment.number);
   moved_bytes_ += std::max(file.bytes.size(), settings_.segment_bytes / kMergedFilesMax);
   return {};

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -85,9 +86,28 @@ class Log {
   /// segment. Not while a plan is carried out. Refuses damaged bytes: the node must end.
   std::optional<Refusal> move(const File& segment);
 
+  /// Returns whether moved values are pending. No part can be read until they are durable.
+  bool is_moving() const { return moved_bytes_ > 0; }
+  /// The values that this process has appended since an agent's checkpoint consist of parts, each
+  /// of which lies in one file. Returns the name of that file. All the values must be durable.
+  std::string file_of(AgentNumber agent, std::size_t part) const;
+  /// Copies the values of the part from that file, in order. Refuses damaged bytes.
+  std::optional<Refusal> read_part(AgentNumber agent, std::size_t part, const File& file,
+                                   std::vector<std::string>& values) const;
+
   const Segments& segments() const { return segments_; }
 
  private:
+  struct Part {
+    std::uint64_t segment = 0;  ///< It is 0 while the values are pending.
+    std::uint64_t first = 0;    ///< This and `last` are numbers of values.
+    std::uint64_t last = 0;
+  };
+  using ValueVisitor = std::function<void(const ValueHeader&, std::string_view)>;
+
+  std::optional<Refusal> visit(const Segment& segment, const File& file,
+                               const ValueVisitor& visitor) const;
+  void place_pending_parts();
   void add(AgentNumber agent, std::uint64_t number, Kind kind, std::string_view value);
   Plan seal_into_next_segment();
   /// The pending values as they are written to the end of the last segment, which is the one that
@@ -107,6 +127,7 @@ class Log {
   Place last_;                                        // of the values that were sealed
   std::uint64_t last_number_;                         // of all values
   std::map<AgentNumber, std::uint64_t> checkpoints_;  // number of each agent's last checkpoint
+  std::map<AgentNumber, std::vector<Part>> parts_;
 
   // Values as they will be written if they go to the end of the last segment. Then seal() has
   // almost nothing to do, which counts because the disk waits for it; it does not wait for

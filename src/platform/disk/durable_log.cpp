@@ -72,6 +72,12 @@ void DurableLog::sync(std::uint64_t number) {
   go_on();
 }
 
+std::vector<std::string> DurableLog::read_back(store::AgentNumber agent, std::size_t part) {
+  std::vector<std::string> values = commit_.read_back(agent, part);
+  go_on();
+  return values;
+}
+
 bool DurableLog::begin_mark_sync() {
   if (failed_ || activity_ != Activity::Idle || !commit_.is_mark_unsynced()) return false;
   const Clock::time_point now = Clock::now();
@@ -94,7 +100,7 @@ void DurableLog::go_on() {
 
 /// A large checkpoint frees hundreds of segments, and removing them all at once would stall the
 /// next commit. Recovery removes those that are left. A plan removes as many files as it has
-/// copied, so that compaction does not fill the disk.
+/// read, so that compaction does not fill the disk.
 void DurableLog::spread_removals(store::Plan& plan) {
   for (; !plan.empty() && std::holds_alternative<store::RemoveFile>(plan.back()); plan.pop_back())
     removals_.push_back(std::move(plan.back()));

@@ -57,6 +57,8 @@ class DurableLog {
   }
   /// Begins to make everything up to here durable, see store::GroupCommit.
   void sync(std::uint64_t number);
+  /// See store::GroupCommit::read_back.
+  std::vector<std::string> read_back(store::AgentNumber agent, std::size_t part);
 
   using Synced = store::GroupCommit::Synced;
   /// One line for people. There is no other news after it.
@@ -84,7 +86,7 @@ class DurableLog {
   std::optional<Worker> worker_;  // until the destructor
   Activity activity_ = Activity::Idle;
   store::Plan removals_;        // postponed
-  std::size_t files_read_ = 0;  // Compaction has read this many since the last plan.
+  std::size_t files_read_ = 0;  // The log has read this many since the last plan.
   Clock::time_point mark_due_;  // of its next sync, or the beginning of the one under way
   bool failed_ = false;
 };

@@ -16,6 +16,10 @@ node::Recovery FileStore::recover(agent::AgentId agent) {
   return {values.checkpoint_bytes(), values.appended_bytes()};
 }
 
+std::vector<std::string> FileStore::read_back(agent::AgentId agent, std::size_t part) {
+  return log_->read_back(number_of(agent), part);
+}
+
 void FileStore::append(agent::AgentId agent, std::string_view value) {
   log_->append(number_of(agent), value);
 }

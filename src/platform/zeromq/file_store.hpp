@@ -1,8 +1,11 @@
 #pragma once
 // The store of a real node, in files.
 
+#include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "platform/disk/durable_log.hpp"
 #include "platform/zeromq/reporting_store.hpp"
@@ -15,6 +18,7 @@ class FileStore final : public ReportingStore {
   void attach(disk::DurableLog& log) { log_ = &log; }
 
   node::Recovery recover(agent::AgentId agent) override;
+  std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

@@ -89,6 +89,33 @@ TEST_F(Compaction, MergesTheSmallFilesThatItHasLeft) {
   EXPECT_EQ(machine.kept(kFirst), "state|");
 }
 
+TEST_F(Compaction, KeepsValuesReadableInOrderWhileItMovesThem) {
+  for (int i = 1; i <= 40; ++i) {
+    fill_segment();
+    if (i % 5 == 0) take_checkpoint();
+  }
+  std::string read;
+  for (std::size_t part = 0; read.size() < quiet_values.size(); ++part) {
+    ASSERT_TRUE(commit.read_back(kSecond, part).empty());
+    sync();
+    for (const std::string& value : commit.read_back(kSecond, part))
+      read += (read.empty() ? "" : ",") + value;
+    commit.append(kFirst, std::string(kSegmentBytes / 2, 'x'));
+    take_checkpoint();
+  }
+  EXPECT_EQ(read, quiet_values);
+}
+
+TEST_F(Compaction, RefusesToReadBackADamagedValue) {
+  commit.append(kSecond, "intact");
+  sync();
+  commit.read_back(kSecond, 0);
+  const std::string name = std::get<store::ReadFile>(commit.next_work().value()).name;
+  std::string bytes(machine.segments().back().bytes);
+  bytes.at(bytes.find("intact")) = '?';
+  EXPECT_TRUE(commit.file_read({name, bytes}));
+}
+
 TEST_F(Compaction, LeavesLittleOfALongLog) {
   for (int i = 0; i < kSegments; ++i) fill_segment();
   take_checkpoint();
