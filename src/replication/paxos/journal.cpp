@@ -47,7 +47,7 @@ void Journal::read(std::string_view records) {
       learner_.learn({slot, from.command()});
     } else if (kind == "chosen") {
       const Slot slot = from.number();
-      if (slot < learner_.first()) continue;
+      if (slot < learner_.next()) continue;
       const auto accepted = acceptor_.accepted().find(slot);
       if (accepted == acceptor_.accepted().end()) refuse();
       learner_.learn({accepted->first, accepted->second.command});
@@ -110,8 +110,9 @@ std::string Journal::records_from(Slot first) const {
   for (const auto& [slot, accepted] : acceptor_.accepted())
     if (slot >= first) all.accept(accepted);
   if (!roster_.empty()) all.set_roster(roster_);
-  for (const auto& [slot, command] : learner_.decided())
-    if (slot >= first) all.decide({slot, command});
+  const auto& decided = learner_.decided();
+  for (auto each = decided.lower_bound(first); each != decided.end(); ++each)
+    all.decide({each->first, each->second});
   return std::move(all.unwritten_);
 }
 

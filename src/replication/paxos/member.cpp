@@ -90,6 +90,14 @@ void Member::skip_to(Slot slot, Outside& out) {
   apply(out);
 }
 
+void Member::forget_votes(Slot before) {
+  base::check(before <= learner_.next(), "only a decision replaces a vote");
+  // The owner may announce a decision by referring to the vote.
+  for (const Decision& each : untold_) before = std::min(before, each.slot);
+  votes_from_ = std::max(votes_from_, before);
+  acceptor_.forget(before);
+}
+
 void Member::reconfigure(std::vector<MemberId> members, Slot first, Outside& out) {
   tell_decisions(out);
   resign();
@@ -150,7 +158,29 @@ void Member::hear(MemberId from, const P1a& m, Outside& out) {
   if (acceptor_.promise(m.ballot)) journal_.promise();
   journal_.write(out);
   base::check(journal_.bytes() == 0, "a promise is written before it is sent");
-  out.send({from}, acceptor_.answer(m, thresholds_.page_bytes));
+  out.send({from}, answer(m, out));
+}
+
+/// A decided command is safe to propose in any ballot. It is reported with the candidate's own, so
+/// that it prevails over the votes of all other acceptors.
+P1b Member::answer(const P1a& question, Outside& out) const {
+  P1b page = acceptor_.answer({question.ballot, std::max(question.first, votes_from_)},
+                              thresholds_.page_bytes);
+  if (page.promised != question.ballot || question.first >= votes_from_) return page;
+  out.count_state("phase 1 answered from decisions");
+  std::vector<PValue> decided;
+  for (Decision& each : learner_.answer({question.first}, thresholds_.page_bytes).decisions)
+    if (each.slot < votes_from_)
+      decided.push_back({question.ballot, each.slot, std::move(each.command)});
+  base::check(!decided.empty() && decided.front().slot == question.first,
+              "a forgotten vote has a decision");
+  if (const Slot end = decided.back().slot + 1; end < votes_from_)
+    return {.ballot = page.ballot,
+            .promised = page.promised,
+            .next = end,
+            .accepted = std::move(decided)};
+  page.accepted.insert(page.accepted.begin(), decided.begin(), decided.end());
+  return page;
 }
 
 void Member::hear(MemberId from, const P1b& m, Outside& out) {

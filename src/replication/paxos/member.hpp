@@ -55,6 +55,9 @@ class Member {
   /// Forgets the slots before this one, whether or not the others have them, and never applies
   /// them. The owner must be able to send its state instead.
   void skip_to(Slot slot, Outside& out);
+  /// Frees the acceptor's copies of the decided commands before this slot. Phase 1 then reports the
+  /// decisions in their place. The owner must never rewrite the journal from an earlier slot.
+  void forget_votes(Slot before);
   /// Instead of start(): reads one kept value, without applying anything.
   void recover(std::string_view records);
   /// Starts an independent instance of Paxos for the slots from `first` on. Call it when applying
@@ -106,6 +109,7 @@ class Member {
   void hear(MemberId from, const Kept& m, Outside& out);
   void hear(MemberId from, const LeaveOut& m, Outside& out);
 
+  P1b answer(const P1a& question, Outside& out) const;
   /// Tells the others, at once or soon.
   void announce(const Decision& decision, Outside& out);
   void tell_decisions(Outside& out);
@@ -152,6 +156,7 @@ class Member {
   bool rest_set_ = false;         // its alarm
   bool others_wait_ = false;      // requests of followers have come since the last heartbeat
 
+  Slot votes_from_ = kFirstSlot;  // See forget_votes().
   Slot released_ = kFirstSlot;
   Slot told_kept_ = kFirstSlot;    // to the leader
   std::map<MemberId, Slot> kept_;  // while it leads: what the others have told

@@ -6,6 +6,7 @@
 
 #include "core/agent/cost_meter.hpp"
 #include "core/agent/scripting.hpp"
+#include "core/agent/streaming.hpp"
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "core/base/text_hash.hpp"
@@ -274,7 +275,10 @@ Step Instance::run(const Input& input, agent::StepTime time, Chooser* chooser,
 }
 
 void Instance::boot(const Boot& boot, Recording& effects) {
-  if (holds_state_) load(snapshot());
+  if (holds_state_ && dynamic_cast<agent::Streaming*>(agent_.get()))
+    holder_ = std::move(agent_);
+  else if (holds_state_ && warm())
+    load({{}, true, saved_values().take_all()});
   discard();
   config::Attributes attributes = boot.attributes;
   attributes.set("ovid.shard", std::int64_t{shard_});
@@ -286,12 +290,18 @@ void Instance::boot(const Boot& boot, Recording& effects) {
   tell_ownership(made.get(), served_slots_);
   std::vector<std::string_view> appended;
   const Image& image = holds_state_ ? parked_ : boot.image;
-  made->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
+  if (holder_) {  // The new agent becomes the holder, and so keeps the state if its Start fails.
+    dynamic_cast<agent::Streaming&>(*made).swap_state(dynamic_cast<agent::Streaming&>(*holder_));
+    holder_.swap(made);
+  }
+  std::unique_ptr<agent::Agent>& starting = holder_ ? holder_ : made;
+  starting->step(Boot{boot.attributes, image, boot.incarnation}.event(appended), effects);
   if (effects.ended()) return;
-  agent_ = std::move(made);
+  agent_ = std::move(starting);
   prefetching_ = dynamic_cast<const agent::Prefetching*>(agent_.get());
   keyed_ = dynamic_cast<table::Keyed*>(agent_.get());
   parked_ = {};
+  parked_bytes_ = 0;
 }
 
 void Instance::import_pieces(const Import& import, Recording& effects) {
@@ -309,7 +319,8 @@ void Instance::prefetch(std::span<const Request> calls) const {
                            calls[std::min(2 * kSoon, calls.size() - 1)].slots.first);
 }
 
-base::Rope Instance::export_slots(agent::SlotRange slots) const {
+base::PieceStream Instance::export_slots(agent::SlotRange slots) const {
+  if (dynamic_cast<const agent::Streaming*>(agent_.get())) return shared_state(slots);
   return dynamic_cast<const agent::Shardable&>(*agent_).export_slots(slots);
 }
 
@@ -321,17 +332,53 @@ void Instance::set_served_slots(const SlotSet& slots) {
 
 void Instance::load(Image image) {
   discard();
+  holder_.reset();
   parked_ = std::move(image);
   parked_bytes_ = base::size_of(parked_.values);
 }
 
-Image Instance::snapshot() const {
-  if (!warm()) return parked_;
-  return {{}, true, dynamic_cast<const agent::Snapshotting&>(*agent_).snapshot()};
+void Instance::begin_load(bool has_checkpoint, const config::Attributes& attributes, Level level) {
+  load({{}, has_checkpoint});
+  if (!kind_ || !kind_->is_store || !has_checkpoint) return;
+  try {
+    holder_ = kind_->make(name_, attributes);
+    tell_level(*holder_, level);
+  } catch (const std::exception&) {  // The Boot reports what is wrong with the attributes.
+  }
+  if (!dynamic_cast<agent::Streaming*>(holder_.get())) holder_.reset();
+}
+
+void Instance::load_value(base::Bytes value) {
+  if (holder_ && parked_.values.empty()) {
+    try {
+      dynamic_cast<agent::Streaming&>(*holder_).load_piece(value.view());
+      parked_.has_checkpoint = false;
+      return;
+    } catch (const std::runtime_error&) {  // The Boot meets the value again, and reports it.
+    }
+  }
+  parked_bytes_ += value.size();
+  parked_.values.push_back(std::move(value));
+}
+
+base::PieceStream Instance::saved_values() const {
+  base::PieceStream values;
+  if (const auto* streaming = dynamic_cast<const agent::Streaming*>(owner()))
+    values = streaming->stream_snapshot();
+  else if (warm())
+    values = dynamic_cast<const agent::Snapshotting&>(*agent_).snapshot();
+  values.append(parked_.values);
+  return values;
+}
+
+base::PieceStream Instance::shared_state(agent::SlotRange slots) const {
+  const auto* streaming = dynamic_cast<const agent::Streaming*>(owner());
+  return streaming ? streaming->stream_slots(slots) : base::PieceStream();
 }
 
 std::size_t Instance::state_bytes() const {
-  return warm() ? dynamic_cast<const agent::Snapshotting&>(*agent_).state_bytes() : parked_bytes_;
+  return parked_bytes_ +
+         (owner() ? dynamic_cast<const agent::Snapshotting&>(*owner()).state_bytes() : 0);
 }
 
 }  // namespace ovid::cluster

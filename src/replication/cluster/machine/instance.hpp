@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "core/agent/callers.hpp"
+#include "core/base/piece_stream.hpp"
 #include "core/table/keyed.hpp"
 #include "ovid/agent/effect.hpp"
 #include "replication/cluster/layout/cause.hpp"
@@ -158,17 +159,25 @@ class Instance {
   /// Announces that these calls are next.
   void prefetch(std::span<const Request> calls) const;
   /// Throws if the agent does.
-  base::Rope export_slots(agent::SlotRange slots) const;
+  base::PieceStream export_slots(agent::SlotRange slots) const;
 
   /// With Logging::Inputs the state is here, and Boot::image is ignored. Otherwise what is loaded
   /// is ignored.
   bool holds_state() const { return holds_state_; }
   void load(Image image);
-  Image snapshot() const;
+  /// Like load(), but the values follow one by one. A store copies each at once, so that its Boot
+  /// takes no time. A malformed value makes that Boot fail.
+  void begin_load(bool has_checkpoint, const config::Attributes& attributes, Level level);
+  void load_value(base::Bytes value);
+  base::PieceStream saved_values() const;
+  bool has_checkpoint() const { return owner() != nullptr || parked_.has_checkpoint; }
+  /// Returns a stream that keeps the data of these slots alive if the agent is agent::Streaming.
+  base::PieceStream shared_state(agent::SlotRange slots = {}) const;
   std::size_t state_bytes() const;
 
  private:
   class Recording;
+  const agent::Agent* owner() const { return warm() ? agent_.get() : holder_.get(); }
   void boot(const Boot& boot, Recording& effects);
   void import_pieces(const Import& import, Recording& effects);
 
@@ -184,7 +193,9 @@ class Instance {
   bool needs_store_ = false;
   SlotSet served_slots_{agent::SlotRange{}};
   TableView view_;
-  Image parked_;  // the state while there is no agent
+  // While there is no agent, the state is that of the holder, followed by the parked values.
+  std::unique_ptr<agent::Agent> holder_;  // It is agent::Streaming, and is never stepped.
+  Image parked_;
   std::size_t parked_bytes_ = 0;
 };
 

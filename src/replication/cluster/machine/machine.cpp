@@ -85,6 +85,12 @@ Machine::Machine(std::shared_ptr<const Wiring> wiring, MachineState state, Image
   state_.channels.rewire(nullptr, *wiring_, state_.life);
 }
 
+void Machine::load_value(base::Bytes value) {
+  if (is_keyed()) return table_.load_page(value.view());
+  disk_bytes_ += value.size();
+  disk_.values.push_back(std::move(value));
+}
+
 bool Machine::apply(const Entry& entry, const RunStep& run, Outputs* out, Tracer* tracer,
                     std::uint64_t batch) {
   const Version configured = wiring_->layout.version;

@@ -119,7 +119,9 @@ class Machine {
   void share_table(table::Table equal);
   bool is_keyed() const { return wiring_->plan.logging == Logging::Keyed; }
   /// Returns the disk, or the pages of the table.
-  Image saved_values() const { return is_keyed() ? Image{.values = table_.pages()} : disk_; }
+  base::PieceStream saved_values() const { return is_keyed() ? table_.stream() : disk_.values; }
+  /// Adds the next of those values, before any entry. Throws if a page is malformed.
+  void load_value(base::Bytes value);
   std::size_t saved_bytes() const { return disk_bytes_ + table_.bytes(); }
   bool refuses_scripts() const { return wiring_->layout.scripts_off.contains(wiring_->plan.agent); }
   Boot boot() const {

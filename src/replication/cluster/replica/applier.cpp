@@ -53,19 +53,25 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
                      image.values);
 }
 
-Applier::Applier(Context& box, GroupId group, base::Rope snapshot) : box_(box) {
-  auto header = decode_stored<SnapshotHeader>(snapshot.front().view());
-  snapshot.erase(snapshot.begin());
-  Image image{{}, header.has_checkpoint, std::move(snapshot)};
-  position_ = std::move(header.position);
+Applier::Applier(Context& box, GroupId group, base::Rope snapshot)
+    : Applier(box, group, decode_stored<SnapshotHeader>(snapshot.front().view())) {
+  for (base::Bytes& value : std::span(snapshot).subspan(1)) executor_->load_value(std::move(value));
+  start();
+}
+
+Applier::Applier(Context& box, GroupId group, SnapshotHeader header)
+    : box_(box), position_(std::move(header.position)) {
   const auto wiring =
       std::make_shared<const Wiring>(std::move(header.layout), group, box.settings.find_kind);
   require_level("the snapshot of " + wiring->plan.agent, header.state.level, box.settings.levels);
   executor_ = make_executor(
-      box, {wiring, std::move(header.state), std::move(image), std::move(header.execution)});
+      box, {wiring, std::move(header.state), header.has_checkpoint, std::move(header.execution)});
+}
+
+void Applier::start() {
   notices_ = NoticeLog(machine().state().notices);
   for (const auto& [id, timer] : machine().state().timers)
-    timers_.set(id, box.now() + base::Duration(timer.min_ns));
+    timers_.set(id, box_.now() + base::Duration(timer.min_ns));
   for (const auto& [slot, text] : executor_->start())
     apply_entry({slot, text, decode_stored<Entry>(text)}, base::FieldReader({}), nullptr);
 }
@@ -116,6 +122,7 @@ void Applier::apply_entry(const LoggedEntry& logged, base::FieldReader transcrip
   const Machine::RunStep run = [&](const Input& input) {
     executor_->instance().prefetch(calls);
     if (!calls.empty()) calls = calls.subspan(1);
+    if (const auto* drop = std::get_if<Drop>(&input)) executor_->free_later(drop->slots);
     Step step = executor_->step(input, transcript);
     if (step.end == Step::End::Postponed) return step;
     track_timers(input, step);
@@ -191,7 +198,13 @@ std::string Applier::move_problem() const {
 }
 
 Image Applier::image() const {
-  Image image = executor_->saved_values();
+  Image image = streamed_image();
+  image.values = image.rest.take_all();
+  return image;
+}
+
+Image Applier::streamed_image() const {
+  Image image{.has_checkpoint = executor_->has_checkpoint(), .rest = executor_->saved_values()};
   image.slots = plan().slots;
   image.level = machine().state().level;
   image.ports = machine().state().calls.borrowed_ports();
@@ -202,11 +215,12 @@ Image Applier::image() const {
   return image;
 }
 
-base::Rope Applier::snapshot() const {
-  Image state = image();
-  return with_header({position_, machine().wiring().layout, machine().state(), state.has_checkpoint,
-                      executor_->execution()},
-                     std::move(state.values));
+base::PieceStream Applier::snapshot() const {
+  base::PieceStream values = with_header({position_, machine().wiring().layout, machine().state(),
+                                          executor_->has_checkpoint(), executor_->execution()},
+                                         {});
+  values.append(executor_->saved_values());
+  return values;
 }
 
 }  // namespace ovid::cluster

@@ -85,6 +85,9 @@ base::Rope first_snapshot(const Layout& layout, GroupId group, const Voters& vot
 class Applier {
  public:
   Applier(Context& box, GroupId group, base::Rope snapshot);
+  /// The executor must then be given the snapshot's other values, and start() must follow.
+  Applier(Context& box, GroupId group, SnapshotHeader header);
+  void start();
 
   /// Applies the next slot. While `recovering`, logged effects are applied without running the
   /// agent.
@@ -101,7 +104,9 @@ class Applier {
   const Executor& executor() const { return *executor_; }
   bool warm() const { return executor_->instance().warm(); }
   Image image() const;
-  base::Rope snapshot() const;
+  /// Returns the same with all values in Image::rest, in a time that does not grow with them.
+  Image streamed_image() const;
+  base::PieceStream snapshot() const;
   std::size_t state_bytes() const { return executor_->state_bytes(); }
   void note(base::Severity severity, const std::string& text) const {
     executor_->note(severity, text);

@@ -8,6 +8,11 @@
 
 namespace ovid::cluster {
 
+void restart_snapshot(Context& box, ReplicaStore& store) {
+  box.garbage.append(store.abandon_snapshot());
+  store.begin_snapshot(box.labels_records() ? box.next_nonzero() : 0);
+}
+
 /// Prefers a peer whose log suffices, and then the most advanced one.
 std::optional<CatchUp::Donor> CatchUp::best_donor(const Applier* applier) const {
   const paxos::Slot next = applier ? applier->position().next : 0;
@@ -47,7 +52,7 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
     // Installing it erases the older journal, which may hold a part of the recovered backlog.
     const bool covers_backlog =
         next >= recovered_end || status_of(box_.up, *better, group_)->applied >= recovered_end;
-    if (covers_backlog && may_ask())
+    if (covers_backlog && box_.now() >= no_snapshot_until_ && may_ask())
       state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest =
           learner.next();
     return;
@@ -60,7 +65,7 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
   state_.emplace<FetchingLog>(box_, donor->box, Fetch{group_, group_, 0, 0, 0, next, end});
 }
 
-CatchUp::Received CatchUp::receive(const Chunk& chunk) {
+std::optional<CatchUp::LogPage> CatchUp::receive(const Chunk& chunk) {
   if (auto* download = std::get_if<FetchingLog>(&state_)) {
     auto commands = download->receive(chunk);
     if (!commands) return {};
@@ -71,32 +76,49 @@ CatchUp::Received CatchUp::receive(const Chunk& chunk) {
     state_.emplace<Idle>();
     return page;
   }
-  auto* download = std::get_if<FetchingSnapshot>(&state_);
-  auto snapshot = download ? download->receive(chunk) : std::nullopt;
-  if (!snapshot) return {};
-  const paxos::Slot oldest = download->oldest;
-  state_.emplace<Idle>();
-  const auto header =
-      snapshot->empty() ? std::nullopt : decode<SnapshotHeader>(snapshot->front().view());
-  if (!header || header->position.next < oldest) return {};
-  install(*snapshot);
-  return *std::move(snapshot);
+  if (auto* download = std::get_if<FetchingSnapshot>(&state_)) {
+    if (auto last = download->receive(chunk))
+      store_values(*download, *std::move(last), true);
+    else if (base::Rope values = download->take_values(); !values.empty())
+      store_values(*download, std::move(values), false);
+  }
+  return {};
+}
+
+void CatchUp::store_values(FetchingSnapshot& download, base::Rope values, bool are_last) {
+  if (values.empty()) return cancel_snapshot();
+  if (!download.is_stored) {
+    const auto header = decode<SnapshotHeader>(values.front().view());
+    if (!header || header->position.next < download.oldest) {
+      if (const ReplicaStatus* donor = status_of(box_.up, download.source(), group_))
+        no_snapshot_until_ = box_.now() + ReplayCost::of_bytes(donor->bytes);
+      return cancel_snapshot();
+    }
+    restart_snapshot(box_, store_);
+    download.is_stored = true;
+  }
+  store_.add_values(std::move(values), are_last);
+  if (are_last) install();
+}
+
+void CatchUp::pace() {
+  constexpr std::size_t kUnwrittenChunksMax = 8;
+  if (auto* download = std::get_if<FetchingSnapshot>(&state_); download && download->is_stored)
+    download->set_paused(store_.unwritten_bytes() > kUnwrittenChunksMax * Tuning().chunk_bytes);
 }
 
 void CatchUp::drop_failed() {
-  const Download* download = std::get_if<FetchingLog>(&state_);
-  if (!download) download = std::get_if<FetchingSnapshot>(&state_);
-  if (download && download->failed()) state_.emplace<Idle>();
+  if (const auto* log = std::get_if<FetchingLog>(&state_); log && log->failed())
+    state_.emplace<Idle>();
+  if (const auto* snapshot = std::get_if<FetchingSnapshot>(&state_); snapshot && snapshot->failed())
+    cancel_snapshot();
 }
 
 void CatchUp::cancel_snapshot() {
-  if (is_fetching_snapshot()) state_.emplace<Idle>();
-}
-
-base::Rope CatchUp::take_installed() {
-  base::Rope snapshot = std::move(std::get<Installing>(state_).snapshot);
+  const auto* download = std::get_if<FetchingSnapshot>(&state_);
+  if (!download) return;
+  if (download->is_stored) store_.abandon_snapshot();
   state_.emplace<Idle>();
-  return snapshot;
 }
 
 }  // namespace ovid::cluster

@@ -1,12 +1,13 @@
 #pragma once
 
 // Fetches from a peer what a replica lacks: log slots if the peer still has them and they cost
-// less to execute, or else a snapshot.
+// less to execute, or else a snapshot. A snapshot goes to the disk as it arrives, and the replica
+// keeps its state until all of it is there.
 //
 //   Idle ---start()---> FetchingLog ---receive(), drop_failed()--------------> Idle
 //   Idle ---start()---> FetchingSnapshot ---drop_failed(), cancel_snapshot()-> Idle
 //                       FetchingSnapshot ---receive()---> Installing
-//   Idle ---install()-> Installing ---take_installed()-----------------------> Idle
+//   Idle ---install()-> Installing ---finish_install()-----------------------> Idle
 
 #include <optional>
 #include <utility>
@@ -14,10 +15,14 @@
 
 #include "replication/cluster/replica/applier.hpp"
 #include "replication/cluster/replica/replay_cost.hpp"
+#include "replication/cluster/replica/replica_store.hpp"
 #include "replication/cluster/replica/transfer.hpp"
 #include "replication/paxos/learner.hpp"
 
 namespace ovid::cluster {
+
+/// Begins a snapshot in the store, in place of any that is being written.
+void restart_snapshot(Context& box, ReplicaStore& store);
 
 class CatchUp {
  public:
@@ -27,10 +32,9 @@ class CatchUp {
     base::Rope commands;
     bool has_more;
   };
-  /// What a chunk has completed: nothing, a page, or a snapshot that is to be written.
-  using Received = std::variant<std::monostate, LogPage, base::Rope>;
 
-  CatchUp(Context& box, GroupId group) : box_(box), group_(group) {}
+  CatchUp(Context& box, ReplicaStore& store)
+      : box_(box), store_(store), group_(store.manifest().group) {}
 
   bool is_idle() const { return std::holds_alternative<Idle>(state_); }
   bool is_fetching_snapshot() const { return std::holds_alternative<FetchingSnapshot>(state_); }
@@ -45,13 +49,16 @@ class CatchUp {
   /// The same for an empty replica.
   void start();
   void allow_request() { has_asked_ = false; }
-  Received receive(const Chunk& chunk);
+  /// Returns the page of log that the chunk completes, if any.
+  std::optional<LogPage> receive(const Chunk& chunk);
+  /// Pauses a snapshot that arrives faster than it is written, or resumes it.
+  void pace();
   void drop_failed();
   void cancel_snapshot();
 
-  /// Holds a snapshot while it is written.
-  void install(base::Rope snapshot) { state_.emplace<Installing>(Installing{std::move(snapshot)}); }
-  base::Rope take_installed();
+  /// The store has been given all values of a snapshot that is to replace the state.
+  void install() { state_.emplace<Installing>(); }
+  void finish_install() { state_.emplace<Idle>(); }
 
  private:
   struct Idle {};
@@ -61,10 +68,9 @@ class CatchUp {
   struct FetchingSnapshot : Download {
     using Download::Download;
     paxos::Slot oldest = 0;  ///< the journal may lack the slots after an older snapshot
+    bool is_stored = false;  ///< The store has begun to write it.
   };
-  struct Installing {
-    base::Rope snapshot;
-  };
+  struct Installing {};
 
   struct Donor {
     BoxNumber box;
@@ -74,11 +80,14 @@ class CatchUp {
 
   std::optional<Donor> best_donor(const Applier* applier) const;
   bool may_ask();
+  void store_values(FetchingSnapshot& download, base::Rope values, bool are_last);
 
   Context& box_;
+  ReplicaStore& store_;
   const GroupId group_;
   std::variant<Idle, FetchingLog, FetchingSnapshot, Installing> state_;
   bool has_asked_ = false;
+  base::Time no_snapshot_until_{};  // A donor needs time to free a snapshot that was rejected.
 };
 
 }  // namespace ovid::cluster

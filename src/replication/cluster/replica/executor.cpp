@@ -90,7 +90,7 @@ Problem Executor::try_start() {
   if (box_.hold(wiring.group, suspect) > base::Duration())
     return {Cause::HeldBack, held_back_text(box_.settings.box)};
   Instance trial(wiring.plan, kind_of(box_, wiring), [](std::string_view) {});
-  if (replays_inputs()) trial.load(saved_values());
+  if (replays_inputs()) trial.load({{}, has_checkpoint(), saved_values().take_all()});
   box_.quarantine.enter({wiring.group, suspect, 0});
   const Step step = trial.run(Boot{attributes, machine_.disk(), state.incarnation, state.level},
                               state.timestamp.time);
@@ -102,6 +102,11 @@ Problem Executor::try_start() {
   if (machine_.is_keyed() != (dynamic_cast<const table::Keyed*>(trial.agent()) != nullptr))
     return {Cause::CannotStart, "only one of the two versions is an application"};
   return {};
+}
+
+void Executor::free_later(agent::SlotRange slots) const {
+  box_.garbage.append(machine_.is_keyed() ? machine_.table().stream(slots)
+                                          : instance_.shared_state(slots));
 }
 
 Step Executor::resume() {
@@ -135,7 +140,7 @@ void Executor::note(base::Severity severity, const std::string& text) const {
 }
 
 DirectExecutor::DirectExecutor(Context& box, SavedState saved)
-    : Executor(box, std::move(saved.wiring), std::move(saved.state), std::move(saved.image)) {}
+    : Executor(box, std::move(saved.wiring), std::move(saved.state), {{}, saved.has_checkpoint}) {}
 
 std::optional<Step> DirectExecutor::refuse(const Boot& boot) {
   attributes_ = base::text_hash(encode(boot.attributes));

@@ -36,11 +36,11 @@ struct Execution {
   static auto fields(auto& self) { return std::tie(self.code_hash, self.lineage, self.deferred); }
 };
 
-/// What an executor takes from a snapshot.
+/// What an executor takes from the header of a snapshot.
 struct SavedState {
   std::shared_ptr<const Wiring> wiring;
   MachineState state;
-  Image image;
+  bool has_checkpoint;
   Execution execution;
 };
 
@@ -66,6 +66,8 @@ class Executor {
   Executor& operator=(const Executor&) = delete;
 
   // Applying the log, in the order of the calls.
+  /// Takes the next of the agent's values in the snapshot.
+  virtual void load_value(base::Bytes value) { machine_.load_value(std::move(value)); }
   /// Called once. Returns the entries of the snapshot that have yet to be applied.
   virtual Execution::Entries start() { return {}; }
   virtual void begin_batch(const LoggedBatch& /*batch*/) {}
@@ -85,11 +87,15 @@ class Executor {
   /// A read has failed, and may have changed the agent.
   virtual void read_failed() = 0;
   /// Throws if the agent does.
-  virtual base::Rope export_slots(agent::SlotRange slots) const {
+  virtual base::PieceStream export_slots(agent::SlotRange slots) const {
     return instance_.export_slots(slots);
   }
   /// The agent's part of a snapshot.
-  virtual Image saved_values() const = 0;
+  virtual base::PieceStream saved_values() const = 0;
+  /// Returns whether the first of those values is a checkpoint.
+  virtual bool has_checkpoint() const = 0;
+  /// Lets the box free these slots gradually, once they are dropped or the executor is destroyed.
+  void free_later(agent::SlotRange slots = {}) const;
   virtual std::size_t state_bytes() const = 0;
   /// Whether the state is what this replica has computed from the inputs, so that only a peer's
   /// snapshot gets it past those of another version.
@@ -166,7 +172,8 @@ class DirectExecutor : public Executor {
   DirectExecutor(Context& box, SavedState saved);
 
   void read_failed() final { instance().discard(); }
-  Image saved_values() const final { return machine().saved_values(); }
+  base::PieceStream saved_values() const final { return machine().saved_values(); }
+  bool has_checkpoint() const final { return machine().disk().has_checkpoint; }
   std::size_t state_bytes() const final { return machine().saved_bytes(); }
 
  protected:

@@ -9,7 +9,8 @@ namespace ovid::cluster {
 InputsExecutor::InputsExecutor(Context& box, SavedState saved)
     : Executor(box, std::move(saved.wiring), std::move(saved.state), {}),
       execution_(std::move(saved.execution)) {
-  instance().load(std::move(saved.image));
+  instance().begin_load(saved.has_checkpoint, machine().wiring().agent.attributes,
+                        machine().state().level);
 }
 
 Execution::Entries InputsExecutor::start() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "replication/cluster/replica/executor.hpp"
 
@@ -16,10 +17,12 @@ class InputsExecutor final : public Executor {
  public:
   InputsExecutor(Context& box, SavedState saved);
 
+  void load_value(base::Bytes value) override { instance().load_value(std::move(value)); }
   Execution::Entries start() override;
   std::string_view start_failure() const override { return start_failure_; }
   void read_failed() override {}  // discarding the agent would lose the state
-  Image saved_values() const override { return instance().snapshot(); }
+  base::PieceStream saved_values() const override { return instance().saved_values(); }
+  bool has_checkpoint() const override { return instance().has_checkpoint(); }
   std::size_t state_bytes() const override { return instance().state_bytes(); }
   AgentVersion needed_version() const override {
     return is_deferring() ? needed_version_ : logged_version();

@@ -24,8 +24,8 @@ class KeyedExecutor final : public DirectExecutor {
   Step step(const Input& /*input*/, base::FieldReader& transcript) override {
     return logged_step(transcript);
   }
-  base::Rope export_slots(agent::SlotRange slots) const override {
-    return machine().table().export_slots(slots);
+  base::PieceStream export_slots(agent::SlotRange slots) const override {
+    return machine().table().stream(slots);
   }
   void expect_calls(std::span<const Request> calls) override;
   std::unique_ptr<RunAhead> begin_term() override;

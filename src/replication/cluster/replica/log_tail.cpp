@@ -9,6 +9,13 @@ namespace {
 
 constexpr std::size_t kSlotOverheadBytes = 128;
 constexpr std::size_t kControllerLogBytes = std::size_t{512} << 10;
+/// A replica keeps one byte of log for so many bytes of state.
+constexpr std::size_t kStateBytesPerLogByte = 10;
+constexpr paxos::Slot kTrimmedSlotsMax = 1024;
+
+bool has_peers(const GroupPlan& plan) {
+  return plan.boxes.size() + plan.leaving.size() > 1;
+}
 
 }  // namespace
 
@@ -21,16 +28,36 @@ void LogTail::add(std::size_t bytes, std::uint64_t digest) {
   bytes_ += positions_.back().bytes;
 }
 
-void LogTail::trim(std::size_t spare_bytes) {
+/// The shards of a box share Tuning::retained_bytes, so that many small ones need little memory.
+std::size_t LogTail::least_limit() {
+  if (std::exchange(counted_in_, box_.latest.version) != box_.latest.version) {
+    shards_ = 1;
+    for (const auto& [group, plan] : box_.latest.groups)
+      if (group != group_ && plan.agent != kController && plan.is_on(box_.self) && has_peers(plan))
+        ++shards_;
+  }
   const GroupPlan& plan = box_.latest.groups.at(group_);
-  const bool has_peers = plan.boxes.size() + plan.leaving.size() > 1;
-  const std::size_t limit = has_peers ? log_limit(plan, box_.settings.tuning.retained_bytes) : 0;
+  const std::size_t limit = log_limit(plan, box_.settings.tuning.retained_bytes);
+  return plan.agent == kController ? limit : limit / shards_;
+}
+
+void LogTail::trim(std::size_t state_bytes) {
+  const GroupPlan& plan = box_.latest.groups.at(group_);
+  const std::size_t limit =
+      has_peers(plan) ? std::max(least_limit(), state_bytes / kStateBytesPerLogByte) : 0;
   if (bytes_ <= limit) return;
   paxos::Slot needed = first_ + positions_.size();
-  for (const BoxNumber box : plan.hosts())
-    if (const ReplicaStatus* peer = status_of(box_.up, box, group_); peer && box != box_.self)
-      needed = std::min(needed, peer->applied);
-  for (; bytes_ > limit + (first_ < needed ? 0 : spare_bytes); ++first_) {
+  const ReplicaStatus* own = status_of(box_.up, box_.self, group_);
+  for (const BoxNumber box : plan.hosts()) {
+    const ReplicaStatus* peer = status_of(box_.up, box, group_);
+    if (!peer || box == box_.self) continue;
+    // A follower that needs a snapshot collects the decisions after it by itself.
+    if (own && peer->applied < first_ && peer->follows && peer->epoch == own->epoch) continue;
+    needed = std::min(needed, peer->applied);
+  }
+  const std::size_t spare_bytes = state_bytes + Tuning().retained_bytes;
+  const paxos::Slot last = first_ + kTrimmedSlotsMax;
+  for (; first_ < last && bytes_ > limit + (first_ < needed ? 0 : spare_bytes); ++first_) {
     base::check(first_ < end(), "only applied slots are trimmed");
     positions_.pop_front();
     bytes_ -= positions_.front().bytes;

@@ -27,9 +27,9 @@ class LogTail {
   paxos::Slot first() const { return first_; }
   /// The first slot that is not applied.
   paxos::Slot end() const { return first_ + positions_.size() - 1; }
-  /// Drops slots beyond the limit, which is `spare_bytes` higher for those that a running peer
-  /// needs.
-  void trim(std::size_t spare_bytes);
+  /// Drops slots beyond a limit that grows with the state. The limit is higher for those that a
+  /// running peer needs. A call drops a bounded number.
+  void trim(std::size_t state_bytes);
 
   /// Compares with the latest reports of the peers whose state the same code has computed. Returns
   /// a box that has newly been found to differ.
@@ -46,11 +46,15 @@ class LogTail {
     std::uint64_t digest;
   };
 
+  std::size_t least_limit();
+
   Context& box_;
   GroupId group_;
   paxos::Slot first_;
   std::deque<Applied> positions_;  // before first_, and after each slot
   std::size_t bytes_ = 0;
+  std::size_t shards_ = 1;  // The box has so many replicated groups in the layout `counted_in_`.
+  Version counted_in_ = 0;
   std::map<BoxNumber, std::pair<paxos::Slot, bool>> agrees_;  // the last comparison with each voter
 };
 

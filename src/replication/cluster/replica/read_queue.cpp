@@ -81,7 +81,7 @@ bool ReadQueue::serve() {
     if (!waiting_.front().on_image && !answer(waiting_.front())) break;
     const OnImage on_image = std::move(waiting_.front().on_image);
     waiting_.pop_front();
-    if (on_image) on_image(applier_.image());
+    if (on_image) on_image(applier_.streamed_image());
   }
   return true;
 }

@@ -1,6 +1,7 @@
 #include "replication/cluster/replica/replica.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -16,11 +17,13 @@ using LeaderPhase = paxos::Leader::Phase;
 constexpr std::size_t kWholeSnapshot = std::size_t{1} << 60;
 /// Nothing else needs the disk then.
 constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
+/// The disk does not announce that it has read a part of a snapshot.
+constexpr base::Duration kReadBackPollInterval = std::chrono::milliseconds(10);
 
 }  // namespace
 
-Replica::Running::Running(Context& box, GroupId group, base::Rope snapshot)
-    : applier(box, group, std::move(snapshot)),
+Replica::Running::Running(Context& box, GroupId group, Applier started)
+    : applier(std::move(started)),
       tail(box, group, position().next, applier.machine().state().digest),
       cost(box.settings.tuning.snapshot_cost) {}
 
@@ -40,13 +43,24 @@ const Layout* Replica::layout() const {
   return running() ? &running()->applier.machine().wiring().layout : nullptr;
 }
 
+const LogPosition* Replica::position() const {
+  if (const auto* loading = std::get_if<Loading>(&state_); loading && loading->former)
+    return &*loading->former;
+  return running() ? &running()->position() : nullptr;
+}
+
 void Replica::found(const Voters& voters, const Image& image) {
   base::Rope snapshot = first_snapshot(box_.latest, group_, voters, image,
                                        log_.is_stored() ? group_ : box_.incarnation);
-  if (!log_.is_stored()) return load(std::move(snapshot));
-  catch_up_.install(snapshot);
-  store_snapshot(std::move(snapshot));
-  if (image.values.empty()) write_snapshot(kWholeSnapshot);  // atomically with the layout
+  if (!log_.is_stored()) return start({box_, group_, std::move(snapshot)});
+  if (!image.values.empty()) {
+    store_snapshot(std::move(snapshot));
+    return catch_up_.install();
+  }
+  store_snapshot(snapshot);
+  write_snapshot(kWholeSnapshot);  // atomically with the layout
+  first_snapshot_.arm(*box_.platform);
+  start({box_, group_, std::move(snapshot)});
 }
 
 void Replica::recover() {
@@ -59,10 +73,15 @@ void Replica::recover() {
   }
   // An agent that builds its own state needs no copy of the snapshot; any other keeps the values.
   const auto borrowers = std::make_shared<char>();
-  state_.emplace<Running>(box_, group_, store_.read_snapshot(borrowers));
-  if (borrowers.use_count() > 1)
-    state_.emplace<Running>(box_, group_, store_.read_snapshot(nullptr));
+  load_stored(store_.read_snapshot(borrowers));
+  if (borrowers.use_count() > 1) load_stored(store_.read_snapshot(nullptr));
   replay(*running(), store_.read_journal());
+}
+
+Replica::Running& Replica::load_stored(base::Rope chunks) {
+  state_.emplace<Empty>();
+  return state_.emplace<Running>(box_, group_,
+                                 SnapshotLoader(box_, group_, std::move(chunks)).finish());
 }
 
 /// An agent whose inputs are logged cannot skip a step, so its whole replica has to wait.
@@ -88,16 +107,58 @@ void Replica::replay(Running& run, const std::vector<std::string_view>& journal)
   enter_epoch(run);
 }
 
-void Replica::load(base::Rope snapshot) {
+void Replica::unload() {
   end_term();
-  Running& run = state_.emplace<Running>(box_, group_, std::move(snapshot));
+  log_.resign();
+  Loading loading{{box_, group_}};
+  if (const Running* run = running()) {
+    loading.former = run->position();
+    loading.delays_exit = run->applier.needs_snapshot_at_exit();
+    const Executor& executor = run->applier.executor();
+    loading.unfreed = executor.instance().shared_state();
+    loading.unfreed.append(executor.machine().table().stream());
+    // No election reviews these claims until the replica runs again.
+    ReplicaStatus& status = reporter_.status();
+    status.leads = false;
+    status.priority = ElectionPriority().to_wire();
+    status.bid.reset();
+    status.successor.reset();
+  }
+  state_.emplace<Loading>(std::move(loading));
+}
+
+bool Replica::continue_loading(Loading& loading) {
+  const base::Duration origin = monotonic() - box_.turn_cost;
+  for (; !loading.unfreed.empty(); box_.turn_cost = monotonic() - origin) {
+    if (box_.turn_cost >= kStepsCostMax) return true;
+    loading.unfreed.take();
+  }
+  if (!loading.loader.read_from(store_)) return false;
+  if (!loading.loader.is_complete()) return true;
+  catch_up_.finish_install();
+  start(loading.loader.finish());
+  return true;
+}
+
+void Replica::start(Applier applier) {
+  Running& run = state_.emplace<Running>(box_, group_, std::move(applier));
   enter_epoch(run);
   log_.skip_to(run.position().next);
   apply_decided(run);
+  if (!log_.is_stored()) return;
+  gate_.installed();
+  gate_.try_start(run.applier, false);
 }
 
 void Replica::retire() {
   end_term();
+  if (const Running* run = running()) run->applier.executor().free_later();
+  if (auto* loading = std::get_if<Loading>(&state_)) {
+    loading->loader.free_later();
+    box_.garbage.append(std::move(loading->unfreed));
+  }
+  uploads_.close_all();
+  box_.garbage.append(store_.abandon_snapshot());
   if (log_.is_stored()) store_.erase();
 }
 
@@ -110,10 +171,10 @@ bool Replica::is_handed_over() const {
 /// The next program may have another version of the agent, which could not replay the log.
 bool Replica::prepare_exit() {
   if (term()) term()->log_discards();
+  if (box_.up.contains(box_.self) && box_.up.at(box_.self).disk == DiskHealth::Blocked) return true;
+  if (const auto* loading = std::get_if<Loading>(&state_)) return !loading->delays_exit;
   Running* run = durable();
-  if (!run || !run->applier.needs_snapshot_at_exit() ||
-      box_.up.at(box_.self).disk == DiskHealth::Blocked)
-    return true;
+  if (!run || !run->applier.needs_snapshot_at_exit()) return true;
   if (run->position().next < run->recovered_end) return false;
   // A single voter is sure to commit what it has proposed; others may never get the votes.
   if (!shutdown_)
@@ -144,11 +205,12 @@ bool Replica::has_backlog(const Running& run) const {
 
 /// Behind a backlog the slot waits for apply_backlog(), where the replicas of a box take turns.
 void Replica::on_decision(paxos::Slot slot) {
-  auto& run = std::get<Running>(state_);
-  if (run.term || slot == run.position().next) apply_decided(run);
+  Running* run = running();
+  if (run && (run->term || slot == run->position().next)) apply_decided(*run);
 }
 
 bool Replica::apply_backlog() {
+  if (auto* loading = std::get_if<Loading>(&state_)) return continue_loading(*loading);
   Running* run = running();
   if (!run || !has_backlog(*run)) return false;
   box_.count_state("slots applied in a later turn");
@@ -187,7 +249,8 @@ void Replica::enter_epoch(Running& run) {
 
 void Replica::truncate(Running& run) {
   if (catch_up_.awaits_snapshot()) return;
-  run.tail.trim(run.applier.state_bytes() + Tuning().retained_bytes);
+  log_.forget_votes(run.position().next);
+  run.tail.trim(run.applier.state_bytes());
   if (run.tail.first() > log_.learner().first()) log_.skip_to(run.tail.first());
 }
 
@@ -220,36 +283,30 @@ void Replica::begin_snapshot(Running& run) {
   box_.count_state("log replaced by a snapshot");
 }
 
-void Replica::store_snapshot(base::Rope values) {
-  store_.begin_snapshot(std::move(values), box_.labels_records() ? box_.next_nonzero() : 0);
+void Replica::store_snapshot(base::PieceStream values) {
+  restart_snapshot(box_, store_);
+  store_.add_values(std::move(values), true);
 }
 
 void Replica::write_snapshot(std::size_t bytes) {
   if (running() && is_snapshot_due(*running())) begin_snapshot(*running());
   if (!store_.write_chunk(bytes)) return;
   store_.commit_snapshot();
-  if (!running()) first_snapshot_.arm(*box_.platform);
-  if (!catch_up_.is_installing()) return;
-  gate_.installed();
-  load(catch_up_.take_installed());
-  gate_.try_start(running()->applier, false);
+  if (catch_up_.is_installing()) unload();
 }
 
 void Replica::receive(BoxNumber from, const Consensus& message) {
-  if (Running* run = running(); run && log_.receive(from, message, run->position()))
-    update_term(*run);
+  if (position() && log_.receive(from, message, *position()) && running()) update_term(*running());
 }
 
 void Replica::receive(BoxNumber from, const Chosen& chosen) {
-  if (Running* run = running(); run && log_.receive(from, chosen, run->position()))
-    update_term(*run);
+  if (position() && log_.receive(from, chosen, *position()) && running()) update_term(*running());
 }
 
 void Replica::receive(BoxNumber from, const Confirm& message) {
-  Running* run = running();
-  if (!run || !log_.shares_epoch(from, message.sender, message.epoch, run->position())) return;
+  if (!position() || !log_.shares_epoch(from, message.sender, message.epoch, *position())) return;
   if (message.ballot.leader.value == box_.self) {
-    if (run->term) run->term->reads().confirm(from, message);
+    if (term()) term()->reads().confirm(from, message);
   } else if (log_.acceptor().promised() <= message.ballot) {
     box_.post(from, tagged(Confirm{group_, store_.manifest().replica, message.epoch, message.ballot,
                                    message.round}));
@@ -271,11 +328,11 @@ void Replica::receive(BoxNumber from, const Fetch& fetch) {
 void Replica::receive(BoxNumber /*from*/, const Chunk& chunk) {
   if (term()) term()->receive(chunk);
   relay_.forward(chunk);
-  CatchUp::Received received = catch_up_.receive(chunk);
-  if (auto* snapshot = std::get_if<base::Rope>(&received)) {
+  const bool was_installing = catch_up_.is_installing();
+  const std::optional<CatchUp::LogPage> page = catch_up_.receive(chunk);
+  if (!was_installing && catch_up_.is_installing()) {
     box_.count_state(running() ? "lagging replica got a snapshot" : "empty replica got a snapshot");
-    store_snapshot(std::move(*snapshot));
-  } else if (const auto* page = std::get_if<CatchUp::LogPage>(&received)) {
+  } else if (page) {
     log_.learn(page->source, page->first, page->commands);
     update_term(std::get<Running>(state_));
     if (!page->has_more) return;
@@ -297,9 +354,10 @@ void Replica::run_election(Running& run) {
     const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
                           !store_.is_backlogged();
     const bool is_warm = run.applier.warm() || run.applier.machine().is_keyed();
-    action = election_.review(reporter_.status(),
-                              {is_campaigning, reporter_.last_leader() == box_.self, is_warm,
-                               may_lead && keeps_up, stalls_.has_stalled(monotonic())});
+    action = election_.review(
+        reporter_.status(),
+        {is_campaigning, reporter_.last_leader() == box_.self, is_warm, may_lead && keeps_up,
+         stalls_.has_stalled(monotonic()), run.applier.executor().instance().is_unavailable()});
     if (action == Election::Action::Campaign) log_.campaign();
     if (action == Election::Action::Resign) log_.resign();
   }
@@ -339,13 +397,27 @@ StatusReporter::Parts Replica::parts_of(const Running& run) const {
           stalls_};
 }
 
+void Replica::record_lag() {
+  std::optional<paxos::Slot> goal;
+  if (const auto leader = leader_of(box_.up, group_))
+    goal = status_of(box_.up, *leader, group_)->applied;
+  lag_.record(position() ? position()->next : 0, goal, box_.now());
+}
+
 const ReplicaStatus& Replica::report() {
   durable() ? reporter_.update(parts_of(*running())) : reporter_.update_empty();
   if (is_held_back()) reporter_.report_held_back();
+  if (position() && !running()) {
+    const auto leader = leader_of(box_.up, group_);
+    reporter_.status().follows = leader && leader != box_.self && !is_leaving(box_.up, *leader);
+  }
+  record_lag();
+  reporter_.status().is_behind = !term() && lag_.is_behind(box_.now());
   return reporter_.status();
 }
 
 void Replica::review() {
+  record_lag();
   catch_up();
   Running* run = durable();
   if (!run) return;
@@ -368,8 +440,7 @@ void Replica::tick() {
   uploads_.expire();
   if (auto* dormant = std::get_if<Dormant>(&state_); dormant && !is_held_back()) {
     Dormant stored = std::move(*dormant);
-    replay(state_.emplace<Running>(box_, group_, std::move(stored.snapshot)),
-           {stored.journal.begin(), stored.journal.end()});
+    replay(load_stored(std::move(stored.snapshot)), {stored.journal.begin(), stored.journal.end()});
   }
   Running* run = running();
   if (!run) return;
@@ -390,6 +461,7 @@ std::vector<std::string> Replica::take_proposals(Running& run) {
 
 bool Replica::turn() {
   write_snapshot(box_.settings.tuning.chunk_bytes);
+  catch_up_.pace();
   Running* run = durable();
   if (!run) return false;
   log_.fire_due_timers();
@@ -417,6 +489,7 @@ void Replica::check_invariants(const Running& run) const {
 }
 
 base::Time Replica::deadline() const {
+  if (std::holds_alternative<Loading>(state_)) return box_.now() + kReadBackPollInterval;
   const Running* run = running();
   if (!run || !first_snapshot_.passed()) return base::kNever;
   if (!run->term) return log_.next_timer();

@@ -2,10 +2,11 @@
 
 // One member of a group on one box: its lifecycle, and the order in which its parts act.
 //
-//   Empty   ---load(): the first snapshot, its own or a peer's, is written---> Running
+//   Empty   ---found() without data---> Running
 //   Empty   ---recover()---> Running, or Dormant if its agent is held back
 //   Dormant ---tick(): the hold has expired---> Running
-//   Running ---load(): a peer's snapshot is written---> Running
+//   Empty, Running ---unload(): a peer's or a restore's snapshot is written---> Loading
+//   Loading ---apply_backlog(): that snapshot has been read back---> Running
 //
 // A running replica leads while it has a Term: from update_term() to end_term(). CatchUp and
 // Shutdown have states of their own. See docs/internals/replication-protocol.md.
@@ -22,9 +23,11 @@
 #include "replication/cluster/replica/barrier.hpp"
 #include "replication/cluster/replica/catch_up.hpp"
 #include "replication/cluster/replica/election.hpp"
+#include "replication/cluster/replica/lag_watch.hpp"
 #include "replication/cluster/replica/log_tail.hpp"
 #include "replication/cluster/replica/replica_store.hpp"
 #include "replication/cluster/replica/replicated_log.hpp"
+#include "replication/cluster/replica/snapshot_loader.hpp"
 #include "replication/cluster/replica/stall_watch.hpp"
 #include "replication/cluster/replica/status_reporter.hpp"
 #include "replication/cluster/replica/term.hpp"
@@ -53,7 +56,8 @@ class Replica {
   /// Does what is due. True if the other boxes should learn of its status at once.
   bool turn();
   base::Time deadline() const;
-  /// Applies, within the budget of the turn, decided slots that had to wait. False if none did.
+  /// Applies, within the budget of the turn, decided slots that had to wait, or loads a part of
+  /// a snapshot. False if there was nothing to do.
   bool apply_backlog();
 
   /// For a box that is stopping: nothing is left to hand over, or to commit as the leader.
@@ -80,8 +84,16 @@ class Replica {
     std::vector<std::string> journal;
   };
 
+  /// It frees its former state, if it had one, but still votes and reports as it did then.
+  struct Loading {
+    SnapshotLoader loader;
+    std::optional<LogPosition> former{};
+    base::PieceStream unfreed{};  ///< The new state will reuse this memory of the former one.
+    bool delays_exit = false;     ///< The former state needed a snapshot at an exit.
+  };
+
   struct Running {
-    Running(Context& box, GroupId group, base::Rope snapshot);
+    Running(Context& box, GroupId group, Applier started);
     const LogPosition& position() const { return applier.position(); }
 
     Applier applier;           ///< never ahead of the learner, and behind it only without a term
@@ -104,10 +116,15 @@ class Replica {
   const Running* running() const { return std::get_if<Running>(&state_); }
   /// Null until its first snapshot is durable. Until then it reports no state.
   Running* durable() { return first_snapshot_.passed() ? running() : nullptr; }
+  /// Returns the position whose epoch it takes part in, or null.
+  const LogPosition* position() const;
 
   // Lifecycle.
   bool is_held_back() const;
-  void load(base::Rope snapshot);
+  Running& load_stored(base::Rope chunks);
+  void unload();
+  bool continue_loading(Loading& loading);
+  void start(Applier applier);
   void replay(Running& run, const std::vector<std::string_view>& journal);
 
   // Applying the log.
@@ -123,7 +140,7 @@ class Replica {
   // Snapshots.
   bool is_snapshot_due(const Running& run) const;
   void begin_snapshot(Running& run);
-  void store_snapshot(base::Rope values);
+  void store_snapshot(base::PieceStream values);
   void write_snapshot(std::size_t bytes);
 
   // Leadership.
@@ -138,6 +155,7 @@ class Replica {
   }
 
   StatusReporter::Parts parts_of(const Running& run) const;
+  void record_lag();
   void check_invariants(const Running& run) const;
 
   Context& box_;
@@ -145,9 +163,10 @@ class Replica {
   const GroupId group_;
   GroupMetrics metrics_;
   ReplicatedLog log_;
-  std::variant<Empty, Dormant, Running> state_;
+  std::variant<Empty, Dormant, Loading, Running> state_;
   Barrier first_snapshot_;
-  CatchUp catch_up_{box_, group_};
+  CatchUp catch_up_{box_, store_};
+  LagWatch lag_;
   std::optional<Shutdown> shutdown_;
   Election election_{box_, group_};
   StallWatch stalls_;

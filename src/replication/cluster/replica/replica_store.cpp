@@ -1,9 +1,9 @@
 #include "replication/cluster/replica/replica_store.hpp"
 
 #include <algorithm>
-#include <stdexcept>
 #include <utility>
 
+#include "core/base/check.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
 namespace ovid::cluster {
@@ -29,23 +29,15 @@ SnapshotChunk::SnapshotChunk(std::string_view stored) {
 }
 
 base::Rope ReplicaStore::read_snapshot(const std::shared_ptr<void>& owner) {
-  base::Rope values;
-  std::string partial;
-  for (const std::string_view stored : platform_.recover(snapshot(manifest_.snapshot)).appended) {
-    const SnapshotChunk chunk(stored);
-    for (const auto& [bytes, ends_value] : chunk.fragments) {
-      if (ends_value && partial.empty() && owner) {
-        values.emplace_back(owner, bytes);
-        continue;
-      }
-      partial += bytes;
-      if (ends_value) values.push_back(base::Bytes::of(std::exchange(partial, {})));
-    }
-    if (!chunk.is_last) continue;
-    if (chunk.label.snapshot != 0) values.pop_back();
-    return values;
-  }
-  throw std::runtime_error("the stored snapshot of a replica is incomplete");
+  base::Rope chunks;
+  for (const std::string_view stored : platform_.recover(snapshot(manifest_.snapshot)).appended)
+    chunks.push_back(owner ? base::Bytes(owner, stored) : base::Bytes::of(std::string(stored)));
+  return chunks;
+}
+
+std::vector<std::string> ReplicaStore::read_back(std::size_t part) {
+  if (!last_chunk_.passed()) return {};
+  return platform_.read_back(snapshot(manifest_.snapshot), part);
 }
 
 std::vector<std::string_view> ReplicaStore::read_journal() {
@@ -83,51 +75,76 @@ void ReplicaStore::rotate(std::string_view records) {
   journal_bytes_ = 0;
 }
 
-void ReplicaStore::begin_snapshot(base::Rope values, std::uint64_t id) {
+void ReplicaStore::begin_snapshot(std::uint64_t id) {
+  base::check(!writing_, "a replica writes one snapshot at a time");
   platform_.replace(snapshot(!manifest_.snapshot), {});
-  if (id != 0) values.push_back(values.front());
-  next_ = {id, values.size()};
-  unwritten_ = std::move(values);
+  writing_ = Writing{{id}};
   paced_bytes_ = 0;
 }
 
-std::string ReplicaStore::next_chunk(std::size_t bytes) {
+void ReplicaStore::add_values(base::PieceStream values, bool are_last) {
+  base::check(writing_ && !writing_->has_all, "values are added to an open snapshot");
+  if (!are_last) paced_bytes_ += values.bytes();
+  writing_->values.append(std::move(values));
+  writing_->has_all = are_last;
+}
+
+base::PieceStream ReplicaStore::abandon_snapshot() {
+  if (!writing_) return {};
+  platform_.replace(snapshot(!manifest_.snapshot), {});
+  return std::move(std::exchange(writing_, std::nullopt)->values);
+}
+
+base::Bytes ReplicaStore::Writing::take_value() {
+  if (split.size() > 0) return std::exchange(split, {});
+  if (values.empty()) return *std::exchange(header, std::nullopt);
+  base::Bytes value = values.take();
+  if (next.snapshot != 0 && next.value == 0) header = value;
+  if (has_all && values.empty()) next.values = next.value + 2;  // The header's copy follows.
+  return value;
+}
+
+std::string ReplicaStore::Writing::next_chunk(std::size_t bytes) {
   // The first chunk has only what all others depend on: the header, which must be apart from its
   // copy, or else the header and the checkpoint.
-  const std::size_t leading_values = next_.snapshot != 0 ? 1 : 2;
-  base::FieldWriter chunk;
-  if (next_.snapshot != 0) codec::put(chunk.word("of"), next_);
-  for (std::size_t filled = 0; next_.value < next_.values;) {
-    base::Bytes& value = (*unwritten_)[next_.value];
+  const std::size_t leading_values = next.snapshot != 0 ? 1 : 2;
+  ChunkLabel label = next;
+  base::FieldWriter body;
+  for (std::size_t filled = 0; has_value();) {
+    const base::Bytes value = take_value();
     if (value.size() / kUnsplitFactor > bytes) {
-      chunk.word("+").string(value.view().substr(0, bytes));
-      value = value.without_first(bytes);
-      next_.offset += bytes;
-      return chunk.take();
+      body.word("+").string(value.view().substr(0, bytes));
+      split = value.without_first(bytes);
+      next.offset += bytes;
+      break;
     }
-    chunk.word("=").string(value.view());
-    filled += std::exchange(value, {}).size() + 4;
-    next_.offset = 0;
-    if (++next_.value == leading_values || filled >= std::min(bytes, kStoredChunkBytes)) break;
+    body.word("=").string(value.view());
+    filled += value.size() + 4;
+    next.offset = 0;
+    if (++next.value == leading_values || filled >= std::min(bytes, kStoredChunkBytes)) break;
   }
-  if (next_.value == next_.values) chunk.word("end");
-  return chunk.take();
+  if (is_complete()) body.word("end");
+  if (label.snapshot == 0) return body.take();
+  label.values = next.values;
+  base::FieldWriter chunk;
+  codec::put(chunk.word("of"), label);
+  return chunk.word(body.take()).take();
 }
 
 bool ReplicaStore::write_chunk(std::size_t bytes) {
-  if (!unwritten_ || !last_chunk_.passed()) return false;
+  if (!writing_ || !writing_->has_value() || !last_chunk_.passed()) return false;
   std::size_t left = std::max(bytes, kSnapshotPace * std::exchange(paced_bytes_, 0));
   do {
-    const std::string chunk = next_chunk(bytes);
+    const std::string chunk = writing_->next_chunk(bytes);
     platform_.write(snapshot(!manifest_.snapshot), chunk);
     left -= std::min(left, chunk.size());
-  } while (left > 0 && next_.value < next_.values);
+  } while (left > 0 && writing_->has_value());
   last_chunk_.arm(platform_);
-  return next_.value == next_.values;
+  return writing_->is_complete();
 }
 
 void ReplicaStore::commit_snapshot() {
-  unwritten_.reset();
+  writing_.reset();
   platform_.replace(snapshot(manifest_.snapshot), {});
   platform_.replace(journal(!manifest_.journal), {});
   manifest_.snapshot = !manifest_.snapshot;

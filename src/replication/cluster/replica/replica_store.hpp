@@ -39,7 +39,7 @@ struct Manifest {
 /// Where a chunk belongs, from kLabeledLevel on.
 struct ChunkLabel {
   std::uint64_t snapshot = 0;  ///< random; 0: no label
-  std::uint64_t values = 0;    ///< in the snapshot
+  std::uint64_t values = 0;    ///< in the snapshot; 0 until the agent's last value is written
   std::uint64_t value = 0;     ///< the index of the one with which the chunk begins
   std::uint64_t offset = 0;    ///< in that value
 
@@ -73,7 +73,7 @@ class ReplicaStore {
   agent::StreamId first() const { return first_; }
 
   // Only while the box starts.
-  /// With an owner, the values borrow from the store where they can, and share that owner.
+  /// Returns the chunks. With an owner, they borrow from the store, and share that owner.
   base::Rope read_snapshot(const std::shared_ptr<void>& owner);
   std::vector<std::string_view> read_journal();
 
@@ -86,24 +86,44 @@ class ReplicaStore {
   void rotate(std::string_view records);
 
   /// See ChunkLabel for the id.
-  void begin_snapshot(base::Rope values, std::uint64_t id);
-  bool is_writing() const { return unwritten_.has_value(); }
+  void begin_snapshot(std::uint64_t id);
+  /// Adds values to that snapshot, beginning with its header.
+  void add_values(base::PieceStream values, bool are_last);
+  /// Erases an incomplete snapshot, if there is one, and returns its unwritten values.
+  base::PieceStream abandon_snapshot();
+  bool is_writing() const { return writing_.has_value(); }
+  std::size_t unwritten_bytes() const { return writing_ ? writing_->values.bytes() : 0; }
   /// Writes about so many bytes if the last ones are durable, or more to stay ahead of the journal.
   /// True if the snapshot is complete.
   bool write_chunk(std::size_t bytes);
   void commit_snapshot();
+  /// Returns some chunks of the snapshot that was committed last, or none while it is not durable
+  /// or the disk is reading them. See agent::Platform::read_back.
+  std::vector<std::string> read_back(std::size_t part);
 
   /// Leaves an empty manifest, which marks the streams as free.
   void erase();
 
  private:
+  struct Writing {
+    ChunkLabel next;
+    base::PieceStream values{};
+    bool has_all = false;  ///< No further values will be added.
+    base::Bytes split{};   ///< This is the rest of a value that the last chunk has begun.
+    std::optional<base::Bytes> header{};  ///< It has yet to be repeated.
+
+    bool has_value() const { return split.size() > 0 || !values.empty() || (has_all && header); }
+    bool is_complete() const { return has_all && !has_value(); }
+    base::Bytes take_value();
+    std::string next_chunk(std::size_t bytes);
+  };
+
   agent::StreamId snapshot(bool which) const {
     return static_cast<agent::StreamId>(first_ + (which ? 2 : 1));
   }
   agent::StreamId journal(bool which) const {
     return static_cast<agent::StreamId>(first_ + (which ? 4 : 3));
   }
-  std::string next_chunk(std::size_t bytes);
 
   agent::Platform& platform_;
   agent::StreamId first_;
@@ -111,10 +131,8 @@ class ReplicaStore {
   std::size_t journal_bytes_ = 0;
   Barrier backlog_;
   std::size_t backlog_bytes_ = 0;  // appended since it was armed
-  std::optional<base::Rope>
-      unwritten_;  // the snapshot; its values are released as they are written
-  ChunkLabel next_;
-  std::size_t paced_bytes_ = 0;  // of the journal, since the last part of the snapshot
+  std::optional<Writing> writing_;
+  std::size_t paced_bytes_ = 0;  // have arrived since the last part of the snapshot
   Barrier last_chunk_;
 };
 

@@ -51,6 +51,7 @@ class ReplicatedLog final : private paxos::Outside {
   void rotate(paxos::Slot first);
   /// Forgets the slots before this one.
   void skip_to(paxos::Slot slot) { member_.skip_to(slot, *this); }
+  void forget_votes(paxos::Slot before) { member_.forget_votes(before); }
   void enter_epoch(const LogPosition& at);
 
   // Messages. False if one was dropped before Paxos could see it.

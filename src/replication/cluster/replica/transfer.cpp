@@ -11,26 +11,23 @@ constexpr std::size_t kValueOverheadBytes = 4;
 
 }  // namespace
 
-Chunker::Chunker(base::Rope values) : values_(std::move(values)) {
-  for (const base::Bytes& each : values_) cost_ += each.size() + kValueOverheadBytes;
+std::uint64_t Chunker::remaining(std::size_t bytes) const {
+  return done() ? 0 : (values_.bytes() + split_.size()) / bytes + 1;
 }
 
 std::string Chunker::next(std::size_t bytes) {
   base::FieldWriter chunk;
-  while (bytes > 0 && at_ < values_.size()) {
-    base::Bytes& value = values_[at_];
+  const auto has_more = [this] { return split_.size() > 0 || !values_.empty(); };
+  while (bytes > 0 && has_more()) {
+    const base::Bytes value = split_.size() > 0 ? split_ : values_.take();
     const std::size_t size = std::min(bytes, value.size());
     const bool complete = size == value.size();
     chunk.word(complete ? "=" : "+").string(value.view().substr(0, size));
-    value = complete ? base::Bytes() : value.without_first(size);
-    at_ += complete ? 1 : 0;
-    cost_ -= size + (complete ? kValueOverheadBytes : 0);
+    split_ = complete ? base::Bytes() : value.without_first(size);
     bytes -= std::min(bytes, size + kValueOverheadBytes);
   }
-  if (at_ == values_.size()) {
-    chunk.word("end");
-    ++at_;
-  }
+  done_ = !has_more();
+  if (done_) chunk.word("end");
   return chunk.take();
 }
 
@@ -62,9 +59,10 @@ std::optional<base::Rope> Download::receive(const Chunk& chunk) {
   return values;
 }
 
-void Uploads::open(BoxNumber to, const Fetch& fetch, base::Rope values) {
-  uploads_.insert_or_assign({to, fetch.receiver, fetch.move > 0},
-                            Upload{fetch.transfer, Chunker(std::move(values))});
+void Uploads::open(BoxNumber to, const Fetch& fetch, base::PieceStream values) {
+  const Key key{to, fetch.receiver, fetch.move > 0};
+  if (uploads_.contains(key)) box_.garbage.append(uploads_.at(key).chunker.take_rest());
+  uploads_.insert_or_assign(key, Upload{fetch.transfer, Chunker(std::move(values))});
 }
 
 void Uploads::serve(BoxNumber to, const Fetch& fetch) {
@@ -82,9 +80,17 @@ void Uploads::serve(BoxNumber to, const Fetch& fetch) {
 }
 
 void Uploads::expire() {
-  std::erase_if(uploads_, [&](const auto& each) {
+  const auto is_abandoned = [&](const auto& each) {
     return !box_.transfers.is_requesting(std::get<BoxNumber>(each.first), box_.now());
-  });
+  };
+  for (auto& each : uploads_)
+    if (is_abandoned(each)) box_.garbage.append(each.second.chunker.take_rest());
+  std::erase_if(uploads_, is_abandoned);
+}
+
+void Uploads::close_all() {
+  for (auto& [key, upload] : std::exchange(uploads_, {}))
+    box_.garbage.append(upload.chunker.take_rest());
 }
 
 }  // namespace ovid::cluster

@@ -1,7 +1,6 @@
 #pragma once
 
-// Moves a list of values, such as a snapshot, to a disk or to another box in chunks of bounded
-// size.
+// Moves a list of values, such as a snapshot, to another box in chunks of bounded size.
 //
 //   chunk = *("+ " string " " / "= " string " ") ["end"]   ; "+": the value continues
 
@@ -20,23 +19,25 @@ namespace ovid::cluster {
 
 class Chunker {
  public:
-  explicit Chunker(base::Rope values);
-  bool done() const { return at_ > values_.size(); }
+  explicit Chunker(base::PieceStream values) : values_(std::move(values)) {}
+  bool done() const { return done_; }
   /// Releases the values that it has consumed.
   std::string next(std::size_t bytes);
   /// About how many more chunks of this size there are; 0 only if it is done.
-  std::uint64_t remaining(std::size_t bytes) const { return done() ? 0 : cost_ / bytes + 1; }
+  std::uint64_t remaining(std::size_t bytes) const;
+  base::PieceStream take_rest() { return std::exchange(values_, {}); }
 
  private:
-  base::Rope values_;
-  std::size_t at_ = 0;
-  std::size_t cost_ = 0;  // of the values that are left
+  base::PieceStream values_;
+  base::Bytes split_;  // This is the rest of a value that the last chunk has begun.
+  bool done_ = false;
 };
 
 class Assembler {
  public:
   /// The values, after the last chunk.
   std::optional<base::Rope> add(std::string_view chunk);
+  base::Rope take_values() { return std::exchange(values_, {}); }
 
  private:
   base::Rope values_;
@@ -52,6 +53,9 @@ class Download {
   Download& operator=(const Download&) = delete;
 
   std::optional<base::Rope> receive(const Chunk& chunk);
+  /// Removes the values that have arrived so far, which receive() then leaves out.
+  base::Rope take_values() { return assembler_.take_values(); }
+  void set_paused(bool is_paused) { box_.transfers.set_paused(ticket_, is_paused); }
   bool failed() const { return !box_.up.contains(from_) || !box_.transfers.is_open(ticket_); }
   Version move() const { return fetch_.move; }
   BoxNumber source() const { return from_; }
@@ -74,10 +78,11 @@ inline std::string refusal_of(const Fetch& fetch) {
 class Uploads {
  public:
   explicit Uploads(Context& box) : box_(box) {}
-  void open(BoxNumber to, const Fetch& fetch, base::Rope values);
+  void open(BoxNumber to, const Fetch& fetch, base::PieceStream values);
   /// Always replies.
   void serve(BoxNumber to, const Fetch& fetch);
   void expire();
+  void close_all();
 
  private:
   struct Upload {

@@ -20,9 +20,14 @@ TransferBudget::Ticket TransferBudget::open(BoxNumber from, const Fetch& first) 
   return transfers_.emplace(Ticket{priority, ++opened_}, Transfer{from, first}).first->first;
 }
 
+void TransferBudget::set_paused(Ticket ticket, bool is_paused) {
+  if (is_open(ticket)) transfers_.at(ticket).is_paused = is_paused;
+}
+
 std::vector<std::pair<BoxNumber, Fetch>> TransferBudget::take_requests(base::Time now) {
   std::vector<std::pair<BoxNumber, Fetch>> requests;
   for (auto& [ticket, transfer] : transfers_) {
+    if (transfer.is_paused) break;
     Peer& peer = peers_[transfer.from];
     for (Fetch& next = transfer.next;
          next.index < transfer.chunks && peer.open.size() < peer.window; ++next.index) {

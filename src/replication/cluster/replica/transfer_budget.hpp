@@ -25,6 +25,8 @@ class TransferBudget {
 
   Ticket open(BoxNumber from, const Fetch& first);
   void close(Ticket ticket) { transfers_.erase(ticket); }
+  /// A paused transfer waits for the disk. Less urgent ones need the same disk, and wait as well.
+  void set_paused(Ticket ticket, bool is_paused);
   /// False once the peer's session has ended, or the peer has stopped replying.
   bool is_open(Ticket ticket) const { return transfers_.contains(ticket); }
 
@@ -43,6 +45,7 @@ class TransferBudget {
     BoxNumber from;
     Fetch next;
     std::uint64_t chunks = 1;  // known to exist
+    bool is_paused = false;
   };
   struct Peer {
     // When each unanswered request was sent, by transfer and index.

@@ -31,7 +31,7 @@ std::size_t VersionGate::count_peers(const Applier& applier, Predicate holds) co
 }
 
 void VersionGate::installed() {
-  installed_.arm(*box_.platform);
+  has_installed_ = true;
   retry_at_ = {};
 }
 
@@ -112,7 +112,6 @@ CodeStatus VersionGate::status(const Applier& applier) const {
           .needed = applier.needed_version(),
           .deferred = applier.is_deferring() ? applier.executed() : 0,
           .lineage = applier.lineage(),
-          .is_durable = installed_.passed(),
           .is_due = is_due(applier),
           .failure = failure_.text,
           .is_held = is_switch_held(applier)};
@@ -129,7 +128,7 @@ bool VersionGate::may_lead(const Applier& applier) const {
     return peer.code.version >= own && peer.code.is_durable &&
            peer.executed() >= applier.position().next;
   });
-  return installed_.passed() && 2 * (holders + 1) > applier.position().voters.size();
+  return 2 * (holders + 1) > applier.position().voters.size();
 }
 
 bool VersionGate::has_successor(const Applier& applier) const {
@@ -154,7 +153,7 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
   return box_.now() < std::max(yields_until_, unavailable_until_);
 }
 
-/// Loading a snapshot stalls a voter, so all others must be up and fit to lead.
+/// A voter cannot lead while it loads a snapshot, so all others must be up and fit to do so.
 bool VersionGate::should_adopt(const Applier& applier, const LogTail& tail,
                                BoxNumber leader) const {
   const ReplicaStatus& led = *status_of(box_.up, leader, group_);
@@ -188,7 +187,7 @@ std::optional<BoxNumber> VersionGate::donor(const Applier& applier, const LogTai
   const bool is_switching = !leader && code.version > applier.logged_version() &&
                             (is_due(applier) || has_failed() ||
                              count_peers(applier, [](auto& peer) { return peer.code.is_due; }) > 0);
-  const bool has_failed_on_old_state = has_failed() && !installed_.is_armed();
+  const bool has_failed_on_old_state = has_failed() && !has_installed_;
   const bool is_full = applier.executor().deferred_bytes() >
                        std::max(box_.settings.tuning.snapshot_bytes, applier.state_bytes());
   const bool could_execute =

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "replication/cluster/replica/applier.hpp"
-#include "replication/cluster/replica/barrier.hpp"
 #include "replication/cluster/replica/log_tail.hpp"
 
 namespace ovid::cluster {
@@ -18,7 +17,7 @@ class VersionGate {
  public:
   VersionGate(Context& box, GroupId group) : box_(box), group_(group) {}
 
-  /// The replica has installed a peer's snapshot, which is durable with all that is written so far.
+  /// The replica has loaded a peer's snapshot, which it does only once that is durable.
   void installed();
   /// Tries a newer version on the saved state, unless the last result is still good enough. One
   /// that is `about_to_lead` needs the result for its present state. Code that lacks a route in
@@ -58,7 +57,7 @@ class VersionGate {
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   base::Time yields_until_{};
   base::Time unavailable_until_{};
-  Barrier installed_;  // the latest snapshot from a peer
+  bool has_installed_ = false;
 };
 
 }  // namespace ovid::cluster

@@ -142,11 +142,11 @@ class LogOfTwoLevels : public testing::Test, protected cluster::Context {
 
 TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
   call();
-  load(applier_->snapshot());
+  load(applier_->snapshot().take_all());
   call();
   apply(cluster::tagged(cluster::RaiseLevel{2}));
   call();
-  load(applier_->snapshot());
+  load(applier_->snapshot().take_all());
   call();
   EXPECT_EQ(levels(), "1122");
   EXPECT_EQ(applier_->image().level, 2);
