@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "replication/config/topology.hpp"
@@ -106,17 +107,28 @@ std::string GridHealth::agent_outage(const std::string& agent) const {
   return outage;
 }
 
+std::string GridHealth::missing_data(cluster::GroupId group, cluster::BoxNumber box) const {
+  const auto* replica = cluster::status_of(reports, box, group);
+  const std::uint64_t lag = replica ? cluster::lag_of(reports, group, *replica) : 0;
+  // The reports are from different moments, so a replica's own judgment counts if it has one.
+  if (lag == 0 || (!replica->is_behind && reports.at(box).levels.max >= agent::kDeltaLevel))
+    return {};
+  if (replica->applied < cluster::most_advanced(reports, group)->retained)
+    return "it needs a snapshot of the group's data";
+  if (!replica->is_behind || !cluster::leader_of(reports, group)) return {};
+  return fmt::format("it is {} behind", base::counted(lag, "log slot"));
+}
+
 std::string GridHealth::readiness_obstacle(cluster::BoxNumber box) const {
   if (!cluster::blocked_boxes(reports, {box}).empty()) return text_of(cluster::DiskHealth::Blocked);
   for (const auto& [group, plan] : layout.groups) {
     if (std::ranges::count(plan.boxes, box) == 0) continue;
     if (std::string outage = group_outage(group); !outage.empty()) return outage;
     const auto* replica = cluster::status_of(reports, box, group);
-    const auto* latest = cluster::most_advanced(reports, group);
     if (replica && !replica->code.failure.empty())
       return layout.group_name(group) + ": " + replica->code.failure;
     // With the group's version, it can execute what it has deferred once it has a snapshot.
-    if (!votes(group, box) || replica->applied < latest->retained ||
+    if (!votes(group, box) || !missing_data(group, box).empty() ||
         (replica->code.deferred > 0 && replica->code.version == replica->code.logged))
       return fmt::format("its replica of {} is catching up", layout.group_name(group));
   }

@@ -31,6 +31,8 @@ struct GridHealth {
   std::string agent_pause(const std::string& agent) const;
   /// Empty as long as one of its shards has a leader.
   std::string agent_outage(const std::string& agent) const;
+  /// Says what a running replica has to fetch or apply before its group can rely on its data.
+  std::string missing_data(cluster::GroupId group, cluster::BoxNumber box) const;
   std::string readiness_obstacle(cluster::BoxNumber box) const;
   std::string restore_objection(const rpc::Restore& restore) const;
   /// Why the running change cannot end without an operator, even with all boxes up.

@@ -19,10 +19,10 @@ enum class ProblemKind : std::uint8_t {
   Worker,        ///< A box cannot start a worker.
   Disconnected,  ///< A box replies, but lacks its grid or some of its peers.
   Disk,
-  Outage,  ///< A group does not serve.
-  NotVoting,
-  Replica,  ///< A replica reports a problem of its own.
-  Version,  ///< Code has failed its trial start, or a group is switching.
+  Outage,     ///< A group does not serve.
+  NotVoting,  ///< A replica has no vote yet, or lacks data.
+  Replica,    ///< A replica reports a problem of its own.
+  Version,    ///< Code has failed its trial start, or a group is switching.
   Paused,
   Capacity,
   Agent,  ///< An agent runs, but keeps failing.

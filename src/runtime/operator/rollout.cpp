@@ -148,7 +148,8 @@ std::string stop_objection(const Survey& survey, const std::string& box) {
     std::vector<std::string> missing;
     for (const auto& [other, id] : voters)
       if (other != own &&
-          (!health.votes(group, other) || cluster::is_leaving(survey.reports, other) ||
+          (!health.votes(group, other) || !health.missing_data(group, other).empty() ||
+           cluster::is_leaving(survey.reports, other) ||
            survey.reports.at(other).disk == cluster::DiskHealth::Blocked))
         missing.push_back(survey.layout.box_name(other));
     const std::size_t majority = voters.size() / 2 + 1;
@@ -558,6 +559,7 @@ void RolloutWatch::review_restarted(const Survey& survey, const Problems& proble
     if (!latest || !cluster::leader_of(survey.reports, group)) continue;
     const std::uint64_t mark = marks_.try_emplace(group, latest->applied).first->second;
     if (!survey.health().votes(group, number) || replica->code.is_due ||
+        !survey.health().missing_data(group, number).empty() ||
         replica->applied < std::min(mark, latest->applied))
       object(fmt::format("{} on {}: it has not caught up; raise ROLLOUT_WAIT to give it more time",
                          name, box),

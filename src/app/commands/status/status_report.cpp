@@ -17,12 +17,14 @@
 #include "platform/zeromq/resolver.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "replication/cluster/layout/controller.hpp"
+#include "replication/cluster/layout/placement.hpp"
 #include "replication/cluster/layout/upgrade.hpp"
 #include "replication/config/box_reader.hpp"
 #include "replication/config/topology.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/operator/capacities.hpp"
 #include "runtime/server/options/box_options.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -159,6 +161,12 @@ StatusJson replica_status(const GridHealth& health, cluster::GroupId group, clus
         fmt::format("{} on {}: {}", health.layout.group_name(group), health.layout.box_name(box),
                     replica.problem.empty() ? "not voting" : replica.problem),
         replica.problem.empty() ? remedy : "");
+  if (const std::string missing = health.missing_data(group, box); voting && !missing.empty())
+    problems.add(
+        group_problem(ProblemKind::NotVoting, health.layout, group, health.layout.box_name(box)),
+        fmt::format("{} on {}: catching up; {}", health.layout.group_name(group),
+                    health.layout.box_name(box), missing),
+        "Wait until it has caught up, and stop no other box of the group.");
   return {{"box", health.layout.box_name(box)},
           {"role", up ? role : "down"},
           {"voting", voting},
@@ -285,6 +293,18 @@ StatusJson report_methods(const Survey& survey, StatusProblems& problems) {
   return methods_status(methods);
 }
 
+void review_disks(const Survey& survey, StatusProblems& problems, rpc::Errors& warnings) {
+  for (const auto& [number, report] : survey.reports) {
+    if (report.disk == cluster::DiskHealth::Healthy) continue;
+    const std::string text = fmt::format("box {}: {}", report.box, text_of(report.disk));
+    if (report.disk == cluster::DiskHealth::Blocked)
+      problems.add({ProblemKind::Disk, report.box}, text);
+    else
+      warnings.push_back(text);
+    problems.remedies[text] = "Check `dmesg` and the other users of the disk, or replace the box.";
+  }
+}
+
 StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProblems& problems) {
   const cluster::Layout& layout = survey.layout;
   const bool founded = layout.grid != 0;
@@ -299,17 +319,11 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
     if (!founded || layout.spec.boxes.contains(name))
       boxes.push_back(box_status(survey, box, problems));
   rpc::Errors warnings = survey.collect(&rpc::Status::Reply::warnings);
-  for (const auto& [number, report] : survey.reports) {
-    if (report.disk == cluster::DiskHealth::Healthy) continue;
-    const std::string text = fmt::format("box {}: {}", report.box, text_of(report.disk));
-    if (report.disk == cluster::DiskHealth::Blocked)
-      problems.add({ProblemKind::Disk, report.box}, text);
-    else
-      warnings.push_back(text);
-    problems.remedies[text] = "Check `dmesg` and the other users of the disk, or replace the box.";
-  }
+  review_disks(survey, problems, warnings);
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
   for (const std::string& each : cluster::time_warnings(layout, survey.reports))
+    warnings.push_back(each);
+  for (const std::string& each : cluster::placement_warnings(with_hosts(layout), survey.reports))
     warnings.push_back(each);
   add_replica_warnings(survey, warnings, problems.remedies);
   add_time_zone_warnings(survey, warnings);

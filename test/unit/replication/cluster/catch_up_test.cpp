@@ -1,0 +1,127 @@
+// These tests cover how a returning replica gets its data, and what operators see meanwhile.
+
+#include "probe.hpp"
+#include <gtest/gtest.h>
+
+#include "runtime/operator/health.hpp"
+
+namespace ovid::test {
+namespace {
+
+/// Box c has been killed, with a store of about 200 kB. Box a leads.
+class ReturningReplica : public testing::Test {
+ protected:
+  static constexpr int kKeys = 200;
+  static constexpr std::size_t kStateBytes = 200'000;
+
+  ReturningReplica() {
+    write(kKeys, 'o');
+    grid.run(1000);
+    grid.kill("c");
+  }
+
+  void write(int keys, char letter) {
+    for (int i = 0; i < keys; ++i)
+      same(grid.call('a', "put k" + std::to_string(i) + " " + std::string(1000, letter)), "ok");
+  }
+  void start_c(std::size_t bytes_per_round = 0) {
+    grid.run(500);
+    grid['a'].bytes_per_round = grid['b'].bytes_per_round = bytes_per_round;
+    grid.edit = [this](char to, std::string& message) {
+      if (to == 'c' && message.starts_with("chunk")) fetched += message.size();
+    };
+    grid.start("c");
+    grid.until([&] { return grid['c'].supervisor->reports().size() == 3; });
+  }
+  std::string missing_data() {
+    return app::GridHealth{grid.layout('c'), grid['c'].supervisor->reports()}.missing_data(
+        grid.group('c'), 2);
+  }
+  void await_c() {
+    grid.until([&] { return grid.status('c').applied == grid.status('a').applied; });
+    EXPECT_EQ(grid.status('c').digest, grid.status('a').digest);
+    EXPECT_EQ(grid.status('c').bytes, grid.status('a').bytes);
+    EXPECT_EQ(missing_data(), "");
+  }
+
+  ProbeGrid grid{kStore};
+  std::size_t fetched = 0;
+};
+
+TEST_F(ReturningReplica, FetchesOnlyLogAfterMissingATwentiethOfTheState) {
+  write(kKeys / 20, 'n');
+  start_c();
+  contains(missing_data(), "log slots behind");
+  await_c();
+  EXPECT_GT(fetched, kStateBytes / 20);
+  EXPECT_LT(fetched, kStateBytes / 10);
+}
+
+TEST_F(ReturningReplica, WritesASnapshotAsItArrivesAndOutlivesItsDonors) {
+  write(kKeys, 'n');
+  const std::size_t stored = grid['c'].disk_bytes();
+  start_c(2000);
+  grid.until([&] { return fetched > kStateBytes / 2; });
+  contains(missing_data(), "needs a snapshot");
+  EXPECT_GT(grid['c'].disk_bytes(), stored + kStateBytes / 3);
+  grid.kill("ab");
+  grid.run(500);
+  EXPECT_GT(grid.status('c').bytes, kStateBytes);
+  EXPECT_LT(grid['c'].disk_bytes(), stored + kStateBytes / 10);
+  grid.start("a");
+  EXPECT_EQ(grid.call('c', "get k7"), std::string(1000, 'n'));
+  await_c();
+}
+
+TEST_F(ReturningReplica, StopsFetchingWhileItsDiskHangs) {
+  for (int i = 0; i < 200; ++i)
+    same(grid.call('a', "put k" + std::to_string(i) + " " + std::string(20'000, 'n')), "ok");
+  start_c();
+  grid.until([&] { return fetched > 0; });
+  grid['c'].disk_hangs = true;
+  grid.run(6000);
+  EXPECT_LT(fetched, 3'000'000U);
+  grid['c'].disk_hangs = false;
+  await_c();
+}
+
+TEST_F(ReturningReplica, VotesWhileItLoadsAndKeepsThoseVotesInACrash) {
+  write(kKeys, 'n');
+  grid['c'].readable_parts = 5;
+  start_c();
+  grid.run(3000);
+  ASSERT_GT(fetched, kStateBytes);
+  grid.kill("b");
+  EXPECT_EQ(grid.call('a', "put vote counted"), "ok");
+  contains(missing_data(), "needs a snapshot");
+  grid.kill("ac");
+  grid.start("bc");
+  EXPECT_EQ(grid.call('b', "get vote"), "counted");
+  EXPECT_EQ(grid.call('b', "get k7"), std::string(1000, 'n'));
+}
+
+TEST_F(ReturningReplica, LacksNothingWhileItTrailsABusyLeaderFromAfar) {
+  grid['c'].delay = std::chrono::milliseconds(300);
+  start_c();
+  write(kKeys, 'n');
+  for (int i = 0; i < 200; ++i) {
+    write(1, 'm');
+    cluster::Reports reports = grid['a'].supervisor->reports();
+    ASSERT_GT(lag_of(reports, grid.group('a'), reports.at(2).replicas.at(grid.group('a'))), 0U);
+    ASSERT_EQ((app::GridHealth{grid.layout(), reports}.missing_data(grid.group('a'), 2)), "");
+  }
+}
+
+TEST_F(ReturningReplica, LacksDataOnceItStopsFollowingTheLog) {
+  start_c();
+  grid.run(1000);
+  grid.edit = [](char to, std::string& message) {
+    if (to == 'c' && (message.starts_with("paxos") || message.starts_with("chunk"))) message = "?";
+  };
+  write(5, 'n');
+  grid.run(4000);
+  contains(missing_data(), "log slots behind");
+}
+
+}  // namespace
+}  // namespace ovid::test
