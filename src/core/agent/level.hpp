@@ -78,8 +78,8 @@ inline constexpr Level kPlacementLevel = 7;
 inline constexpr Level kSpreadRestoreLevel = 7;
 /// The store's snapshots keep a small collection in the record of its key.
 inline constexpr Level kPackedLevel = 7;
-/// Programs that support this level accept the changes to a layout or a report in place of the
-/// whole, whatever the level of their grid.
+/// Programs that support this level accept layouts as deltas, whatever the level of their grid. In
+/// a grid at this level, a box reports mere progress only to the boxes that need it.
 inline constexpr Level kDeltaLevel = 7;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An

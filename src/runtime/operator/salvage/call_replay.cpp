@@ -100,7 +100,7 @@ class CallReplay {
 
   cluster::Image image_of(SlotSet slots) const {
     cluster::Image image = shard_.image;
-    cluster::Image state = store_.snapshot();
+    cluster::Image state{{}, store_.has_checkpoint(), store_.saved_values().take_all()};
     image.slots = std::move(slots);
     image.has_checkpoint = state.has_checkpoint;
     image.values = std::move(state.values);
@@ -387,8 +387,9 @@ class CallReplay {
       // The deadlines go back to the time of the exporter, like those that were held back.
       const base::Duration shift =
           incoming.exporter_time.value_or(incoming.own_time).elapsed - incoming.own_time.elapsed;
-      for (base::Bytes& piece : agents::shift_deadlines(store_.snapshot().values, *incoming.slots,
-                                                        shift / std::chrono::milliseconds(1)))
+      for (base::Bytes& piece :
+           agents::shift_deadlines(store_.saved_values().take_all(), *incoming.slots,
+                                   shift / std::chrono::milliseconds(1)))
         first.push_back(std::move(piece));
     }
     Runs& runs = incoming.held;
