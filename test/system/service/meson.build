@@ -1,16 +1,16 @@
 # Suite system: services as operators run them.
 held_sync = shared_module('held_sync', 'held_sync.cpp', override_options: ['b_sanitize=none'])
-foreach name : ['chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_test',
+foreach name : ['catch_up_test', 'chaos', 'doctor_test', 'edits_test', 'pipes_test', 'replicas_test',
     'disks_test', 'readme_test', 'simulation_test', 'startup_test',
     'service_file_test', 'service_grid_test', 'service_monitor_test']
   test('operations ' + name.replace('_test', ''), python, args: ['-B', files(name + '.py')],
     env: {'OVID': ovid.full_path(), 'OVID_HELD_SYNC': held_sync.full_path()},
     depends: [ovid, held_sync], timeout: 300,
     suite: {'readme_test': quick_system, 'service_grid_test': quick_system,
-      'simulation_test': nightly_system}.get(name, regular_system))
+      'catch_up_test': nightly_system, 'simulation_test': nightly_system}.get(name, regular_system))
 endforeach
 foreach name : ['apply', 'backup', 'gateway_changes', 'data_directory', 'growing', 'lifecycle',
-    'shutdown', 'troubleshooting']
+    'placement', 'shutdown', 'troubleshooting']
   test('service ' + name, python, args: ['-B', files(name + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: name in ['shutdown', 'troubleshooting'] ? quick_system : regular_system)
@@ -34,6 +34,8 @@ test('service damage', python, args: ['-B', files('damage_test.py')], env: syste
 test('service backup of a full store', python, args: ['-B', files('backup_test.py'), 'UnderLoad'],
   env: {'OVID': ovid.full_path(), 'OVID_BACKUP_MIB': '1024'}, depends: ovid, suite: 'long',
   is_parallel: false, timeout: 1800)
+test('service full shard', python, args: ['-B', files('full_shard_test.py')],
+  env: {'OVID': ovid.full_path()}, depends: ovid, suite: 'long', is_parallel: false, timeout: 3600)
 test('operations simulation long', python, args: ['-B', files('simulation_test.py')],
   env: {'OVID': ovid.full_path(), 'OVID_LONG': '1'}, depends: ovid, suite: 'long', timeout: 1800)
 
