@@ -105,13 +105,13 @@ double loopback_kilobytes() {
 /// Makes ten writes a second, and returns the row with the traffic of each beyond the idle traffic.
 Row measure_sparse_writes(const Choice& choice, const ServiceGrid& grid, Table& table) {
   constexpr std::chrono::milliseconds kInterval{100};
-  constexpr std::int64_t kKeys = 1000;
+  constexpr std::int64_t kSparseKeys = 1000;
   const auto boxes = static_cast<int>(grid.ports().size());
   const std::string of = fmt::format("{} boxes", boxes);
   Row idle{"traffic, idle", of, boxes, 0, "kB/s", {}};
   Row write{"traffic, write", of, boxes, 0, "kB", {}};
-  RespClients::fill(grid.gateway_port(0), kKeys);
-  RespClients client(grid.gateway_port(0), {.keys = kKeys});
+  RespClients::fill(grid.gateway_port(0), kSparseKeys);
+  RespClients client(grid.gateway_port(0), {.keys = kSparseKeys});
   const std::int64_t writes = choice.seconds / kInterval;
   for (int round = 0; round < choice.rounds; ++round) {
     // A box tells one peer in each second that it has written; see cluster::Generations.
