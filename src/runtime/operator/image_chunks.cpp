@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "core/store/codec.hpp"
@@ -82,9 +83,22 @@ std::optional<ImageChunk> ChunkVerifier::add(std::string_view bytes) {
 bool ImageAssembler::add(std::string_view chunk) {
   const auto contents = verifier_.add(chunk);
   if (!contents) return false;
-  for (const ValueFragment& fragment : contents->fragments) {
-    partial_value_ += fragment.bytes;
-    if (fragment.ends_value) values_.push_back(base::Bytes::of(std::exchange(partial_value_, {})));
+  // Values that share one block are much faster to copy and to free, which a box does in one turn.
+  // The first and the last value may span chunks, and get their own.
+  const std::vector<ValueFragment>& parts = contents->fragments;
+  std::size_t inner_bytes = 0;
+  for (std::size_t i = 1; i + 1 < parts.size(); ++i) inner_bytes += parts[i].bytes.size();
+  const auto block = std::make_shared<std::string>();
+  block->reserve(inner_bytes);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    const auto& [bytes, ends_value] = parts[i];
+    if (i > 0 && i + 1 < parts.size() && ends_value && partial_value_.empty()) {
+      *block += bytes;
+      values_.emplace_back(block, std::string_view(*block).substr(block->size() - bytes.size()));
+    } else {
+      partial_value_ += bytes;
+      if (ends_value) values_.push_back(base::Bytes::of(std::exchange(partial_value_, {})));
+    }
   }
   if (!contents->ends_image) return true;
   if (!partial_value_.empty() || (contents->has_checkpoint && values_.empty())) return false;
