@@ -185,10 +185,17 @@ OVID_SCENARIO(the_next_leader_takes_a_postponed_call_or_timer_once) {
 
 OVID_SCENARIO(a_late_query_runs_once_also_while_its_application_is_paused) {
   LateGrid grid;
+  base::Time asked_at;
+  grid.edit = [&](char /*to*/, std::string& text) {
+    if (text.starts_with("reads ")) asked_at = grid.now();
+  };
   const auto query = [&] {
     grid.code->runs = 0;
     const auto late = grid.begin_late('b', "get");
     grid.run(3500);
+    // A paused shard makes the box ask again in each tick. A reply that crosses that is ignored.
+    if (grid.layout().groups.at(grid.group('a')).paused)
+      grid.until([&] { return asked_at == grid.now(); });
     grid.runner->finish();
     same(grid.await(late), "ok 0");
     require(grid.code->runs == 1, "the query has run again");
