@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "core/agent/streaming.hpp"
 #include "core/base/check.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
@@ -19,6 +20,16 @@ constexpr std::size_t kWholeSnapshot = std::size_t{1} << 60;
 constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
 /// The disk does not announce that it has read a part of a snapshot.
 constexpr base::Duration kReadBackPollInterval = std::chrono::milliseconds(10);
+
+/// Returns a stream that frees the state of an executor that is about to be destroyed.
+base::PieceStream remains_of(Executor& executor) {
+  if (executor.machine().is_keyed()) return executor.machine().table().stream();
+  Instance& instance = executor.instance();
+  // At a lower level, a store would convert each small collection to the older format.
+  if (dynamic_cast<const agent::Streaming*>(instance.agent()))
+    instance.run(RaiseLevel{agent::kPackedLevel});
+  return instance.shared_state();
+}
 
 }  // namespace
 
@@ -111,12 +122,10 @@ void Replica::unload() {
   end_term();
   log_.resign();
   Loading loading{{box_, group_}};
-  if (const Running* run = running()) {
+  if (Running* run = running()) {
     loading.former = run->position();
     loading.delays_exit = run->applier.needs_snapshot_at_exit();
-    const Executor& executor = run->applier.executor();
-    loading.unfreed = executor.instance().shared_state();
-    loading.unfreed.append(executor.machine().table().stream());
+    loading.unfreed = remains_of(run->applier.executor());
     // No election reviews these claims until the replica runs again.
     ReplicaStatus& status = reporter_.status();
     status.leads = false;
@@ -152,7 +161,7 @@ void Replica::start(Applier applier) {
 
 void Replica::retire() {
   end_term();
-  if (const Running* run = running()) run->applier.executor().free_later();
+  if (Running* run = running()) box_.garbage.append(remains_of(run->applier.executor()));
   if (auto* loading = std::get_if<Loading>(&state_)) {
     loading->loader.free_later();
     box_.garbage.append(std::move(loading->unfreed));

@@ -56,9 +56,12 @@ void Importer::review() {
   const std::optional<SlotMove>& move = box_.latest.move;
   const GroupId group = machine_.wiring().group;
   const bool is_due = move && move->to == group && move->id != machine_.state().imported;
-  if (download_ && (download_->failed() || !is_due || move->id != download_->move()))
+  if (download_ && (download_->failed() || !is_due || move->id != download_->move())) {
+    box_.garbage.append(download_->take_values());
     download_.reset();
-  if (!is_due || move->id != downloaded_) values_.clear();
+  }
+  if (has_entries() && (!is_due || move->id != downloaded_))
+    box_.garbage.append(std::exchange(values_, {}));
   if (!is_due) return;
   for (const auto& [box, report] : box_.up)
     if (const ReplicaStatus* status = status_of(box_.up, box, move->from);
@@ -129,7 +132,7 @@ void Importer::retry() {
       has_entries() && !is_ready() && (!box_.labels_records() || (move && source_of(*move)));
   if (!std::exchange(waited_in_vain_, waits_in_vain) || !waits_in_vain) return;
   source_time_.retry();
-  values_.clear();
+  box_.garbage.append(std::exchange(values_, {}));
   downloaded_ = 0;
 }
 
