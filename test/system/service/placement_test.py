@@ -38,6 +38,12 @@ class Files(ServiceCase):
                 self.assertEqual(result.returncode, 0)
                 self.assertEqual(result.stderr.count("holds a majority"), warnings, result)
 
+    def test_check_warns_of_a_host_in_two_zones(self):
+        settings = store_on(["x.invalid", "x.invalid", "y.invalid", "z.invalid"])
+        settings["boxes"]["a"] = {"address": settings["boxes"]["a"], "zone": "east"}
+        with Service(settings) as service:
+            self.assert_fails(service, "box a in zone east and box b in no zone", "check", status=0)
+
     def test_invalid_zones_are_errors(self):
         numbered = zoned_store()
         numbered["boxes"]["a"]["zone"] = 1
@@ -83,6 +89,7 @@ class Rebalancing(ServiceCase):
             self.assertIn("three hosts", service.check("status", service.file))
             service.configure(store_on(hosts))
             service.start("d")
+            self.assert_fails(service, "holds a majority", "apply", "--dry-run", status=0)
             apply(service, store_on(hosts))
             self.assertRegex(str(service.status()["warnings"]), "kv on 127.0.0.1.*--rebalance")
             service.check("apply", service.file, "--yes", "--rebalance")

@@ -20,6 +20,7 @@
 #include "platform/cli/results.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/cluster/layout/controller.hpp"
+#include "replication/cluster/layout/placement.hpp"
 #include "replication/cluster/layout/planner.hpp"
 #include "replication/cluster/layout/upgrade.hpp"
 #include "replication/config/registry.hpp"
@@ -250,6 +251,9 @@ int run_apply(const OperatorOptions& options) {
   std::fflush(stdout);
   for (const std::string& warning : exceeded_capacities(survey.health(), change))
     print_error(fmt::format("warning: {}\n", warning));
+  for (const std::string& warning : cluster::placement_warnings(
+           {.spec = change.target, .groups = change.goals, .level = layout.level}, {}))
+    print_error(fmt::format("warning: {}\n", with_complete_commands(warning, options)));
   warn_of_earlier_planner(survey);
   refuse_on(lockouts(grid, survey));
   refuse_on(outdated_boxes(survey, change));

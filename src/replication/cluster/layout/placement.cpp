@@ -280,6 +280,22 @@ std::string majority_warning(const Layout& layout, DomainKind kind, std::vector<
           : fmt::format("provide more boxes outside that {0}, across at least three {0}s", domain));
 }
 
+/// Names the first host whose boxes are not all in the same zone, which is usually a mistake.
+std::optional<std::string> split_host_warning(const Spec& spec) {
+  const auto zone_of = [&](const std::string& box) {
+    return spec.zones.contains(box) ? "zone " + spec.zones.at(box) : std::string("no zone");
+  };
+  std::map<std::string, std::string> first_boxes;
+  for (const auto& [box, host] : spec.hosts) {
+    if (!spec.boxes.contains(box)) continue;
+    const std::string& first = first_boxes.try_emplace(host, box).first->second;
+    if (zone_of(first) != zone_of(box))
+      return fmt::format("host {} has box {} in {} and box {} in {}; give them the same zone", host,
+                         first, zone_of(first), box, zone_of(box));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::map<std::string, AgentSpec> with_controller(const Spec& spec) {
@@ -329,6 +345,7 @@ std::vector<std::string> placement_warnings(const Layout& layout, const Reports&
     }
   }
   std::vector<std::string> warnings;
+  if (auto split = split_host_warning(spec)) warnings.push_back(*std::move(split));
   for (const auto& [key, names] : groups)
     warnings.push_back(majority_warning(layout, key.first, names, key.second));
   return warnings;
