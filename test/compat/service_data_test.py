@@ -9,7 +9,7 @@ import unittest
 
 from fixtures import frozen
 from interface import features
-from services import (LEVEL_4, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, contents, secure_redis,
+from services import (LEVEL_4, LEVEL_7, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, contents, secure_redis,
                       status_fields, unpacked)
 from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
@@ -159,6 +159,16 @@ class Level4(StoreCase):
                 with unpacked(name, release) as (old, entries):
                     self.check_restores([old.directory / "kv.backup"], entries)
                     self.check_restores([old.data("a")], entries, "--salvage")
+
+
+class Level7(StoreCase):
+    """The snapshots hold packed collections, and the logs a restore, zones and a rebalancing."""
+
+    def test_its_directories_open_and_are_salvaged_whole(self):
+        self.check_directories("packed", LEVEL_7)
+        with unpacked("packed", LEVEL_7) as (old, entries):
+            self.check_restores([old.directory / "kv.backup"], entries)
+            self.check_restores([old.data("a")], entries, "--salvage")
 
 
 class Streams(StoreCase):

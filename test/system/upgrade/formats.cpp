@@ -180,6 +180,7 @@ class SampleStore final : public agents::KeyValueStore, private agent::AsValues 
   static constexpr std::array kKeys{"none", "text", "timed", "list", "hash", "set", "zset", "1"};
 
   explicit SampleStore(agent::Level level) : KeyValueStore(Service()), sample_level_(level) {
+    if (level >= agent::kPackedLevel) set_level(level);
     step(agent::Start{{}, 1, agent::Recovered{}, {7}}, *this);
     for (const resp::Arguments& words :
          std::vector<resp::Arguments>{{"set", "text", "12"},
