@@ -42,7 +42,8 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
                     std::optional<BoxNumber> better, paxos::Slot recovered_end) {
   const paxos::Slot next = applier.position().next;
   const std::optional<Donor> donor = best_donor(&applier);
-  if (donor && !donor->has_log) better = donor->box;
+  const paxos::Slot reachable = std::min(learner.next(), next + backlog_max_);
+  if (donor && status_of(box_.up, donor->box, group_)->retained > reachable) better = donor->box;
   if (donor && !better && cost.exceeds_snapshot(donor->applied - next, applier.state_bytes()) &&
       status_of(box_.up, donor->box, group_)->code.deferred == 0) {
     box_.count_state("snapshot preferred to a costly log");

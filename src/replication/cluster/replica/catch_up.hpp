@@ -58,7 +58,11 @@ class CatchUp {
 
   /// The store has been given all values of a snapshot that is to replace the state.
   void install() { state_.emplace<Installing>(); }
-  void finish_install() { state_.emplace<Idle>(); }
+  /// Takes the number of decided slots that have piled up behind the snapshot.
+  void finish_install(paxos::Slot backlog) {
+    state_.emplace<Idle>();
+    backlog_max_ = 2 * backlog;
+  }
 
  private:
   struct Idle {};
@@ -87,6 +91,8 @@ class CatchUp {
   const GroupId group_;
   std::variant<Idle, FetchingLog, FetchingSnapshot, Installing> state_;
   bool has_asked_ = false;
+  // Another snapshot would leave a backlog like the last one's, so it helps only with a longer one.
+  paxos::Slot backlog_max_ = 0;
   base::Time no_snapshot_until_{};  // A donor needs time to free a snapshot that was rejected.
 };
 

@@ -144,8 +144,8 @@ bool Replica::continue_loading(Loading& loading) {
   }
   if (!loading.loader.read_from(store_)) return false;
   if (!loading.loader.is_complete()) return true;
-  catch_up_.finish_install();
   start(loading.loader.finish());
+  catch_up_.finish_install(log_.learner().next() - position()->next);
   return true;
 }
 

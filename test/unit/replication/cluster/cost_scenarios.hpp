@@ -143,6 +143,25 @@ OVID_SCENARIO(a_snapshot_is_fetched_instead_of_a_costly_log) {
   require(grid.recover('c') < 100, "the box has executed most of the log");
 }
 
+OVID_SCENARIO(the_writes_during_a_transfer_need_no_second_snapshot) {
+  CostlyGrid grid("abc", CostlyGrid::kNoSnapshots);
+  grid.kill("abc");
+  grid.tuning.retained_bytes = 1000;
+  grid.start("ab");
+  grid.run(3000);
+  grid.count(50);
+  grid.run(500);
+  grid['c'].readable_parts = 0;
+  grid.start("c");
+  grid.run(2000);
+  grid.count(200);
+  grid.run(500);
+  grid.steps.clear();
+  grid['c'].readable_parts = SIZE_MAX;
+  grid.until([&] { return grid.has_all_calls('c'); });
+  require(grid.steps['c'] == 200, "the box has not used the decisions that it had collected");
+}
+
 OVID_SCENARIO(a_planned_exit_completes_the_replay) {
   CostlyGrid grid("a", CostlyGrid::kNoSnapshots);
   grid.count(200);
