@@ -135,7 +135,10 @@ class BackupReader {
       if (!is_pipe) progress.show_bytes("verifying", at_.offset + kBackupPrefixBytes, size);
     };
     std::vector<cluster::Image> images;
-    for (Position begin = at_; auto image = next_image(show); begin = at_) {
+    while (true) {
+      const Position begin = at_;
+      std::optional<cluster::Image> image = next_image(show);
+      if (!image) break;
       for (const agent::SlotRange range : image->slots) extents_[range.first] = {begin, at_};
       bytes_ += base::size_of(image->values);
       if (!keeps_values) image->values = base::Rope();

@@ -90,6 +90,7 @@ class RestoredGrid final : public Transport {
   std::string run(const std::function<void(OperatorSession&, bool&)>& command) try {
     OperatorSession session(*this);
     bool has_ended = false;
+    // NOLINTNEXTLINE(bugprone-infinite-loop): A callback of the command sets has_ended.
     for (command(session, has_ended); !has_ended; after_round()) {
       test::require(now() < base::Time(std::chrono::minutes(5)), "the command does not end");
       grid.run(10);
