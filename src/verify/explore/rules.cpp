@@ -20,6 +20,14 @@ bool is_up(Link link) {
   return link == Link::Up || link == Link::Stale;
 }
 
+/// A side that connects after its peer has left has either joined that session, or begun a new one.
+/// It cannot tell which, so the session is new if the peer connects before that side has received
+/// a message or disconnected.
+bool is_undecided(const Model& model, const State& state, Index channel) {
+  return state.links[channel] == Link::Stale &&
+         state.links[model.channels[channel].reverse] == Link::Invited;
+}
+
 void spend(std::uint32_t& left) {
   base::check(left > 0, "a move stays within its bound");
   if (left != kUnbounded) --left;
@@ -162,12 +170,17 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_cal
 }
 
 void Rules::apply(State& state, const Move& move, const std::string* request) {
+  const auto stay_in_old_session = [&](Index channel) {
+    if (is_undecided(model_, state, channel))
+      leave_session(state, model_.channels[channel].reverse);
+  };
   crashes_ = 0;
   switch (move.action) {
     case Action::Start:
     case Action::StartDisconnected:
       return start(state, move.action == Action::Start);
     case Action::Deliver:
+      stay_in_old_session(model_.channels[channel_of(move.subject)].reverse);
       if (model_.network == sim::Delivery::Ordered)
         state.messages.erase(std::ranges::find(state.messages, move.subject));
       return step(state, model_.channels[channel_of(move.subject)].to,
@@ -199,6 +212,7 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
       return crash(state, move.subject);
     case Action::Disconnect:
       if (state.links[move.subject] == Link::Up) spend(state.left.disconnects);
+      stay_in_old_session(move.subject);
       leave_session(state, move.subject);
       break;
     case Action::Connect:
@@ -283,8 +297,9 @@ void Rules::warn_of_discard(Index channel, cluster::Discard::Limit limit) const 
 void Rules::send(State& state, MessageId id) {
   const Index channel = channel_of(id);
   std::vector<MessageId>& all = state.messages;
-  sent(id, state.links[channel] != Link::Up);
-  if (state.links[channel] != Link::Up) return;
+  const bool is_lost = state.links[channel] != Link::Up && !is_undecided(model_, state, channel);
+  sent(id, is_lost);
+  if (is_lost) return;
   if (model_.network == sim::Delivery::Ordered) {
     all.insert(std::ranges::upper_bound(all, channel, {},
                                         [&](MessageId each) { return channel_of(each); }),
@@ -355,7 +370,13 @@ void Rules::connect(State& state, Index channel) {
   if (model_.network == sim::Delivery::Unreliable) {
     state.links[channel] = Link::Up;
   } else if (state.links[channel] == Link::Invited) {
-    state.links[channel] = state.links[reverse] == Link::Up ? Link::Up : Link::Stale;
+    drop_messages(state, channel);
+    if (is_up(state.links[reverse])) {
+      state.links[channel] = state.links[reverse] = Link::Up;
+    } else {
+      state.links[channel] = Link::Stale;
+      if (!state.has_crashed(model_.channels[channel].to)) state.links[reverse] = Link::Invited;
+    }
   } else {
     drop_messages(state, channel);
     state.links[reverse] = Link::Invited;

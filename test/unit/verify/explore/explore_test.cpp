@@ -498,6 +498,25 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
   EXPECT_EQ(verbs, (std::set<std::string>{"connect", "deliver", "disconnect", "restart", "timer"}));
 }
 
+TEST(OrderedNetwork, ASideJoinsOrSkipsASessionThatItsPeerHasLeft) {
+  Order order;
+  const app::AgentKinds kinds = numberers(order, false);
+  const Model model(parsed(kNumberers, kinds), kinds, sim::Delivery::Ordered, 1);
+  const auto allows = [&](const std::string& ending) {
+    const auto schedule = parse_schedule(model,
+                                         "start-disconnected\nconnect a -> b\ntimer a 1\n"
+                                         "disconnect a -> b\nconnect b -> a\ntimer b 1\n" +
+                                             ending);
+    Execution execution(model, 1);
+    return std::ranges::all_of(std::get<Schedule>(schedule).steps,
+                               [&](const Step& step) { return execution.take(step); });
+  };
+  EXPECT_TRUE(allows("deliver a -> b 1"));
+  EXPECT_TRUE(allows("connect a -> b\ndeliver b -> a 1"));
+  EXPECT_FALSE(allows("deliver a -> b 1\nconnect a -> b"));
+  EXPECT_FALSE(allows("connect a -> b\ndeliver a -> b 1"));
+}
+
 TEST(OrderedNetwork, AllowsNoOrderThatTheContractForbids) {
   Order order;
   const app::AgentKinds kinds = numberers(order, true);
