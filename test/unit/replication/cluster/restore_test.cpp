@@ -90,12 +90,14 @@ class RestoredGrid final : public Transport {
   std::string run(const std::function<void(OperatorSession&, bool&)>& command) try {
     OperatorSession session(*this);
     bool has_ended = false;
+    command(session, has_ended);
     // NOLINTNEXTLINE(bugprone-infinite-loop): A callback of the command sets has_ended.
-    for (command(session, has_ended); !has_ended; after_round()) {
+    while (!has_ended) {
       test::require(now() < base::Time(std::chrono::minutes(5)), "the command does not end");
       grid.run(10);
       for (const rpc::Delivery& each : std::exchange(arrived_, {})) session.receive(each);
       session.tick();
+      after_round();
     }
     return {};
   } catch (const base::CannotStart& error) {
