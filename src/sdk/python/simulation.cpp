@@ -115,6 +115,11 @@ class PythonInvariants final : public agent::Promises,
     run_checks();
   }
 
+  bool has_memory() const override {
+    const Gil gil;
+    return own_ || py::bool_(run_->attr("_world").attr("memory"));
+  }
+
   void remove_agent(std::uint16_t agent) override {
     const Gil gil;
     judge(run_->attr("remove_agent")(agent));

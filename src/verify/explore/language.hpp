@@ -85,6 +85,8 @@ class MixedChecks {
   virtual std::vector<CheckStatus> statuses() = 0;
   /// Drops the final checks whose setting for further calls differs from this one.
   virtual void keep_only(std::optional<bool> allows_further_calls) = 0;
+  /// Returns whether the checks have kept something of an earlier state.
+  virtual bool has_memory() const { return false; }
   /// Returns whether the checkers of several kinds run the same checks.
   virtual bool is_shared_by_kinds() const { return true; }
 };

@@ -338,6 +338,13 @@ std::optional<std::string> Invariants::failing_final_check(Index agent, FinalChe
                                                              : std::nullopt;
 }
 
+bool Invariants::have_memory() const {
+  return std::ranges::any_of(by_type_, [](const auto& each) {
+    const auto* const mixed = dynamic_cast<const MixedChecks*>(each.second.get());
+    return !mixed || mixed->has_memory();
+  });
+}
+
 bool Invariants::in_bounds() const {
   return std::ranges::all_of(by_type_, [this](const auto& each) {
     const auto* conditions = conditions_of(each.second.get());

@@ -117,6 +117,8 @@ class Invariants {
   /// Returns the name of one of the selected final checks of an application that would fail now.
   std::optional<std::string> failing_final_check(Index agent, FinalChecks which);
 
+  /// Returns whether a verdict may depend on the earlier states of this schedule.
+  bool have_memory() const;
   bool in_bounds() const;
   Properties leads_to() const;
   /// Evaluates all checks for display. No step may follow, because final checks may change state.
