@@ -11,6 +11,7 @@
 #include <tuple>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@
 #include "platform/zeromq/now.hpp"
 #include "runtime/workers/direct_worker.hpp"
 #include "runtime/workers/program_files.hpp"
+#include "runtime/workers/program_sources.hpp"
 #include "runtime/workers/worker_messages.hpp"
 
 namespace ovid::workers {
@@ -113,6 +115,28 @@ std::string missing_program_advice(const std::filesystem::path& path) {
   if (!exists(path.parent_path() / "go.mod", ignored)) return "; build it first";
   return "; build it first, with `CGO_ENABLED=0 go build -trimpath -buildvcs=false -o " +
          path.filename().string() + "`";
+}
+
+/// Returns a source that has changed since it was built, relative to `directory`, or an empty path.
+std::filesystem::path newer_source(const app::ProgramFiles& program,
+                                   const std::filesystem::path& directory) {
+  std::error_code error;
+  const std::filesystem::path root = weakly_canonical(directory, error);
+  for (const auto& [path, contents] : program.contents) {
+    const std::filesystem::path file = canonical(root / program.location_of(path), error);
+    const auto built = last_write_time(file, error);
+    if (error) continue;
+    for (const std::filesystem::path& source : sources_of_built(file, contents, root))
+      if (last_write_time(source, error) > built) return source.lexically_proximate(root);
+  }
+  return {};
+}
+
+std::vector<std::string> unlisted_checks_in(const nlohmann::json& hello) {
+  std::vector<std::string> names;
+  for (const nlohmann::json& each : hello.value("unlisted_checks", nlohmann::json()))
+    if (each.is_string()) names.push_back(each.get<std::string>());
+  return names;
 }
 
 }  // namespace
@@ -341,6 +365,31 @@ app::ProgramFiles WorkerLoader::files_of(const std::string& type) const {
   const auto found = programs_.find(type);
   return found == programs_.end() ? app::ProgramFiles{}
                                   : program_files(code_.directory(), *found->second);
+}
+
+std::vector<base::Finding> WorkerLoader::warnings() const {
+  std::vector<base::Finding> found;
+  for (const auto& [type, program] : programs_) {
+    const auto warn = [&found, &name = program->name()](const char* kind, const std::string& what) {
+      found.push_back(base::warning(kind, base::on_one_line(worker_trouble(name, what))));
+    };
+    // The times of a release's files are those of its installation.
+    const bool is_release = code_.directory() != code_.service_directory();
+    const std::string source = is_release ? "" : newer_source(files_of(type), code_.directory());
+    if (!source.empty())
+      warn("stale-program", fmt::format("is older than its source {}; rebuild it", source));
+    if (const auto names = unlisted_checks_in(program->hello()); is_simulating_ && !names.empty())
+      warn("unlisted-check",
+           fmt::format("has checks that do not run, because they are not in {}: {}",
+                       is_node_script(type) ? "`checks` of ovid.serve" : "App.Checks",
+                       fmt::join(names, ", ")));
+  }
+  return found;
+}
+
+std::vector<base::Finding> program_warnings(const app::AgentKinds& kinds) {
+  const auto* loader = dynamic_cast<const WorkerLoader*>(app::loader_of(kinds, kWorkerPrefix));
+  return loader ? loader->warnings() : std::vector<base::Finding>{};
 }
 
 app::AgentKind worker_kinds(std::shared_ptr<WorkerLoader> loader) {

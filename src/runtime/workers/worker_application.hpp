@@ -17,6 +17,7 @@
 
 #include "agents/entities/application.hpp"
 #include "agents/entities/signature.hpp"
+#include "core/base/finding.hpp"
 #include "platform/os/releases.hpp"
 #include "replication/config/kind_loader.hpp"
 
@@ -111,6 +112,8 @@ class WorkerLoader : public app::KindLoader {
   void begin_simulation() override { is_simulating_ = true; }
   const app::AgentKind& load(const std::string& type) override;
   app::ProgramFiles files_of(const std::string& type) const override;
+  /// See program_warnings().
+  std::vector<base::Finding> warnings() const;
 
  protected:
   /// Called once for each new kind, in every command. May throw base::CannotStart.
@@ -129,6 +132,10 @@ class WorkerLoader : public app::KindLoader {
   std::map<std::string, std::shared_ptr<WorkerApplication>> programs_;  // of the loaded kinds
   std::map<std::string, Failure> failures_;
 };
+
+/// Returns a warning for each loaded program that is older than its source. In a test, it also
+/// warns of the checks that a program has made but not listed.
+std::vector<base::Finding> program_warnings(const app::AgentKinds& kinds);
 
 /// Returns the kind whose loader provides all "worker:" types.
 app::AgentKind worker_kinds(

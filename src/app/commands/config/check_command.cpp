@@ -15,6 +15,7 @@
 #include "replication/cluster/layout/planner.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "runtime/server/security/secrets.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 
@@ -37,6 +38,8 @@ int run_check(const CheckOptions& options) {
   // These are not errors, because a secret or an address may exist only on the host that needs it.
   for (const std::string& each : start_warnings(configuration, {options.file, options.key}))
     warnings.push_back(each);
+  for (const base::Finding& each : workers::program_warnings(options.kinds))
+    warnings.push_back(each.text);
   for (const std::string& each : warnings)
     print_error(base::on_one_line(fmt::format("{}: warning: {}", options.file, each)) + "\n");
   print_result(fmt::format("{}: no errors; {}, {}\n", base::on_one_line(options.file),

@@ -157,6 +157,8 @@ void warn_of_removed_boxes(const Deployment& deployment, const std::string& dire
 Warnings caveats(const config::Configuration& service, const DeployOptions& options) {
   const bool kubernetes = options.target == DeployOptions::Target::Kubernetes;
   Warnings warnings;
+  for (const base::Finding& each : workers::program_warnings(options.kinds))
+    warnings.insert(each.text);
   for (const auto& [id, agent] : service.agents)
     if (agent.type.starts_with(workers::kWorkerPrefix))
       warnings.insert(fmt::format("agent {} needs {}", agent.name,

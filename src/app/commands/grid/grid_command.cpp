@@ -26,6 +26,7 @@
 #include "runtime/server/options/box_options.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "runtime/server/security/credentials.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -117,6 +118,8 @@ int run_grid(const GridOptions& options) {
   auto file = read_configuration(options.file, options.kinds);
   if (const auto* unusable = std::get_if<Unusable>(&file)) return unusable->exit_status;
   const auto& grid = std::get<config::Configuration>(file);
+  for (const base::Finding& each : workers::program_warnings(options.kinds))
+    print_error(fmt::format("ovid: warning: {}\n", each.text));
   std::optional<std::size_t> wanted;
   if (!options.terminal.empty()) {
     wanted = find_box(grid, options.terminal);

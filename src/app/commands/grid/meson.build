@@ -4,7 +4,6 @@ app_commands_grid_files = files(
   'grid_command.cpp',
   'grid_data.cpp',
   'launch_plan.cpp',
-  'linked_directories.cpp',
   'local_hosts.cpp',
   'restart_review.cpp',
   'source_changes.cpp',

@@ -11,11 +11,11 @@
 
 #include <fcntl.h>
 
-#include "app/commands/grid/linked_directories.hpp"
 #include "core/base/text_hash.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/source_files.hpp"
+#include "runtime/workers/linked_directories.hpp"
 
 namespace ovid::app {
 namespace {
@@ -66,7 +66,7 @@ SourceChanges::Stamps SourceChanges::scan() const {
     if (is_source_name(std::filesystem::path(path).filename())) stamps[path];
   std::error_code ignored;
   const std::filesystem::path real_root = canonical(root_, ignored);
-  std::set<std::filesystem::path> linked = directories_linked_above(real_root);
+  std::set<std::filesystem::path> linked = workers::directories_linked_above(real_root);
   std::set<std::filesystem::path> visited;
   std::size_t entries = 0;
   for (std::deque directories{root_}; !directories.empty() || !linked.empty();
@@ -85,7 +85,7 @@ SourceChanges::Stamps SourceChanges::scan() const {
          !error && each != end && ++entries <= kScannedEntriesMax; each.increment(error)) {
       const std::filesystem::path& path = each->path();
       if (path.filename().native().starts_with('.')) continue;
-      linked.merge(directories_linked_by(path));
+      linked.merge(workers::directories_linked_by(path));
       if (!each->is_directory(ignored)) {
         if (is_source_name(path.filename())) stamps[path];
       } else if (!each->is_symlink(ignored) && path != data_ && !is_foreign_directory(path)) {

@@ -33,6 +33,7 @@
 #include "runtime/server/service/gateway_settings.hpp"
 #include "runtime/server/service/grid_client.hpp"
 #include "runtime/server/service/service_files.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -166,6 +167,7 @@ int report_applied(GridClient& grid, const Survey& survey) {
 
 void advise_rebalancing(const cluster::Layout& layout, const cluster::Change& change,
                         const OperatorOptions& options) {
+  if (change.rebalances) return;
   if (const std::string advice = cluster::rebalancing_advice(layout, change); !advice.empty())
     print_result(fmt::format("note: {}\n", with_complete_commands(advice, options)));
 }
@@ -216,6 +218,8 @@ int run_apply(const OperatorOptions& options) {
   if (options.dry_run)
     for (const std::string& warning : gateway_warnings(service, {options.file, options.key}))
       print_error(fmt::format("warning: {}\n", base::on_one_line(warning)));
+  for (const base::Finding& each : workers::program_warnings(options.kinds))
+    print_error(fmt::format("warning: {}\n", each.text));
   cluster::Spec target = spec_of(service, options.kinds);
   Survey survey = grid.await<Survey>(find_grid);
   warn_of_other_code(survey, target, options.kinds);

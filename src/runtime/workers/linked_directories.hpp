@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <set>
 
-namespace ovid::app {
+namespace ovid::workers {
 
 /// Returns the real paths of the directories that this entry of a directory leads to: the linked
 /// packages of a `node_modules`, or the local modules of a `go.mod` or a `go.work`.
@@ -13,4 +13,4 @@ std::set<std::filesystem::path> directories_linked_by(const std::filesystem::pat
 /// Returns the same for the entries that apply to a directory from above it.
 std::set<std::filesystem::path> directories_linked_above(const std::filesystem::path& directory);
 
-}  // namespace ovid::app
+}  // namespace ovid::workers

@@ -1,4 +1,4 @@
-#include "app/commands/grid/linked_directories.hpp"
+#include "runtime/workers/linked_directories.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -8,7 +8,7 @@
 
 #include "platform/os/dependency_paths.hpp"
 
-namespace ovid::app {
+namespace ovid::workers {
 namespace {
 
 void add_package_links(const std::filesystem::path& directory,
@@ -32,7 +32,7 @@ void add_go_modules(const std::filesystem::path& file,
   if (file.filename() == "go.mod") modules.push_back(file.parent_path());
   std::ifstream lines(file);
   for (std::string line; std::getline(lines, line);) {
-    for (const std::string& word : go_mod_words(line))
+    for (const std::string& word : app::go_mod_words(line))
       if (exists(file.parent_path() / word / "go.mod", ignored))
         modules.push_back(file.parent_path() / word);
   }
@@ -50,7 +50,7 @@ std::set<std::filesystem::path> directories_linked_by(const std::filesystem::pat
     std::error_code error;
     const std::filesystem::path target = canonical(link, error);
     // pnpm links every package, but those of third parties lead into another node_modules.
-    if (!error && !is_in_node_modules(target)) directories.insert(target);
+    if (!error && !app::is_in_node_modules(target)) directories.insert(target);
   }
   return directories;
 }
@@ -74,4 +74,4 @@ std::set<std::filesystem::path> directories_linked_above(const std::filesystem::
   return directories;
 }
 
-}  // namespace ovid::app
+}  // namespace ovid::workers
