@@ -851,6 +851,53 @@ export interface Caller {
   ): Stub<C, Declared<C, "public" | "query">>;
 }
 
+declare const placeholderType: unique symbol;
+interface StandsFor<T> {
+  readonly [placeholderType]: T;
+}
+
+/**
+ * Stands for the result of a story's call. Its properties and items are placeholders too. Pass it
+ * as a key, within arguments, or in a template literal. It has no value while the story is listed,
+ * so do not compare it. Ovid skips a call whose placeholder gets no value, as after a refusal.
+ */
+export type Placeholder<T> = StandsFor<T> & PartsOf<NonNullable<T>>;
+type PartsOf<T> = [T] extends [readonly (infer Item)[] | ReadonlySet<infer Item>]
+  ? { readonly [index: number]: Placeholder<Item>; at(index: number): Placeholder<Item> }
+  : [T] extends [ReadonlyMap<unknown, infer Value>]
+    ? { readonly [key: string]: Placeholder<Value> }
+    : [T] extends [Date | string | number | boolean]
+      ? unknown
+      : { readonly [K in keyof T]-?: Placeholder<Exclude<T[K], undefined>> };
+
+/** A value that may be a placeholder, or contain some. */
+type Listed<T> = T | StandsFor<T> | WithListedParts<T>;
+type WithListedParts<T> = T extends Date | string | number | boolean | null | undefined
+  ? never
+  : T extends ReadonlyMap<infer Key, infer Value>
+    ? ReadonlyMap<Listed<Key>, Listed<Value>>
+    : T extends ReadonlySet<infer Item>
+      ? ReadonlySet<Listed<Item>>
+      : T extends readonly (infer Item)[]
+        ? readonly Listed<Item>[]
+        : { [K in keyof T]: Listed<T[K]> };
+type ListedArguments<Args> = Extract<{ [K in keyof Args]: Listed<Args[K]> }, unknown[]>;
+type ListedKey = string | StandsFor<string | number | null | undefined>;
+
+/** The client of a story. */
+export interface StoryCaller {
+  /** Adds a call to the story: `const order = caller.call(Customer, "ann").checkOut()`. */
+  call<C extends EntityClass>(
+    type: C,
+    key: ListedKey,
+    options?: { readonly idempotencyKey?: ListedKey },
+  ): {
+    [K in Declared<C, "public" | "query">]: (
+      ...args: ListedArguments<ArgumentsOf<C, K>>
+    ) => Placeholder<ClientResult<C, K>>;
+  };
+}
+
 /** A class whose methods agree with its `api`. */
 type Consistent<C> = C extends { api: infer Api }
   ? new () => { [K in keyof Api]: Implementation<Api[K], C> }
@@ -901,8 +948,13 @@ export interface Application<Entities> {
   /** The checks of `explore` and `sim`, by the names that their reports use. */
   checks?: Record<string, Check>;
   /**
-   * Runs once for each round of each caller, until a round has no calls. Without a workload, Ovid
-   * invents calls from the schemas.
+   * Lists the calls of one client, and `explore` tries every order of the events between them.
+   * An application has a story or a workload, but not both.
+   */
+  story?: (caller: StoryCaller) => void;
+  /**
+   * Runs once for each round of each caller, until a round has no calls. Without it or a story,
+   * Ovid invents calls from the schemas.
    */
   workload?: (caller: Caller) => void;
   /**

@@ -318,3 +318,33 @@ ovid.task({ run: (_, price: Money) => price.cents, timeout: 1 });
 // @ts-expect-error: The result of the task cannot be stored.
 ovid.task({ run: async () => new Money(), timeout: 1 });
 ovid.task({ run: async (_, at?: Date) => new Set([at]), timeout: 1 });
+
+class Till extends ovid.Entity {
+  static api = {
+    open: ovid.public().returns(ovid.object({ id: ovid.integer, lines: ovid.array(line) })),
+    note: ovid.public(["anything", ovid.json]),
+  };
+  open() {
+    return { id: 1, lines: [] };
+  }
+  note(anything: ovid.Infer<typeof ovid.json>) {
+    this.log(anything);
+  }
+}
+
+export function story(caller: ovid.StoryCaller) {
+  const { id, lines } = caller.call(Till, "a").open();
+  const stock = caller.call(Stock, lines[0].item, { idempotencyKey: id });
+  stock.add(stock.add(1));
+  stock.fill(lines, `bill-${id}`);
+  stock.fill([lines.at(-1), { item: "tea", size: lines[1].size }], null);
+  caller.call(Till, id).note({ lines });
+  // @ts-expect-error: The placeholder stands for a string.
+  stock.add(lines[0].item);
+  // @ts-expect-error: A story cannot compute with a placeholder.
+  stock.add(id + 1);
+  // @ts-expect-error: The result has no such property.
+  stock.add(lines[0].count);
+  // @ts-expect-error: An array is not a key.
+  caller.call(Stock, lines);
+}

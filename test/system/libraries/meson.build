@@ -1,5 +1,5 @@
 if python_package.length() > 0
-  foreach name : ['libraries', 'clients', 'client_policy', 'clients_python']
+  foreach name : ['libraries', 'clients', 'client_policy', 'clients_python', 'programs']
     test(name, package_python, args: [package_runner, files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300, suite: regular_system,
       is_parallel: name != 'client_policy')

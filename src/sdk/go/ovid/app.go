@@ -20,12 +20,17 @@ type App struct {
 	Checks   []Check   // the properties that ovid sim and ovid explore verify
 
 	// Workload makes one round of a simulated caller's calls. A round without calls is the last.
-	// If it is nil, calls are drawn from the types of the public methods.
+	// Without it or a Story, calls are drawn from the types of the public methods.
 	Workload func(*Caller)
 
 	// Constants adds to the numbers from which tests derive arguments and jumps of the clock. A
 	// duration has seconds. The numbers in the source are found if the program is in its module.
 	Constants []float64
+
+	// Story lists the calls of one client, and ovid explore tries every order of the events between
+	// them. It runs before any call is made, so a later call takes a [Placeholder] for an earlier
+	// one's result. An application has a Story or a Workload, but not both.
+	Story func(*StoryCaller)
 }
 
 // An Entity declares a type of entities, or of workflows.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"sync"
 )
 
 // A Check is a property that ovid sim or ovid explore verifies, once it is in App.Checks. Its name
@@ -12,6 +13,36 @@ type Check struct {
 	name, kind   string
 	furtherCalls *bool
 	run          func(*World, *reply) error
+	number       int // is its index in madeChecks.names
+}
+
+// madeChecks has all checks of the process, so that a test can warn of those that it does not run.
+var madeChecks struct {
+	sync.Mutex
+	names []string
+}
+
+func newCheck(name, kind string, run func(*World, *reply) error) Check {
+	madeChecks.Lock()
+	defer madeChecks.Unlock()
+	madeChecks.names = append(madeChecks.names, name)
+	return Check{name: name, kind: kind, run: run, number: len(madeChecks.names) - 1}
+}
+
+// checksExcept returns the names of the other checks that the process has made.
+func checksExcept(listed []Check) (names []string) {
+	isListed := map[int]bool{}
+	for _, each := range listed {
+		isListed[each.number] = true
+	}
+	madeChecks.Lock()
+	defer madeChecks.Unlock()
+	for number, name := range madeChecks.names {
+		if !isListed[number] {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Invariant returns a check that must pass after every step. It passes if f returns nil.
@@ -43,20 +74,20 @@ func (c Check) FurtherCalls(allowed bool) Check {
 }
 
 func assertion(name, kind string, f func(*World) error) Check {
-	return Check{name: name, kind: kind, run: func(w *World, rep *reply) error {
+	return newCheck(name, kind, func(w *World, rep *reply) error {
 		if err := f(w); err != nil {
 			return fmt.Errorf("%v", err) // Even a Refused is a failure here.
 		}
 		rep.Holds = true
 		return nil
-	}}
+	})
 }
 
 func predicate(name, kind string, p, goal func(*World) bool) Check {
-	return Check{name: name, kind: kind, run: func(w *World, rep *reply) error {
+	return newCheck(name, kind, func(w *World, rep *reply) error {
 		rep.Holds, rep.GoalHolds = p(w), goal != nil && goal(w)
 		return nil
-	}}
+	})
 }
 
 // A World is what a check sees. Its functions return copies, whose tables it can only read.

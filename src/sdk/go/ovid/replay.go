@@ -59,6 +59,7 @@ const (
 // A handle is the entry of a task, a call or a child in one replay.
 type handle struct {
 	replay   *WorkflowContext
+	story    *story // is set instead of replay and entry for the call of a story
 	entry    *entry
 	position int
 	label    string

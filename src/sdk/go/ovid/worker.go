@@ -118,6 +118,8 @@ type reply struct {
 	Calls     []item      `json:"calls,omitempty"`
 	Mistake   string      `json:"mistake,omitempty"`
 
+	Placeholders []placeholder `json:"placeholders,omitempty"`
+
 	Unstorable  string   `json:"unstorable,omitempty"`
 	RetryAfter  *float64 `json:"retry_after,omitempty"`
 	hasReturned bool     // A task has done its work, so any later failure is one of its result.
@@ -416,6 +418,7 @@ func (p *program) hello(req *request) object {
 	}
 	return object{"id": req.ID, "protocol": protocol, "code_version": p.Version, "code_hash": hash,
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
+		"unlisted_checks": checksExcept(p.Checks), "story": p.Story != nil,
 		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true,
 		"constants": constants, "comparisons": comparisons, "resumes_attempts": true, "uses_utc": true}
 }
@@ -547,6 +550,8 @@ func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err e
 			round: &round{program: p}}
 		p.Workload(&caller)
 		rep.Calls = caller.round.calls
+	case "story":
+		err = p.listStory(rep)
 	case "ping":
 	default:
 		err = fmt.Errorf("unknown request type %q", req.Type)

@@ -102,7 +102,7 @@ type AnyContext interface {
 	run(task AnyTask, args any) started
 }
 
-// AnyCaller is a *[WorkflowContext], or the *[Caller] of a workload.
+// AnyCaller is a *[WorkflowContext], a *[StoryCaller], or the *[Caller] of a workload.
 type AnyCaller interface {
 	call(method any, key string, args any) *handle
 }
@@ -237,8 +237,8 @@ func Tell[E, A, R any, C *Context | *WorkflowContext | *SignalContext](ctx AnyCo
 }
 
 // Call calls a method of the entity with this key, once, and in order with sends. A workflow must
-// await the handle, which says whether the method has refused. In a workload, Call adds a call of a
-// public method to the round, and the handle has no use.
+// await the handle, which says whether the method has refused. In a story or a workload, Call lists
+// a call of a public method, and only [Placeholder] takes the handle.
 func Call[E, A any](from AnyCaller, method func(*E, *Context, A) error, key string,
 	args A) Started[None] {
 	return Started[None]{started{handle: from.call(method, key, args)}}

@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import { worldOf } from "./checks.mjs";
+import { checksExcept, worldOf } from "./checks.mjs";
 import { constantsOf } from "./constants.mjs";
 import {
   byStoredName,
@@ -39,6 +39,7 @@ import {
 } from "./errors.mjs";
 import { installGuards, inThePast } from "./hazards.mjs";
 import { Fake, FakedAttempt } from "./outside.mjs";
+import { Placeholders } from "./placeholders.mjs";
 import { Attempt, services, Task } from "./task.mjs";
 import { encodeResult } from "./values.mjs";
 
@@ -58,7 +59,15 @@ export class Application {
   texts = []; // These are the sources of the application's own modules.
   #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
 
-  constructor({ entities = {}, tasks = {}, checks = {}, workload, codeVersion = 1, ...others }) {
+  constructor({
+    entities = {},
+    tasks = {},
+    checks = {},
+    story,
+    workload,
+    codeVersion = 1,
+    ...others
+  }) {
     rejectOptions(others, "ovid.serve");
     if (!Number.isInteger(codeVersion)) {
       fail(`codeVersion is ${show(codeVersion)}; expected an integer`);
@@ -95,7 +104,7 @@ export class Application {
     this.checks = Object.entries(checks).map(([name, check]) =>
       check?.kind ? { name, ...check } : fail(`wrap the check ${name}, as in ovid.invariant(...)`),
     );
-    Object.assign(this, { workload, codeVersion });
+    Object.assign(this, { story, workload, codeVersion });
   }
 
   /** Returns the description for a box with these features, and uses no others from then on. */
@@ -144,6 +153,8 @@ export class Application {
         kind,
         further_calls: furtherCalls,
       })),
+      unlisted_checks: unlessEmpty(checksExcept(this.checks)),
+      story: Boolean(this.story),
       workload: Boolean(this.workload),
       decodes_arguments: true,
       resumes_attempts: true,
@@ -163,6 +174,7 @@ export class Application {
         ...[...this.#fakes.values()].flatMap((Class) => lineage(Class, Fake)),
         ...tasks.map(({ fake }) => fake),
         ...this.checks.flatMap(({ holds, goal }) => [holds, goal]),
+        this.story,
         this.workload,
       ],
     );
@@ -228,6 +240,8 @@ export class Application {
           return this.#check(request, readTable);
         case "workload":
           return this.#nextCalls(request);
+        case "story":
+          return this.#listStory();
         case "ping":
           return {};
         default:
@@ -474,27 +488,43 @@ export class Application {
     }
   }
 
-  #nextCalls({ caller, round, choices: given = [] }) {
-    const calls = [];
-    const choices = [];
-    let count = 0;
-    const call = (Class, key, { idempotencyKey, ...others } = {}) =>
+  /** Returns `caller.call`, which adds to `calls`. Only a story has `placeholders`. */
+  #callInto(calls, placeholders = undefined) {
+    const text = (key) => placeholders?.marked(key, true) ?? key;
+    const encoded = (method, args) => {
+      // No schema can check a marker, so such arguments are checked when the call is made.
+      const marked = placeholders && method.encodeUnchecked(placeholders.marked(args));
+      return placeholders?.occurIn(marked) ? marked : method.encodeArgumentsOfClient(args);
+    };
+    return (Class, key, { idempotencyKey: given, ...others } = {}) =>
       typeOf(Class).stub((method, args) => {
         rejectOptions(others, "caller.call");
         if (method.access === "internal") fail(`a client cannot call ${method.label}`);
+        const idempotencyKey = text(given);
         if (idempotencyKey !== undefined) {
           if (method.access === "query") fail(`the query ${method.label} takes no idempotency key`);
           checkIdempotencyKey(idempotencyKey);
         }
         calls.push({
-          ...this.#message({
-            method,
-            key: checkKey(key),
-            args: method.encodeArgumentsOfClient(args),
-          }),
+          ...this.#message({ method, key: checkKey(text(key)), args: encoded(method, args) }),
           idempotency_key: idempotencyKey,
         });
+        return placeholders?.resultOf(calls.length - 1, method);
       });
+  }
+
+  #listStory() {
+    const calls = [];
+    const placeholders = new Placeholders();
+    synchronous("the story", this.story({ call: this.#callInto(calls, placeholders) }));
+    return { calls, placeholders: placeholders.described };
+  }
+
+  #nextCalls({ caller, round, choices: given = [] }) {
+    const calls = [];
+    const choices = [];
+    let count = 0;
+    const call = this.#callInto(calls);
     const unique = () => `${caller}.${round}.${++count}`;
     const random = randomFrom(given, choices);
     try {

@@ -3,14 +3,32 @@
 import { checkKey, Step, typeOf } from "./entity.mjs";
 import { fail, unlessThrown } from "./errors.mjs";
 import { fakeTypeOf, frozen } from "./outside.mjs";
+import { placeIn } from "./sources.mjs";
 import { decode } from "./values.mjs";
 
-export const invariant = (holds) => ({ kind: "invariant", holds });
-export const atEnd = (holds, options) => ({ kind: "at_end", holds, ...options });
-export const eventually = (holds, options) => ({ kind: "eventually", holds, ...options });
-export const sometimes = (holds) => ({ kind: "sometimes", holds, isCondition: true });
-export const constraint = (holds) => ({ kind: "constraint", holds, isCondition: true });
-export const leadsTo = (holds, goal) => ({ kind: "leads_to", holds, goal, isCondition: true });
+const made = []; // This has each `check` of the process, and an `error` with its stack.
+
+function declare(kind, holds, details) {
+  const check = { kind, holds, ...details };
+  made.push({ check, error: new Error() });
+  return check;
+}
+
+export const invariant = (holds) => declare("invariant", holds);
+export const atEnd = (holds, options) => declare("at_end", holds, options);
+export const eventually = (holds, options) => declare("eventually", holds, options);
+export const sometimes = (holds) => declare("sometimes", holds, { isCondition: true });
+export const constraint = (holds) => declare("constraint", holds, { isCondition: true });
+export const leadsTo = (holds, goal) => declare("leads_to", holds, { goal, isCondition: true });
+
+/** Names the other checks that the process has made, as in "invariant (checks.mjs:7)". */
+export function checksExcept(listed) {
+  const isListed = ({ kind, holds, goal }) =>
+    listed.some((each) => each.kind === kind && each.holds === holds && each.goal === goal);
+  return made
+    .filter(({ check }) => !isListed(check))
+    .map(({ check, error }) => (check.holds?.name || check.kind) + placeIn(error.stack));
+}
 
 /**
  * What a check sees. It adds the name of each list that it uses to `read`, each kind of call to

@@ -305,7 +305,14 @@ export class Method {
 
   encodeArgumentsOfClient(args) {
     this.encodeArguments(args, { copies: true });
-    const values = withoutOmitted(args).map((value, at) => this.parameters[at].forClient(value));
+    return this.encodeUnchecked(args);
+  }
+
+  /** Is like `encodeArgumentsOfClient`, but applies no schema. */
+  encodeUnchecked(args) {
+    const values = withoutOmitted(args).map((value, at) =>
+      at < this.parameters.length ? this.parameters[at].forClient(value) : value,
+    );
     return encodeForClient(values, `${this.label}: arguments`);
   }
 

@@ -1,0 +1,194 @@
+"""Stories, unlisted checks and stale builds of programs in Go, JavaScript and TypeScript."""
+import base64
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+
+import pytest
+import support
+
+GO = """package main
+
+import ("fmt"; "os"; "strings"; "ovid"; "example.com/bank/limits")
+
+type Bill struct {
+    ID int `json:"id"`
+    Items []string `json:"items"`
+    Names map[int]string `json:"names"`
+}
+type Till struct{ Seen string }
+
+func (*Till) Open(*ovid.Context, ovid.None) (*Bill, error) {
+    return &Bill{limits.First, []string{"tea", `"jam"`}, map[int]string{0: "ann"}}, nil
+}
+func (t *Till) Note(ctx *ovid.Context, b Bill) error {
+    t.Seen = fmt.Sprint(ctx.Key(), " ", b.ID+1, " ", strings.Join(b.Items, ","))
+    return nil
+}
+
+func story(c *ovid.StoryCaller) {
+    bill, text := ovid.Ask(c, (*Till).Open, "a", ovid.None{}), ovid.Placeholder[string]
+    id := ovid.Placeholder[int](bill, "ID")
+    switch os.Getenv("CASE") {
+    case "sum": id++
+    case "typo": text(bill, "idd")
+    case "list": text(bill, "Items")
+    }
+    noted := ovid.Call(c.WithIdempotencyKey(text(bill, "ID")), (*Till).Note, "t"+text(bill, "id"),
+        Bill{ID: id, Items: []string{text(bill, "Items", -1), text(bill, "Names", 0)}})
+    if os.Getenv("CASE") == "nothing" { text(noted) }
+}
+
+func unseen(w *ovid.World) error {
+    for _, till := range ovid.Entities[Till](w) {
+        if till.Seen != "" && os.Getenv("CASE") == "seen" { return fmt.Errorf("saw %s", till.Seen) }
+    }
+    return nil
+}
+
+func main() {
+    if os.Getenv("CASE") == "unlisted" { ovid.AtEnd("forgotten", unseen) }
+    (&ovid.App{Entities: []ovid.Entity{{Type: Till{}, Public: []any{(*Till).Open, (*Till).Note}}},
+        Checks: []ovid.Check{ovid.Invariant("unseen", unseen).FurtherCalls(false)},
+        Story: story}).Main()
+}
+"""
+JS = """import * as ovid from "ovid-agents";
+const { CASE } = process.env;
+if (CASE === "unlisted") ovid.atEnd(function forgotten() {});
+const [id, items, names] = [ovid.integer, ovid.array(ovid.string), ovid.record(ovid.string)];
+class Till extends ovid.Entity {
+  static api = { open: ovid.public().returns(ovid.nullable(ovid.object({ id, items, names }))),
+                 note: ovid.public(["id", id], ["items", items]) };
+  seen = "";
+  open() { return { id: 7, items: ["tea", '"jam"'], names: { 0: "ann" } }; }
+  note(id, items) { this.seen = `${this.key} ${id + 1} ${items}`; }
+}
+function story(caller) {
+  const bill = caller.call(Till, "a").open();
+  if (CASE === "sum") bill.id + 1;
+  if (CASE === "typo") bill.idd;
+  if (CASE === "list") `${bill.items}`;
+  const noted = caller.call(Till, `t${bill.id}`, { idempotencyKey: bill.id })
+    .note(bill.id, [bill.items.at(-1), bill.names[0]]);
+  if (CASE === "nothing") `${noted}`;
+}
+const unseen = ovid.invariant((world) => world.entities(Till).forEach(({ seen }) => {
+  if (seen && CASE === "seen") throw new Error(`saw ${seen}`);
+}));
+ovid.serve(import.meta.url, { entities: { Till }, checks: { unseen }, story });
+"""
+GO_FILES = {"main.go": GO, "limits/limits.go": "package limits\nconst First = 7\n",
+            "generate.go": "//go:build ignore\n\npackage main\n"}
+EXPLORE = "explore --exhaustive --strict"
+SIM = "sim --seeds 1 --seconds 5 --faults none"
+
+
+def ovid(project, command, case=""):
+    done = subprocess.run([support.OVID, *command.split(), "bank.toml"], cwd=project, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          env=os.environ | {"CASE": case, "TMPDIR": str(project.parent)})
+    return done.returncode, done.stdout
+
+
+def new_project(parent, language, files):
+    if not shutil.which(tool := "go" if language == "go" else "node"):
+        pytest.skip(f"{tool} is not installed")
+    subprocess.run([support.OVID, "new", "bank", f"--{language}"], cwd=parent, check=True)
+    for name, text in files.items():
+        (parent / "bank" / name).parent.mkdir(exist_ok=True)
+        (parent / "bank" / name).write_text(text)
+    return parent / "bank"
+
+
+def build(project, *arguments):
+    subprocess.run(["go", "build", "-trimpath", "-buildvcs=false", "-o", "bank", *arguments],
+                   cwd=project, check=True)
+
+
+@pytest.fixture(scope="module")
+def go(tmp_path_factory):
+    build(made := new_project(tmp_path_factory.mktemp("go"), "go", GO_FILES))
+    return made
+
+
+@pytest.fixture(scope="module")
+def js(tmp_path_factory):
+    return new_project(tmp_path_factory.mktemp("js"), "js", {"bank.mjs": JS})
+
+
+@pytest.fixture(params=["go", "js"])
+def project(request):
+    return request.getfixturevalue(request.param)
+
+
+@contextlib.contextmanager
+def edited(file):
+    before = file.stat().st_mtime
+    os.utime(file, (before, before + 3600))
+    yield
+    os.utime(file, (before, before - 1))
+
+
+@pytest.mark.parametrize("command", [EXPLORE, SIM])
+def test_placeholders_get_their_values(project, command):
+    status, output = ovid(project, command, "seen")
+    assert status == 1 and 'saw t7 8 "jam",ann' in output, output
+
+
+@pytest.mark.parametrize("case, in_go, in_js", [
+    ("sum", "cannot compare it or compute", "Till.open().id has no value yet"),
+    ("typo", 'has no "idd"', "has no property idd"),
+    ("list", "[]string, not string", "neither a string nor a number"),
+    ("nothing", "Till.Note gives a client no result", "Till.note() is always null")])
+def test_a_misused_placeholder_is_an_error(project, case, in_go, in_js):
+    status, output = ovid(project, EXPLORE, case)
+    assert status != 0 and (in_go in output or in_js in output), output
+
+
+def test_only_an_unlisted_check_gets_a_warning(project):
+    status, output = ovid(project, EXPLORE)
+    assert status == 0 and "warning" not in output, output
+    status, output = ovid(project, EXPLORE + " --json", "unlisted")
+    assert status == 0 and '"unlisted-check"' in output and ": forgotten" in output, output
+
+
+@pytest.mark.parametrize("command", [EXPLORE, SIM, "check", "deploy --to systemd"])
+def test_a_stale_program_is_named_once(go, command):
+    assert "older" not in ovid(go, command)[1]
+    with edited(go / "main.go"):
+        status, output = ovid(go, command)
+    assert status == 0 and output.count("./bank is older than its source main.go") == 1, output
+
+
+@pytest.mark.parametrize("target", ["main.go", "."])
+def test_only_the_sources_of_a_go_program_make_it_stale(go, target):
+    build(go, target)
+    for name in "limits/limits.go", "third_party/ovid/app.go":
+        with edited(go / name):
+            assert f"older than its source {name}" in ovid(go, "check")[1]
+    for name in "main_test.go", "generate.go", "entities/account.go", "bank.toml":
+        with edited(go / name):
+            assert "older" not in ovid(go, "check")[1], name
+
+
+MAP = json.dumps({"sourceRoot": "..", "sources": ["src/mapped.ts", "missing.ts", None]})
+URL = "\n//# sourceMappingURL="
+
+
+@pytest.mark.parametrize("module, source", [
+    (URL + "data:application/json;base64," + base64.b64encode(MAP.encode()).decode(), "mapped"),
+    (URL + "entities.map", "mapped"),
+    ("// src/mapped.ts\n", "mapped"),
+    (URL + "data:,malformed", "entities"),
+    ("", "entities")])
+def test_only_the_sources_of_a_script_make_it_stale(tmp_path, module, source):
+    project = new_project(tmp_path, "ts", {
+        "src/mapped.ts": "", "dist/bank.js": 'import "./entities.js";\n' + JS,
+        "dist/entities.js": module, "dist/entities.map": MAP, "dist/bank.test.js": ""})
+    with edited(project / "src/bank.test.ts"):
+        assert "older" not in ovid(project, "check")[1]
+    with edited(project / f"src/{source}.ts"):
+        assert f"older than its source src/{source}.ts" in ovid(project, "check")[1]
