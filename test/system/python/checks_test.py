@@ -120,8 +120,8 @@ def test_every_check_runs_or_is_named(tmp_path, tool):
              else ["invariant", "at_end", "eventually"])
     names = {f"{kind}_{place}" for kind in KINDS for place in places}
     running = names & ({f"{kind}_{place}" for kind in kinds
-                        for place in ("variable", "base", "passed")}
-                       | ({"leads_to_list"} if in_search else set()))
+                        for place in ("variable", "base", "imported", "passed")}
+                       | ({"leads_to_list", "leads_to_imported_list"} if in_search else set()))
     assert running <= set(os.listdir(tmp_path / "ran"))
     assert not_checked(output) & names == names - running
 
@@ -130,7 +130,46 @@ def test_a_check_is_not_mistaken_for_another_of_the_same_name(tmp_path):
     check = "@ovid.invariant\ndef safe(world): pass\n"
     status, output = run(tmp_path, "", app=AGENT + check + check, other="import ovid\n" + check,
                          main=f"import ovid, app, other\nprint(ovid.{CALLS['explore']}))")
-    assert status == 0 and "(other.safe)" in output and "(safe at app.py:6)" in output
+    assert status == 0 and "(other.safe)" in output and "app.py:6" not in output
+
+
+ENTITY = "import ovid\nclass {}(ovid.Entity):\n    @ovid.public\n    def go(self) -> None: pass\n"
+HOLDS = "import ovid\n@ovid.invariant\ndef safe(world): return True\n"
+FAILS = HOLDS.replace("True", "False")
+
+
+def explore_application(directory, ending, modules):
+    (directory / "pack").mkdir()
+    return run(directory, "explore s.toml --exhaustive --calls 1", SERVICE.replace(".Node", ""),
+               app=ENTITY.format("Own") + ending, **modules)
+
+
+@pytest.mark.parametrize("ending, modules", [
+    ("import checks", {"checks": FAILS}),
+    ("from checks import LIMIT", {"checks": FAILS + "LIMIT = 1"}),
+    ("import between", {"between": "import checks", "checks": FAILS}),
+    ("import pack.checks", {"pack/checks": FAILS}),
+    ("import pack.empty", {"pack/__init__": FAILS, "pack/empty": ""}),
+    ("import pack", {"pack/__init__": "from . import checks", "pack/checks": FAILS}),
+    ("__import__('che' + 'cks')", {"checks": FAILS}),
+    ("import other, checks", {"other": ENTITY.format("Other") + "import checks", "checks": FAILS}),
+    ("from one import *\nfrom two import *", {"one": FAILS, "two": HOLDS}),
+    (FAILS + HOLDS, {})])
+def test_a_check_runs_however_it_is_imported(tmp_path, ending, modules):
+    status, output = explore_application(tmp_path, ending, modules)
+    assert status == 1 and "safe returned False" in output, output
+
+
+@pytest.mark.parametrize("ending, modules", [
+    ("import other", {"other": ENTITY.format("Other") + FAILS}),
+    ("import other", {"other": ENTITY.format("Other") + "import checks", "checks": FAILS}),
+    ("import checks", {"other": ENTITY.format("Other"),
+                       "checks": "import other\n" + HOLDS.replace("True", "not other.Other")}),
+    ("import test_app", {"test_app": FAILS}),
+    ("import pack", {"pack/__init__": "", "pack/checks": FAILS})])
+def test_a_check_of_other_code_is_only_named(tmp_path, ending, modules):
+    status, output = explore_application(tmp_path, ending, modules)
+    assert status == 0 and "safe" in not_checked(output), output
 
 
 def test_checks_that_run_are_not_named(tmp_path):

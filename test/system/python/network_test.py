@@ -127,14 +127,14 @@ def test_a_script_runs_the_final_checks_or_names_them(tmp_path):
     assert "broken: never returned False" in sim(file, "--seconds 3 --script lasts").stdout
 
 
-def test_checks_beside_a_base_class_run_and_others_are_named(tmp_path):
+def test_inherited_and_imported_checks_run_and_others_are_named(tmp_path):
     check = "import ovid\n@ovid.invariant\ndef {}(world): return {}\n".format
     file = single(tmp_path, app="import base, other\nclass Echo(base.Echo): pass\n",
-                  base=ECHO + check("inherited", True), other=check("imported", False),
+                  base=ECHO + check("inherited", True), other=check("imported", True),
                   apart=check("forgotten", False))
     report = sim(file, "--seeds 1 --seconds 8").stdout
-    assert "checked: inherited, determinism (it)" in report
-    assert re.search(r"^not checked: .*\(other.imported, apart.forgotten\)", report, re.MULTILINE)
+    assert "checked: inherited, imported, determinism (it)" in report
+    assert re.search(r"^not checked: .*\(apart.forgotten\)", report, re.MULTILINE)
     (tmp_path / "base.py").write_text(ECHO + check("inherited", False))
     assert "inherited returned False" in sim(file, "--seeds 1 --seconds 8").stdout
 

@@ -8,7 +8,7 @@ import dataclasses
 import os
 import sys
 import types
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from typing import Any, NamedTuple, TypeVar
 
 from .._base.package import is_in_package
@@ -51,11 +51,34 @@ class _Declaration:
 
 _declarations: list[_Declaration] = []
 _counts: collections.Counter[tuple[int, int]] = collections.Counter()  # by module and line
+# By module, the modules whose import has declared checks while that module was importing them.
+_imports: dict[str, set[str]] = {}
 _report_late: Callable[[str], None] | None = None
 
 
 def _is_imported(variables: dict[str, Any]) -> bool:
     return getattr(sys.modules.get(variables.get("__name__", "")), "__dict__", None) is variables
+
+
+def _note_imports(frame: types.FrameType) -> None:
+    imported = frame.f_globals.get("__name__", "")
+    while frame.f_back:
+        frame = frame.f_back
+        if frame.f_code.co_name == "<module>":
+            importer = frame.f_globals.get("__name__", "")
+            _imports.setdefault(importer, set()).add(imported)
+            imported = importer
+
+
+def imports_with_checks(module: str) -> list[str]:
+    """Returns the imports of a module that have declared checks, even those by a computed name."""
+    return sorted(_imports.get(module, ()))
+
+
+def declared_in(variables: dict[str, Any]) -> Iterator[Any]:
+    """Yields the checks that the import of the module with these variables has declared."""
+    return (each.check for each in _declarations
+            if each.variables is variables and not each.test_frame)
 
 
 def declare(check: Declared) -> Declared:
@@ -70,6 +93,7 @@ def declare(check: Declared) -> Declared:
     top = caller
     while top.f_back and top.f_code.co_name != "<module>":
         top = top.f_back
+    _note_imports(top)
     statement = id(top.f_globals), top.f_lineno
     _counts[statement] += 1
     origin = Origin(os.path.realpath(top.f_code.co_filename), top.f_lineno, _counts[statement])

@@ -154,7 +154,7 @@ def invariant(check: Check) -> Invariant:
 
     It fails by raising, or by returning a false value other than None.
     The simulator uses all such functions in the modules of the agents' classes and base classes,
-    and in those of an application and its entities.
+    in those of an application and its entities, and in the modules that these import.
 
     A result that is never false, such as a generator or ``ok, "why"``, is an error.
     """

@@ -1,14 +1,21 @@
 """Decides which checks a simulation runs, and names those that it does not."""
+import ast
 import contextlib
+import inspect
 import re
 import sys
+import types
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
+from .._agents.agent import Agent
 from .._agents.kind import Kind
 from .._applications.application import Application
-from .._checks.declarations import declared_except, origins_of
+from .._base.source import imports_in
+from .._checks.declarations import declared_except, declared_in, imports_with_checks, origins_of
 from .._checks.world import Invariant
+from .._entities.entity import Addressed
 from .launch import TestCode
 from .search import Condition
 
@@ -16,6 +23,7 @@ _MARK = r"(?:invariant|at_end|eventually|sometimes|constraint|leads_to)"
 _DECLARED = re.compile(  # at the top level, as a decorator or in an assignment
     rf"^@(?:ovid\.)?{_MARK}\b.*(?:\s+@.*)*\s+def (\w+)|^(\w+) *(?::.*)?=.*\bovid\.{_MARK}\(",
     re.MULTILINE)
+_TEST = re.compile(r"^test_|_test$|^conftest$")
 _SERVED = re.compile(r"^class \w+\(.*\b(?:Agent|Entity|Workflow)\b", re.MULTILINE)
 
 
@@ -23,19 +31,102 @@ def _classes(kind: Kind | Application) -> list[type]:
     return [kind.cls] if isinstance(kind, Kind) else list(kind.classes)
 
 
-def _variables(kind: Kind | Application) -> Iterator[object]:
-    """Yields those of the module that the type names, and of the modules of all its classes."""
-    names = dict.fromkeys(base.__module__ for cls in _classes(kind) for base in cls.__mro__)
-    for module in kind.module, *map(sys.modules.get, names):
-        yield from list(getattr(module, "__dict__", {}).values())
+def _variables_of(module: object) -> dict[str, Any]:
+    return getattr(module, "__dict__", {})
 
 
-def _checks_of(kind: Kind | Application) -> Iterator[Invariant | Condition]:
-    for value in _variables(kind):  # isinstance() would wake lazy proxies
+def _home_modules(kind: Kind | Application) -> list[str]:
+    """Returns the module that the type names, and the modules of all its classes."""
+    return list(dict.fromkeys([kind.module.__name__, *(
+        base.__module__ for cls in _classes(kind) for base in cls.__mro__)]))
+
+
+def _is_test(module: str) -> bool:
+    return bool(_TEST.search(module.rpartition(".")[2]))
+
+
+def _is_foreign(value: Any, classes: list[type]) -> bool:
+    """Whether the value is a class of agents or entities from which none of these derives."""
+    return (issubclass(type(value), type) and issubclass(value, (Agent, Addressed))
+            and value.__module__.partition(".")[0] != "ovid"
+            and not any(value in cls.__mro__ for cls in classes))
+
+
+def _imports_of(name: str, kind: Kind | Application) -> Iterator[str]:
+    """Yields names that include those of the module's package, and of all that it imports."""
+    yield name.rpartition(".")[0]
+    if name in kind.sources:
+        with contextlib.suppress(SyntaxError, ValueError, ImportError):
+            package = _variables_of(sys.modules.get(name)).get("__package__") or ""
+            yield from imports_in(ast.parse(kind.sources[name].code), package)
+    yield from imports_with_checks(name)
+
+
+def _imported_modules(kind: Kind | Application) -> list[str]:
+    """Returns what the home modules import, directly or not.
+
+    It stops at a test, which chooses its own checks, and at a module that defines other agents or
+    entities, whose checks are for those.
+    """
+    home, classes = _home_modules(kind), _classes(kind)
+    found = [name for name in home if not _is_test(name)]
+    seen = {*home, "__main__"}
+    for importer in found:
+        for name in _imports_of(importer, kind):
+            if name not in seen and not _is_test(name) and not any(
+                    _is_foreign(value, classes) and value.__module__ == name
+                    for value in list(_variables_of(sys.modules.get(name)).values())):
+                found.append(name)
+            seen.add(name)
+    return [name for name in found if name not in home]
+
+
+def _function_of(check: Invariant | Condition) -> Any:
+    return check.check if isinstance(check, Invariant) else check.predicate.check
+
+
+def _names_in(code: types.CodeType) -> set[str]:
+    return set(code.co_names).union(
+        *(_names_in(each) for each in code.co_consts if isinstance(each, types.CodeType)))
+
+
+def _globals_of(check: Invariant | Condition) -> list[object]:
+    """Returns the global values that its function names, as in `Order` or `orders.Order`."""
+    function = _function_of(check)
+    if not isinstance(function, types.FunctionType):
+        return []
+    names = _names_in(function.__code__)
+    values = [function.__globals__.get(name) for name in names]
+    modules = [each for each in values if issubclass(type(each), types.ModuleType)]
+    return values + [vars(each).get(name) for each in modules for name in names]
+
+
+def _checks_in(module: str) -> Iterator[Invariant | Condition]:
+    """Yields the module's variables, and the checks that one of the same name has replaced."""
+    variables = _variables_of(sys.modules.get(module))
+    for value in list(variables.values()):  # isinstance() would wake lazy proxies
         if type(value) is Invariant or type(value) is Condition:
             yield value
         elif type(value) is list or type(value) is tuple:
             yield from (each for each in value if type(each) is Condition and each.leads_to)
+    for check in declared_in(variables):
+        name = getattr(_function_of(check), "__qualname__", "")
+        later = variables.get(name)
+        if type(later) is Invariant or type(later) is Condition:
+            function = inspect.unwrap(_function_of(later))
+            if function is not _function_of(check) and getattr(function, "__name__", "") == name:
+                yield check
+
+
+def _checks_by_module(kind: Kind | Application,
+                      served: list[type]) -> dict[str, list[Invariant | Condition]]:
+    """Services may share a module of checks, so an imported check must name only served classes."""
+    found = {name: list(_checks_in(name)) for name in _home_modules(kind)}
+    for name in _imported_modules(kind):
+        if checks := [each for each in _checks_in(name)
+                      if not any(_is_foreign(value, served) for value in _globals_of(each))]:
+            found[name] = checks
+    return found
 
 
 def _unimported(directory: str, known_files: set[str], modules: set[str]) -> Iterator[str]:
@@ -44,8 +135,12 @@ def _unimported(directory: str, known_files: set[str], modules: set[str]) -> Ite
     A file with agents or entities of its own belongs to another service, unless it imports one of
     the `modules` of this one.
     """
-    for file in sorted(Path(directory).glob("*.py")):
-        if file.stem in sys.modules or re.search(r"^test_|_test$", file.stem):
+    root = Path(directory)
+    packages = {root.joinpath(*name.split(".")[:-1]) for name in modules} | {
+        each.parent for each in root.glob("*/__init__.py")}
+    for file in sorted(file for each in {root, *packages} for file in each.glob("*.py")):
+        module = ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+        if module in sys.modules or _is_test(module):
             continue
         with contextlib.suppress(OSError):
             if file.is_file() and str(file.resolve()) not in known_files:
@@ -54,15 +149,18 @@ def _unimported(directory: str, known_files: set[str], modules: set[str]) -> Ite
                 if _SERVED.search(text) and modules.isdisjoint(imported):
                     continue
                 for function, variable in _DECLARED.findall(text):
-                    yield f"{file.stem}.{function or variable}"
+                    yield f"{module}.{function or variable}"
 
 
 class Checks:
-    """The checks that are variables of the agents' modules, and those that a test passes."""
+    """The checks in the agents' modules and their imports, and those that a test passes."""
 
-    def __init__(self, kinds: Iterable[Kind | Application], test: TestCode,
+    def __init__(self, kinds: list[Kind | Application], test: TestCode,
                  exploring: bool) -> None:
-        self._by_kind = {kind: list(_checks_of(kind)) for kind in kinds}
+        served = [cls for kind in kinds for cls in _classes(kind)]
+        self._modules = {kind: _checks_by_module(kind, served) for kind in kinds}
+        self._by_kind = {kind: [each for checks in modules.values() for each in checks]
+                         for kind, modules in self._modules.items()}
         self._test, self._exploring = test, exploring
         self._all = [each for checks in (*self._by_kind.values(), test.checks) for each in checks]
         distinct = dict.fromkeys(self._all)
@@ -86,7 +184,8 @@ class Checks:
             self._covered[kind] = self._any_judges(self._test.checks) or bool(kind and (
                 kind in self._owners or any(
                     value is kind.module or any(value is cls for cls in _classes(kind))
-                    for owner in self._owners for value in _variables(owner))))
+                    for owner in self._owners for name in self._modules[owner]
+                    for value in list(_variables_of(sys.modules.get(name)).values()))))
         return self._covered[kind]
 
     def skipped(self, directory: str) -> dict[str, list[str]]:
