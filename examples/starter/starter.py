@@ -33,3 +33,12 @@ def money_is_conserved(world: ovid.World) -> None:
     held = sum(account.cents for account in world.entities(Account).values())
     in_flight = sum(message.arguments["cents"] for message in world.messages(Account.receive))
     assert held + in_flight == deposited
+
+
+@ovid.story  # `ovid explore` tries every order of the messages, timers and tasks between its calls
+def pay_and_pay_back(caller: ovid.StoryCaller) -> None:
+    caller.call(Account.deposit, "alice", 500)
+    caller.call(Account.transfer, "alice", "bob", 200)
+    caller.call(Account.transfer, "alice", "bob", 400)  # is refused, and the story goes on
+    cents = caller.call(Account.balance, "bob")  # a placeholder for the result, 0 or 200
+    caller.call(Account.transfer, "bob", "alice", cents)

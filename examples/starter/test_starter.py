@@ -14,13 +14,14 @@ def test_a_transfer_sends_the_money() -> None:
 
 
 def test_every_order_of_events() -> None:
-    found = ovid.explore(SERVICE, exhaustive=True)
+    # A strict test fails unless every handler takes effect, so add new methods to the story.
+    found = ovid.explore(SERVICE, exhaustive=True, strict=True)
     assert found.complete, str(found)
 
 
 def test_random_orders_of_many_events() -> None:
-    ovid.explore(SERVICE, walks=20)
+    ovid.explore(SERVICE, walks=20, strict=True)
 
 
 def test_crashes_and_partitions() -> None:
-    ovid.simulate(SERVICE, seeds=5, seconds=10)
+    ovid.simulate(SERVICE, seeds=5, seconds=10, strict=True)

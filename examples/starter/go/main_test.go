@@ -24,20 +24,27 @@ func TestATransferSendsTheMoney(t *testing.T) {
 	}
 }
 
+// A strict test fails unless every handler takes effect, so add new methods to the story.
 func TestEveryOrderOfEvents(t *testing.T) {
-	output := runOvid(t, "explore", "starter.toml", "--exhaustive", "--json")
-	var found struct{ Search struct{ Complete bool } }
+	output := runOvid(t, "explore", "starter.toml", "--strict", "--exhaustive", "--json")
+	var found struct {
+		Search   struct{ Complete bool }
+		Warnings []string
+	}
 	if err := json.Unmarshal(output, &found); err != nil || !found.Search.Complete {
 		t.Errorf("the search is not complete: %s", output)
+	}
+	for _, warning := range found.Warnings {
+		t.Error(warning)
 	}
 }
 
 func TestRandomOrdersOfManyEvents(t *testing.T) {
-	runOvid(t, "explore", "starter.toml", "--seeds", "1..20")
+	runOvid(t, "explore", "starter.toml", "--strict", "--seeds", "1..20")
 }
 
 func TestCrashesAndPartitions(t *testing.T) {
-	runOvid(t, "sim", "starter.toml", "--seeds", "1..5", "--seconds", "10")
+	runOvid(t, "sim", "starter.toml", "--strict", "--seeds", "1..5", "--seconds", "10")
 }
 
 // runOvid builds the program, runs $OVID or else ovid, and returns its standard output.

@@ -115,7 +115,7 @@ def test_the_printed_build_is_static_and_depends_on_neither_the_commit_nor_the_d
 def test_the_invariant_of_a_new_project_finds_a_bug(project):
     built(project, ("a.Cents -= args.Cents", "a.Cents -= 1"))
     done = run(project, support.OVID, "explore", "log.toml", "--exhaustive", "--calls", "3")
-    assert done.returncode == 1 and "2 deposited, 1 held, 2 in flight" in done.stdout
+    assert done.returncode == 1 and "500 deposited, 499 held, 200 in flight" in done.stdout
 
 
 def test_an_unexported_field_is_named(project):

@@ -256,13 +256,15 @@ def test_the_python_of_the_topic_pages_is_searched_and_called(tmp_path):
     with Reader("bash", tmp_path, tmp_path / "bank") as reader:
         reader.shell.run("ovid new bank && cd bank")
         reader.edit("Create", "provider.py", "def charge(cents, idempotency_key): return 'receipt'")
-        reader.edit("Replace", "bank.py", "from typing import Any, Iterator\n"
-                    "import ovid, provider\n" + "".join(declarations))
+        module = "from typing import Any, Iterator\nimport ovid, provider\n" + "".join(declarations)
+        for unused in "workload", "pay_and_pay_back":  # A story excludes a workload.
+            reader.edit("Replace", "bank.py", f"{module}del {unused}\n")
+            reader.save()
+            reader.shell.run("ovid explore bank.toml --exhaustive --calls 2")
         reader.edit("Create", "backend.py", "import asyncio, json\nfrom bank import *\n" +
                     unit_tests + "".join(backend) +
                     "asyncio.run(deposit())\nprint(next(events('carol')).strip())")
         reader.save()
-        reader.shell.run("ovid explore bank.toml --exhaustive --calls 2")
         reader.use_terminal("second", "$ ovid grid bank.toml --watch\novid: ready\n")
         reader.shell.run("ovid python backend.py", "500\nreceipt\n2200\ndata: 2200\n")
         reader.terminals.pop("second").interrupt()

@@ -65,4 +65,5 @@ var App = &ovid.App{
 		Queries: []any{(*Account).Balance},
 	}},
 	Checks: []ovid.Check{ovid.Invariant("money_is_conserved", moneyIsConserved)},
+	Story:  payAndPayBack,
 }

@@ -23,3 +23,14 @@ func moneyIsConserved(w *ovid.World) error {
 	}
 	return nil
 }
+
+// payAndPayBack is the story. `ovid explore` tries every order of the messages, timers and tasks
+// between its calls.
+func payAndPayBack(c *ovid.StoryCaller) {
+	ovid.Call(c, (*Account).Deposit, "alice", DepositArgs{Cents: 500})
+	ovid.Call(c, (*Account).Transfer, "alice", TransferArgs{To: "bob", Cents: 200})
+	ovid.Call(c, (*Account).Transfer, "alice", TransferArgs{To: "bob", Cents: 400}) // is refused
+	balance := ovid.Ask(c, (*Account).Balance, "bob", ovid.None{})
+	cents := ovid.Placeholder[int](balance) // stands for the result, 0 or 200
+	ovid.Call(c, (*Account).Transfer, "bob", TransferArgs{To: "alice", Cents: cents})
+}

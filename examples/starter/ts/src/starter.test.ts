@@ -24,15 +24,18 @@ test("a transfer sends the money", () => {
   assert.deepEqual(alice.sends, [[Account, "bob", "receive", 200]]);
 });
 
+// A strict test fails unless every handler takes effect, so add new methods to the story.
 test("every order of events", () => {
-  const output = ovid("explore", service, "--exhaustive", "--json");
-  assert.ok(JSON.parse(output).search.complete, output);
+  const output = ovid("explore", service, "--strict", "--exhaustive", "--json");
+  const { search, warnings } = JSON.parse(output);
+  assert.ok(search.complete, output);
+  assert.deepEqual(warnings, []);
 });
 
 test("random orders of many events", () => {
-  ovid("explore", service, "--seeds", "1..20");
+  ovid("explore", service, "--strict", "--seeds", "1..20");
 });
 
 test("crashes and partitions", () => {
-  ovid("sim", service, "--seeds", "1..5", "--seconds", "10");
+  ovid("sim", service, "--strict", "--seeds", "1..5", "--seconds", "10");
 });

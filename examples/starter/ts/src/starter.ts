@@ -12,4 +12,13 @@ const moneyIsConserved = ovid.invariant((world) => {
   return held + inFlight === deposited;
 });
 
-ovid.serve(import.meta.url, { entities: { Account }, checks: { moneyIsConserved } });
+// `ovid explore` tries every order of the messages, timers and tasks between these calls.
+function story(caller: ovid.StoryCaller): void {
+  caller.call(Account, "alice").deposit(500);
+  caller.call(Account, "alice").transfer("bob", 200);
+  caller.call(Account, "alice").transfer("bob", 400); // is refused, and the story goes on
+  const cents = caller.call(Account, "bob").balance(); // a placeholder for the result, 0 or 200
+  caller.call(Account, "bob").transfer("alice", cents);
+}
+
+ovid.serve(import.meta.url, { entities: { Account }, checks: { moneyIsConserved }, story });
