@@ -38,6 +38,7 @@ func story(c *ovid.StoryCaller) {
     }
     noted := ovid.Call(c.WithIdempotencyKey(text(bill, "ID")), (*Till).Note, "t"+text(bill, "id"),
         Bill{ID: id, Items: []string{text(bill, "Items", -1), text(bill, "Names", 0)}})
+    if os.Getenv("CASE") == "part" { ovid.Call(c, (*Till).Note, "b", Bill{ID: id / 2}) }
     if os.Getenv("CASE") == "nothing" { text(noted) }
 }
 
@@ -50,9 +51,10 @@ func unseen(w *ovid.World) error {
 
 func main() {
     if os.Getenv("CASE") == "unlisted" { ovid.AtEnd("forgotten", unseen) }
+    workload := map[string]func(*ovid.Caller){"both": func(*ovid.Caller) {}}[os.Getenv("CASE")]
     (&ovid.App{Entities: []ovid.Entity{{Type: Till{}, Public: []any{(*Till).Open, (*Till).Note}}},
         Checks: []ovid.Check{ovid.Invariant("unseen", unseen).FurtherCalls(false)},
-        Story: story}).Main()
+        Story: story, Workload: workload}).Main()
 }
 """
 JS = """import * as ovid from "ovid-agents";
@@ -73,12 +75,14 @@ function story(caller) {
   if (CASE === "list") `${bill.items}`;
   const noted = caller.call(Till, `t${bill.id}`, { idempotencyKey: bill.id })
     .note(bill.id, [bill.items.at(-1), bill.names[0]]);
+  if (CASE === "part") caller.call(Till, `${bill.id}`.slice(1)).open();
   if (CASE === "nothing") `${noted}`;
 }
 const unseen = ovid.invariant((world) => world.entities(Till).forEach(({ seen }) => {
   if (seen && CASE === "seen") throw new Error(`saw ${seen}`);
 }));
-ovid.serve(import.meta.url, { entities: { Till }, checks: { unseen }, story });
+const workload = CASE === "both" ? () => {} : undefined;
+ovid.serve(import.meta.url, { entities: { Till }, checks: { unseen }, story, workload });
 """
 GO_FILES = {"main.go": GO, "limits/limits.go": "package limits\nconst First = 7\n",
             "generate.go": "//go:build ignore\n\npackage main\n"}
@@ -140,10 +144,12 @@ def test_placeholders_get_their_values(project, command):
 
 @pytest.mark.parametrize("case, in_go, in_js", [
     ("sum", "cannot compare it or compute", "Till.open().id has no value yet"),
+    ("part", "other calls each time", "other calls each time"),
+    ("both", "both a Story and a Workload", "both a story and a workload"),
     ("typo", 'has no "idd"', "has no property idd"),
     ("list", "[]string, not string", "neither a string nor a number"),
     ("nothing", "Till.Note gives a client no result", "Till.note() is always null")])
-def test_a_misused_placeholder_is_an_error(project, case, in_go, in_js):
+def test_a_mistake_in_a_story_is_an_error(project, case, in_go, in_js):
     status, output = ovid(project, EXPLORE, case)
     assert status != 0 and (in_go in output or in_js in output), output
 

@@ -140,7 +140,7 @@ FAILS = HOLDS.replace("True", "False")
 
 def explore_application(directory, ending, modules):
     (directory / "pack").mkdir()
-    return run(directory, "explore s.toml --exhaustive --calls 1", SERVICE.replace(".Node", ""),
+    return run(directory, "explore s.toml --exhaustive", SERVICE.replace(".Node", ""),
                app=ENTITY.format("Own") + ending, **modules)
 
 
@@ -170,6 +170,14 @@ def test_a_check_runs_however_it_is_imported(tmp_path, ending, modules):
 def test_a_check_of_other_code_is_only_named(tmp_path, ending, modules):
     status, output = explore_application(tmp_path, ending, modules)
     assert status == 0 and "safe" in not_checked(output), output
+
+
+def test_a_story_is_imported_like_a_check(tmp_path):
+    story = "import ovid\n@ovid.story\ndef story(caller): caller.call({}.go, 'a')\n".format
+    status, output = explore_application(tmp_path, "import checks, other", {
+        "checks": "from app import Own\n" + story("Own"),
+        "other": ENTITY.format("Other") + story("Other")})
+    assert status == 0 and "the story: 1 call" in output, output
 
 
 def test_checks_that_run_are_not_named(tmp_path):

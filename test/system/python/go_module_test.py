@@ -24,6 +24,7 @@ func (n *Nap) Take(ctx *ovid.WorkflowContext, _ ovid.None) (int, error) {
 func (n *Nap) Wake(*ovid.SignalContext, ovid.None) (int, error) { return 0, nil }
 type Clock struct{ ovid.Workflow[int] }
 func (c *Clock) Read(*ovid.WorkflowContext, ovid.None) (int, error) { return time.Now().Day(), nil }
+func init() { App.Story = nil } // The summary shows the constants of the default workload.
 """
 
 PLACES_TEST = """package entities

@@ -127,6 +127,9 @@ func compile(app *App, seed int64) (*program, error) {
 		random: rand.New(rand.NewSource(seed)),
 		features: []string{cancelTasks, taskLimits, retryAfter, unstorableResults, tablesFeature,
 			workflowsFeature}}
+	if p.Story != nil && p.Workload != nil {
+		return nil, errors.New("the App has both a Story and a Workload; remove one")
+	}
 	p.Version = orDefault(p.Version, 1)
 	for _, entity := range app.Entities {
 		if err := p.addEntity(entity); err != nil {

@@ -13,31 +13,31 @@ type Check struct {
 	name, kind   string
 	furtherCalls *bool
 	run          func(*World, *reply) error
-	number       int // is its index in madeChecks.names
+	number       int // is its index in declaredChecks.names
 }
 
-// madeChecks has all checks of the process, so that a test can warn of those that it does not run.
-var madeChecks struct {
+// declaredChecks has all checks of the process, so a test can warn of those that it does not run.
+var declaredChecks struct {
 	sync.Mutex
 	names []string
 }
 
 func newCheck(name, kind string, run func(*World, *reply) error) Check {
-	madeChecks.Lock()
-	defer madeChecks.Unlock()
-	madeChecks.names = append(madeChecks.names, name)
-	return Check{name: name, kind: kind, run: run, number: len(madeChecks.names) - 1}
+	declaredChecks.Lock()
+	defer declaredChecks.Unlock()
+	declaredChecks.names = append(declaredChecks.names, name)
+	return Check{name: name, kind: kind, run: run, number: len(declaredChecks.names) - 1}
 }
 
-// checksExcept returns the names of the other checks that the process has made.
+// checksExcept returns the names of the other checks that the process has declared.
 func checksExcept(listed []Check) (names []string) {
 	isListed := map[int]bool{}
 	for _, each := range listed {
 		isListed[each.number] = true
 	}
-	madeChecks.Lock()
-	defer madeChecks.Unlock()
-	for number, name := range madeChecks.names {
+	declaredChecks.Lock()
+	defer declaredChecks.Unlock()
+	for number, name := range declaredChecks.names {
 		if !isListed[number] {
 			names = append(names, name)
 		}

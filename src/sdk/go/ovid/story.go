@@ -28,8 +28,12 @@ type placeholder struct {
 	label  string
 }
 
-// Markers have 15 random digits, so a float64 holds them exactly, and none contains another.
-const markerMin = 100_000_000_000_000
+// Markers have 15 digits, so a float64 holds them exactly, and none contains another.
+// They are random but ascend, so the sorted keys of a map have one order in every listing.
+const (
+	markerMin  = 738_000_000_000_000
+	markerStep = 1_000_000_000
+)
 
 // WithIdempotencyKey returns the same caller, but its calls have this key.
 func (c *StoryCaller) WithIdempotencyKey(key string) *StoryCaller {
@@ -78,7 +82,8 @@ func Placeholder[T ~string | ~int | ~int64 | ~uint | ~uint64 | ~float64](call An
 	if !part.fitsPlaceholder(target) {
 		panic(fmt.Sprintf("%s has the type %v, not %T", made.label, part.Type, value))
 	}
-	number := markerMin + h.story.program.random.Int63n(9*markerMin)
+	number := markerMin + int64(len(h.story.placeholders))*markerStep +
+		h.story.program.random.Int63n(markerStep)
 	made.Marker = strconv.FormatInt(number, 10)
 	if target.Kind() == reflect.String {
 		made.Marker = "x" + made.Marker + "X" // A change of case destroys it, which is noticed.
@@ -124,20 +129,25 @@ func (c *codec) fitsPlaceholder(target reflect.Value) bool {
 		v.Kind() == reflect.String && isText
 }
 
-// listStory answers the request for the story's calls.
+// listStory answers the request for the story's calls. It lists them twice, with different markers,
+// because a value that was computed from a marker then differs.
 func (p *program) listStory(rep *reply) error {
-	s := &story{round: round{program: p}}
-	p.Story(&StoryCaller{&Caller{round: &s.round}, s})
-	var text strings.Builder
-	for _, call := range s.calls {
-		fmt.Fprintln(&text, call.EntityKey, call.IdempotencyKey, call.Arguments)
-	}
-	for _, each := range s.placeholders {
-		if !strings.Contains(text.String(), each.Marker) {
-			return errors.New("no call has the placeholder for " + each.label +
-				"; a story can pass it on, but cannot compare it or compute with it")
+	const rule = "a story can pass a placeholder on, but cannot compare it or compute with it"
+	var texts [2]string
+	for i := range texts {
+		s := &story{round: round{program: p}}
+		p.Story(&StoryCaller{&Caller{round: &s.round}, s})
+		texts[i] = fmt.Sprint(s.calls)
+		for _, each := range s.placeholders {
+			if !strings.Contains(texts[i], each.Marker) {
+				return fmt.Errorf("no call has the placeholder for %s; %s", each.label, rule)
+			}
+			texts[i] = strings.ReplaceAll(texts[i], each.Marker, each.label)
 		}
+		rep.Calls, rep.Placeholders = s.calls, s.placeholders
 	}
-	rep.Calls, rep.Placeholders = s.calls, s.placeholders
+	if texts[0] != texts[1] {
+		return errors.New("it lists other calls each time; it must be deterministic, and " + rule)
+	}
 	return nil
 }

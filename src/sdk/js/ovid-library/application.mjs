@@ -104,6 +104,7 @@ export class Application {
     this.checks = Object.entries(checks).map(([name, check]) =>
       check?.kind ? { name, ...check } : fail(`wrap the check ${name}, as in ovid.invariant(...)`),
     );
+    if (story && workload) fail("ovid.serve has both a story and a workload; remove one");
     Object.assign(this, { story, workload, codeVersion });
   }
 
@@ -513,11 +514,18 @@ export class Application {
       });
   }
 
+  /** Lists the calls twice, because a value that was computed from a marker then differs. */
   #listStory() {
-    const calls = [];
-    const placeholders = new Placeholders();
-    synchronous("the story", this.story({ call: this.#callInto(calls, placeholders) }));
-    return { calls, placeholders: placeholders.described };
+    const list = () => {
+      const calls = [];
+      const placeholders = new Placeholders();
+      synchronous("the story", this.story({ call: this.#callInto(calls, placeholders) }));
+      const text = placeholders.normalized(JSON.stringify(calls));
+      return { calls, placeholders: placeholders.described, text };
+    };
+    const { text, ...reply } = list();
+    if (list().text === text) return reply;
+    fail("it lists other calls each time; it must be deterministic, and not edit a placeholder");
   }
 
   #nextCalls({ caller, round, choices: given = [] }) {

@@ -21,6 +21,7 @@ function memberOf({ type, items, properties = {}, additionalProperties = {} }, n
 
 export class Placeholders {
   described = []; // These are the `placeholders` of the reply.
+  #prefix = `x${randomBytes(10).toString("hex")}`; // All markers begin with this.
   #parts = new WeakMap(); // This has the `call`, `method`, `path` and `schema` of each proxy.
 
   /** Returns the placeholder for the result of the call with this index. */
@@ -42,7 +43,12 @@ export class Placeholders {
   }
 
   occurIn(text) {
-    return this.described.some(({ marker }) => text.includes(marker));
+    return text.includes(this.#prefix);
+  }
+
+  /** Returns a text without the random parts of its intact markers. */
+  normalized(text) {
+    return text.replace(new RegExp(`${this.#prefix}(?=\\d+X)`, "g"), "");
   }
 
   #marker(part, asText) {
@@ -51,7 +57,7 @@ export class Placeholders {
     if (asText && ["array", "boolean", "object"].includes(schema.type)) {
       this.#refuse(part, "is neither a string nor a number, so it cannot be a key or in a string");
     }
-    const marker = `x${randomBytes(10).toString("hex")}`;
+    const marker = `${this.#prefix}${this.described.length}X`;
     this.described.push({ marker, call, path, as_text: asText });
     return marker;
   }

@@ -77,6 +77,11 @@ def _fakes_of(tasks: Iterable[TaskFunction[..., Any]]) -> dict[str, FakeType]:
     return fakes
 
 
+def _stories_in(modules: Iterable[types.ModuleType]) -> dict[Any, str]:
+    return {each: name for module in modules for name, each in list(vars(module).items())
+            if "_ovid_is_story" in vars(type(each))}
+
+
 class Application:
     """Imports the module `path`, or raises LoadError or whatever the module raises.
 
@@ -114,8 +119,16 @@ class Application:
         self.sources = sources | sources_of([each.__module__ for each in tasks])
         self.code_hash = hash_of(self.sources)
         workload = vars(self.module).get("workload")
-        self.workload: Any = workload if callable(workload) else None
+        self.stories = _stories_in([self.module]) or _stories_in(
+            [] if callable(workload) else filter(self._is_own, self.modules))
+        self.workload: Any = workload if callable(workload) else next(iter(self.stories), None)
         self._members = {*self.classes, *tasks}
+
+    def _is_own(self, module: types.ModuleType) -> bool:
+        """Whether a module has no entity class of another application."""
+        return all(any(each in cls.__mro__ for cls in self.classes)
+                   for each in list(vars(module).values())
+                   if issubclass(type(each), type) and is_served(each))
 
     def description(self, has_constants: bool) -> dict[str, Any]:
         """Returns the fields with which a reply to `hello` describes an application."""
@@ -124,7 +137,8 @@ class Application:
                 "tasks": list(map(_described_task, self.tasks.values())), "constants": constants,
                 "comparisons": [{"name": name, "value": json.loads(value), "assigned": is_assigned}
                                 for name, value, is_assigned in comparisons],
-                "workload": self.workload is not None}
+                "workload": self.workload is not None,
+                "story": any(each is self.workload for each in self.stories)}
 
     def schema(self) -> bytes:
         """Returns the description as JSON that C++ accepts.
