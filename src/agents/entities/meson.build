@@ -32,6 +32,7 @@ entities_files = files(
   'schema_check.cpp',
   'shard_step.cpp',
   'signature.cpp',
+  'story.cpp',
   'table_messages.cpp',
   'tables.cpp',
   'task_queue.cpp',

@@ -255,9 +255,18 @@ void add_python_checks(app::AgentKind& kind, const Reference& runtime) {
         runtime->attr("add_application")(run, type, names[id.value], made->reader_of(id.value));
     return made;
   };
-  kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person](
+  kind.calls = [runtime, type, own = kind.calls, interactive = kind.talks_to_person,
+                application = kind.application](
                    const app::WorkloadContext& context) -> app::TerminalWorkload {
     const Gil gil;
+    std::vector<std::string> agents;
+    for (const auto& [id, plan] : context.grid.agents)
+      agents.push_back(agent_name(context.grid, id));
+    const py::object story =
+        runtime->attr("story")(type, context.grid.agents.at(context.agent).name, agents);
+    if (!story.is_none())
+      return {entities::StoryCalls{
+          explore::read_story(story.cast<std::string>(), application->schema())}};
     const py::cpp_function number([&context] { return explore::caller_number(context); });
     const Reference next = hold(runtime->attr("requests")(
         type, context.grid.agents.at(context.agent).name,

@@ -1,6 +1,7 @@
 #pragma once
 
-// Searches an application with ever larger bounds, until a budget is spent.
+// Searches an application with ever larger bounds, until a budget is spent. Stories and finite
+// workloads are searched to their end.
 
 #include <cstdint>
 
@@ -13,6 +14,7 @@ struct Deepening {
   bool raises_timers = false;
   /// This limits SearchResult::work of all searches together. The first always runs to its end.
   std::uint64_t work_max = 0;
+  bool reaches_end = false;  ///< The calls of a story replace the first bound on calls.
 };
 
 /// Returns the first search that finds a counterexample, or else the deepest one that has visited

@@ -282,8 +282,7 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
     events_.insert(events_.begin() + static_cast<std::ptrdiff_t>(first_event),
                    {Event::Kind::Fault, {}, "cycle", "the steps below repeat for ever"});
   if (crashes_forever_) fail("an agent crashes again after each restart", {});
-  for (const std::string& name : std::exchange(model_.newly_held, {}))
-    model_.coverage.examples[name] = text_of(model_, schedule_);
+  save_examples();
   if (on_move) on_move(move);
   return true;
 }
@@ -310,7 +309,22 @@ void Execution::abandon(std::string why, std::size_t shown) {
   abandoned_ = std::move(why);
 }
 
+void Execution::save_examples() const {
+  for (const std::string& name : std::exchange(model_.newly_held, {}))
+    model_.coverage.examples[name] = text_of(model_, schedule_);
+}
+
+void Execution::run_skipped_checks() {
+  if (violation_ || abandoned_ || state_.is_old) return;
+  for (const Index agent : std::exchange(unchecked_, {}))
+    if (const auto why = invariants_.observe(
+            {.agent = agent, .application = &processes_[agent].application()->state()}))
+      fail(model_.agents[agent].name + ": " + *why, {});
+  save_examples();
+}
+
 void Execution::finish(FinalChecks which) {
+  run_skipped_checks();
   schedule_.settles = !violation_;
   if (abandoned_ && !abandoned_->empty()) fail(*abandoned_, {});
   if (abandoned_ || state_.is_old) return;
@@ -358,6 +372,8 @@ const Rules::Output* Execution::run(State& state, Index agent, const Input& inpu
     fail(fmt::format("agent {} at \"{}\": {}", name, describe(agent, input),
                      performed.step.failure.empty() ? "crashed" : performed.step.failure),
          name);
+  } else if (skips_checks && is_application) {
+    unchecked_.insert(agent);
   } else if (const auto why = state.is_old ? std::nullopt : invariants_.observe(performed)) {
     fail(name + ": " + *why, is_application ? "" : name);
   }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,6 +46,7 @@ class Execution final : public Rules {
   void abandon(std::string why, std::size_t shown);
   bool is_abandoned() const { return abandoned_.has_value(); }
   std::optional<std::string> failing_final_check(Index agent, FinalChecks which) {
+    run_skipped_checks();
     return invariants_.failing_final_check(agent, which);
   }
   /// Unless it is empty, a final check has kept failing while timers recurred, and this says so.
@@ -60,6 +62,16 @@ class Execution final : public Rules {
   bool make(const Move& move, const Options* options = nullptr) {
     return make(move, options, 0, nullptr);
   }
+  /// Makes a call with this request instead of the workload's.
+  bool call(Index caller, const std::string& request, const Options* options = nullptr) {
+    return state_.left.calls > 0 && make({Action::Call, caller}, options, 0, &request);
+  }
+  /// While this is set, the checks do not see the steps of applications. That may hide a violation,
+  /// but cannot cause one unless have_checks_memory().
+  bool skips_checks = false;
+  bool have_checks_memory() const { return invariants_.have_memory(); }
+  /// Shows the checks the current state, if they have skipped it. The final checks do so too.
+  void run_skipped_checks();
   void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }
   /// Returns whether many invented calls in a row have changed nothing, as when each workflow has
   /// been started. A few further ones are worth trying after each other step.
@@ -112,6 +124,7 @@ class Execution final : public Rules {
   /// Applies an allowed move, and counts the calls that change nothing.
   void apply_counting(const Move& move, const std::string* request);
   void show_agents();
+  void save_examples() const;
   const Output* run(State& state, Index agent, const Input& input) override;
   const Timer* timer(const State& state, Index agent, std::uint32_t position) const override;
   MessageId add_message(Message message) override;
@@ -131,6 +144,7 @@ class Execution final : public Rules {
   State state_;
   Schedule schedule_;
   std::vector<History> histories_;  // by message
+  std::set<Index> unchecked_;       // the applications whose last step the checks have skipped
   Output output_;
   sim::SeededRandom random_;
   std::uint32_t last_id_ = 0;

@@ -31,6 +31,9 @@ void Coverage::add(const Coverage& other) {
   if (needed_calls.empty()) needed_calls = other.needed_calls;
   if (nondeterminism.empty()) nondeterminism = other.nondeterminism;
   warnings.insert(other.warnings.begin(), other.warnings.end());
+  livelocks.insert(other.livelocks.begin(), other.livelocks.end());
+  for (const auto& [label, calls] : other.story_calls)
+    for (const auto& [name, is_made] : calls) story_calls[label][name] |= is_made;
 }
 
 Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
@@ -65,16 +68,7 @@ Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery
         agents[to].reserved_ports.insert(target.port);
       }
     if (actor.kind->application) add_application(from, previous, constants);
-    // One caller of the default workload can make every sequence of calls.
-    const bool is_default = actor.handlers && actor.handlers->has_default_workload &&
-                            actor.code(true)->has_default_workload;
-    const int count = actor.kind->talks_to_person || is_default       ? 1
-                      : app::has_callers(grid, actor.id, *actor.kind) ? callers_per_agent
-                                                                      : 0;
-    for (int i = 0; i < count; ++i) {
-      actor.callers.push_back(static_cast<Index>(callers.size()));
-      callers.push_back(from);
-    }
+    add_callers(from, callers_per_agent);
   }
   if (std::ranges::none_of(agents, [](const Actor& each) { return each.handlers != nullptr; }))
     return;
@@ -104,6 +98,43 @@ void Model::add_application(Index agent, const Releases& previous, std::vector<d
                         actor.name + " before the upgrade");
   actor.previous_calls = release.calls;
   upgrades = true;
+}
+
+void Model::add_callers(Index agent, int callers_per_agent) {
+  Actor& actor = agents[agent];
+  const auto story_in = [&](bool is_old) -> std::shared_ptr<const entities::Story> {
+    if (!actor.handlers || actor.code(is_old)->has_default_workload) return nullptr;
+    const app::WorkloadContext context{grid, actor.id, [](std::uint64_t) { return 0U; },
+                                       [] { return "1.1"; }};
+    const app::TerminalWorkload workload =
+        (is_old && actor.previous ? actor.previous_calls : actor.kind->calls)(context);
+    const auto* const found = workload.next.target<entities::StoryCalls>();
+    return found ? found->story : nullptr;
+  };
+  auto story = story_in(false);
+  auto previous_story = actor.previous ? story_in(true) : story;
+  // One caller of the default workload can make every sequence of calls.
+  const bool needs_one = actor.handlers && (story || actor.handlers->has_default_workload) &&
+                         (previous_story || actor.code(true)->has_default_workload);
+  const int count = actor.kind->talks_to_person || needs_one        ? 1
+                    : app::has_callers(grid, actor.id, *actor.kind) ? callers_per_agent
+                                                                    : 0;
+  for (int i = 0; i < count; ++i) {
+    actor.callers.push_back(static_cast<Index>(callers.size()));
+    callers.push_back(agent);
+    stories_.push_back(story);
+    previous_stories_.push_back(previous_story);
+    for (auto* const each : {&story, &previous_story})
+      if (*each) *each = std::make_shared<entities::Story>();
+  }
+}
+
+void Model::follow(const std::vector<std::pair<Index, std::string>>& calls,
+                   bool runs_final_checks) {
+  followed.assign(callers.size(), {});
+  for (const auto& [caller, request] : calls)
+    followed[agents[callers.at(caller)].callers.front()].calls.push_back(request);
+  searches_final_checks = runs_final_checks;
 }
 
 Index Model::agent_named(std::string_view name) const {
@@ -177,6 +208,7 @@ Workloads::Workloads(const Model& model, std::uint64_t seed) {
 Workloads::Caller Workloads::make_caller(const Model& model, Index caller, std::uint64_t seed,
                                          bool is_old) {
   const Actor& actor = model.agents[model.callers[caller]];
+  if (model.story_of(caller, is_old)) return {};
   const app::WorkloadContext context{
       model.grid, actor.id,
       [this, random = std::make_shared<sim::SeededRandom>(seed)](std::uint64_t bound) {

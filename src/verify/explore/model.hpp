@@ -12,12 +12,14 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "agents/entities/check/application_state.hpp"
 #include "agents/entities/check/handler_coverage.hpp"
 #include "agents/entities/check/settle.hpp"
 #include "agents/entities/check/task_ends.hpp"
+#include "agents/entities/story.hpp"
 #include "core/base/finding.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "replication/cluster/layout/settings.hpp"
@@ -77,6 +79,14 @@ struct Actor {
   Handlers* code(bool is_old) const { return (is_old && previous ? previous : handlers).get(); }
 };
 
+/// A failure that settling has needed much of its fuel to establish.
+struct Livelock {
+  std::string violation{};   ///< empty if only timers have recurred
+  std::string recurrence{};  ///< as in Execution
+
+  static auto fields(auto& self) { return std::tie(self.violation, self.recurrence); }
+};
+
 /// What the schedules of a model have shown so far.
 struct Coverage {
   std::map<std::string, bool> sometimes{};  ///< by name, whether each condition has held
@@ -95,11 +105,16 @@ struct Coverage {
   /// Maps each `sometimes` condition to the text of the first schedule in which it held.
   std::map<std::string, std::string> examples{};
   std::string nondeterminism{};  ///< the first that a handler of an application has shown
+  /// By a hash of the schedule, this has the verdicts that no process needs to reach again.
+  std::map<std::uint64_t, Livelock> livelocks{};
+  /// By Handlers::label and Story::name_of, this is false for a call that was always skipped.
+  std::map<std::string, std::map<std::string, bool>> story_calls{};
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
                     self.needed_calls, self.has_acted, self.examples, self.nondeterminism,
-                    self.has_refused, self.has_returned, self.has_read_clock, self.handlers);
+                    self.has_refused, self.has_returned, self.has_read_clock, self.handlers,
+                    self.livelocks, self.story_calls);
   }
   void add(const Coverage& other);
 };
@@ -120,6 +135,14 @@ class Model {
   bool uses_fakes() const;
   /// Returns whether the caller calls an application that has no workload of its own.
   bool has_default_workload(Index caller, bool is_old = false) const;
+  /// Returns null unless the caller follows a story. Only an application's first caller has calls
+  /// in it.
+  const entities::Story* story_of(Index caller, bool is_old = false) const {
+    return (is_old ? previous_stories_ : stories_)[caller].get();
+  }
+  /// Makes searches follow these requests as stories. Each has its caller, but an agent's first
+  /// caller makes them all. An Execution still takes its further calls from the workloads.
+  void follow(const std::vector<std::pair<Index, std::string>>& calls, bool runs_final_checks);
   /// Forgets which `sometimes` checks have held, but not their examples.
   void watch_sometimes() const;
   void note_sometimes(const std::string& name, bool holds) const;
@@ -136,6 +159,8 @@ class Model {
   std::vector<Channel> channels;
   std::vector<Index> callers;  ///< the agent that each caller calls
   Language* language = nullptr;
+  std::vector<entities::Story> followed;  ///< by caller; empty unless follow() was called
+  bool searches_final_checks = true;
   /// If set, the timers of one agent fire only in orders that their durations allow.
   bool orders_timers = false;
   /// This limits the attempts that a task makes against fakes, unless each of them must fail.
@@ -171,12 +196,14 @@ class Model {
   Index add_channel(Index from, Index to);
   /// Appends the constants of both releases to `constants`.
   void add_application(Index agent, const Releases& previous, std::vector<double>& constants);
+  void add_callers(Index agent, int callers_per_agent);
 
   const app::AgentKinds kinds_;
+  std::vector<std::shared_ptr<const entities::Story>> stories_, previous_stories_;  // by caller
   std::unique_ptr<Language> own_language_;  // may be null; it borrows from the kinds
 };
 
-/// The requests of all callers. They depend on the seed, but not on the schedule.
+/// The requests of all callers without a story. They depend on the seed, but not on the schedule.
 class Workloads {
  public:
   Workloads(const Model& model, std::uint64_t seed);

@@ -11,6 +11,8 @@ namespace ovid::explore {
 namespace {
 
 constexpr int kCrashesPerMoveMax = 100;
+/// A workload with more calls counts as endless.
+constexpr std::uint32_t kFiniteCallsMax = 200;
 constexpr std::size_t kAlwaysFittingMessages =
     cluster::kOutletBytesMax / (agent::kContentsBytesMax + agent::kLocalMessageBytes);
 /// The clock jumps no further than this, so that it stays far from overflowing.
@@ -41,7 +43,30 @@ Workloads& Rules::workloads() {
   return workloads_ ? *workloads_ : workloads_.emplace(model_, seed_);
 }
 
+std::optional<std::uint32_t> Rules::calls_of(Index caller, bool is_old) {
+  if (const entities::Story* const story = model_.story_of(caller, is_old))
+    return static_cast<std::uint32_t>(story->calls.size());
+  if (model_.has_default_workload(caller, is_old)) return std::nullopt;
+  for (std::uint32_t count = 0; count <= kFiniteCallsMax; ++count)
+    if (!workloads().request(caller, count, is_old)) return count;
+  return std::nullopt;
+}
+
+StoryStates* Rules::story_of(Index caller, bool is_old) {
+  const entities::Story* const story =
+      follows_ ? &model_.followed[caller] : model_.story_of(caller, is_old);
+  if (!story) return nullptr;
+  if (const auto known = stories_.find({caller, is_old}); known != stories_.end())
+    return &known->second;
+  const Handlers* const code = model_.agents[model_.callers[caller]].code(is_old);
+  base::check(code != nullptr, "only an application has a story");
+  return &stories_.try_emplace({caller, is_old}, *story, model_.coverage.story_calls[code->label])
+              .first->second;
+}
+
 const std::string* Rules::request_of(const State& state, const Move& call) {
+  if (const StoryStates* const story = story_of(call.subject, state.is_old))
+    return story->request(state.callers[call.subject].progress);
   if (call.timer == 0)
     return workloads().request(call.subject, state.callers[call.subject].calls, state.is_old);
   return &model_.agents[model_.callers[call.subject]]
@@ -142,7 +167,7 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_cal
       moves.push_back({Action::Deliver, id});
   }
   for (Index caller = 0; state.left.calls > 0 && caller < state.callers.size(); ++caller) {
-    if (all_calls && model_.has_default_workload(caller, state.is_old)) {
+    if (all_calls && !follows_ && model_.has_default_workload(caller, state.is_old)) {
       const auto& requests =
           model_.agents[model_.callers[caller]].code(state.is_old)->default_calls;
       for (std::uint32_t i = 1; i <= requests.size(); ++i)
@@ -183,8 +208,9 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
       stay_in_old_session(model_.channels[channel_of(move.subject)].reverse);
       if (model_.network == sim::Delivery::Ordered)
         state.messages.erase(std::ranges::find(state.messages, move.subject));
-      return step(state, model_.channels[channel_of(move.subject)].to,
-                  {Input::Kind::Message, move.subject});
+      step(state, model_.channels[channel_of(move.subject)].to,
+           {Input::Kind::Message, move.subject});
+      return;
     case Action::Lose:
       std::erase(state.messages, move.subject);
       return;
@@ -197,7 +223,8 @@ void Rules::apply(State& state, const Move& move, const std::string* request) {
     case Action::Receive:
     case Action::EndTask:
     case Action::LateAttempt:
-      return step(state, move.subject, {Input::Kind::Timer, move.timer});
+      step(state, move.subject, {Input::Kind::Timer, move.timer});
+      return;
     case Action::Wait:
       spend(state.left.jumps);
       state.now += std::chrono::seconds(move.timer);
@@ -250,9 +277,9 @@ Step Rules::step_of(const State& state, const Move& move) {
   return {move.action, move.subject};
 }
 
-void Rules::step(State& state, Index agent, const Input& input) {
+const Rules::Output* Rules::step(State& state, Index agent, const Input& input) {
   const Output* const output = run(state, agent, input);
-  if (!output) return;
+  if (!output) return nullptr;
   // The unreliable network keeps messages that have arrived, so only those of this step count
   // there.
   const bool is_ordered = model_.network == sim::Delivery::Ordered;
@@ -273,9 +300,10 @@ void Rules::step(State& state, Index agent, const Input& input) {
   for (const std::uint32_t port : output->replies)
     for (const Index caller : model_.agents[agent].callers)
       if (state.callers[caller].port == port) state.callers[caller].port = 0;
-  if (!output->crashed) return;
+  if (!output->crashed) return output;
   crashes_forever_ |= ++crashes_ > kCrashesPerMoveMax;
   if (!crashes_forever_) restart(state, agent);
+  return nullptr;
 }
 
 void Rules::check_unacknowledged(const std::vector<MessageId>& unacknowledged) const {
@@ -323,16 +351,24 @@ void Rules::call(State& state, const Move& move, std::string request) {
   if (actor.kind->talks_to_person) port = kTerminalPort;
   const MessageId id = add_message({kNone, static_cast<std::uint16_t>(port), std::move(request)});
   // A request of the default workload that a search has chosen has no position in a sequence.
-  own = {own.calls + (move.timer == 0 ? 1 : 0), workloads().awaits_replies(caller) ? port : 0};
-  step(state, model_.callers[caller], {Input::Kind::Message, id});
+  own.calls += move.timer == 0 ? 1 : 0;
+  own.port = workloads().awaits_replies(caller) ? port : 0;
+  const Output* const output = step(state, model_.callers[caller], {Input::Kind::Message, id});
+  if (StoryStates* const story = story_of(caller, state.is_old))
+    own.progress = story->after(own.progress, messages_[id].text, output ? output->reply : "");
 }
 
 /// A workload continues where its previous version has stopped, if it has one.
 void Rules::upgrade(State& state) {
   state.is_old = false;
-  for (Index caller = 0; caller < state.callers.size(); ++caller)
-    if (model_.has_default_workload(caller, true) && !model_.has_default_workload(caller))
-      state.callers[caller] = {};
+  for (Index caller = 0; caller < state.callers.size(); ++caller) {
+    State::Caller& own = state.callers[caller];
+    StoryStates* const story = story_of(caller, false);
+    if (const StoryStates* const previous = story_of(caller, true); story && previous)
+      own.progress = story->continued(*previous, own.progress);
+    else if (model_.has_default_workload(caller, true) && !model_.has_default_workload(caller))
+      own = {};
+  }
   for (Index agent = 0; agent < state.agents.size(); ++agent)
     if (model_.agents[agent].handlers) step(state, agent, {Input::Kind::Upgrade});
 }
@@ -452,6 +488,7 @@ Rules::Output Rules::output_of(const Performed& performed) {
     if (each.kind != Kind::Send && each.kind != Kind::SendOne) continue;
     const auto route = routes.find(static_cast<std::uint16_t>(each.id));
     if (route == routes.end()) {
+      if (performed.application) output.reply = each.text;
       if (each.id >= agent::kFirstCallPort)
         output.replies.push_back(static_cast<std::uint32_t>(each.id));
       else

@@ -8,10 +8,13 @@
 #include <cstring>
 #include <deque>
 #include <limits>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "replication/cluster/machine/channels.hpp"
+#include "verify/explore/application/story_states.hpp"
 #include "verify/explore/process.hpp"
 #include "verify/explore/schedule.hpp"
 
@@ -46,13 +49,15 @@ enum class Link : std::uint8_t {
   Down,
   Invited,  ///< down, but it can join a session that the peer has begun
   Up,
-  Stale,  ///< up, but the peer has left the session, so what it sends is lost
+  /// Up, but the peer has left the session. What it sends is lost, unless the peer is Invited.
+  Stale,
 };
 
 struct State {
   struct Caller {
     std::uint32_t calls = 0;
-    std::uint32_t port = 0;  ///< of the call for which it waits; 0 if there is none
+    std::uint32_t port = 0;      ///< of the call for which it waits; 0 if there is none
+    std::uint32_t progress = 0;  ///< in its story, as StoryStates numbers it
   };
 
   std::vector<std::uint32_t> agents{};  ///< Only Transitions uses this and the next three.
@@ -99,6 +104,8 @@ class Rules {
   MessageId next_message() const { return static_cast<MessageId>(channels_.size()); }
   /// Returns the choices that the agents made in the last move.
   const Choices& choices() const { return choices_; }
+  /// Returns the length of a caller's story or workload, or nullopt if a workload seems endless.
+  std::optional<std::uint32_t> calls_of(Index caller, bool is_old);
 
  protected:
   struct Input {
@@ -116,6 +123,7 @@ class Rules {
     std::vector<Send> sends{};
     std::vector<std::uint32_t> replies{};  ///< the ports of calls
     bool crashed = false;
+    std::string reply{};  ///< the text of an application's reply
   };
   /// This pseudo-port marks a line typed at the terminal.
   static constexpr std::uint16_t kTerminalPort = 1;
@@ -152,12 +160,16 @@ class Rules {
   std::deque<Message> messages_;
   Choices choices_;         ///< The subclass calls begin() before each move.
   bool keeps_time_ = true;  ///< If false, the clock stands still.
+  bool follows_ = false;    ///< Model::followed replaces the workloads.
 
  private:
   Workloads& workloads();
+  /// Returns null unless the caller follows a story.
+  StoryStates* story_of(Index caller, bool is_old);
   /// Returns null if the workload has ended.
   const std::string* request_of(const State& state, const Move& call);
-  void step(State& state, Index agent, const Input& input);
+  /// Returns what run() has returned, or null if the agent has crashed.
+  const Output* step(State& state, Index agent, const Input& input);
   void send(State& state, MessageId id);
   bool may_wait(const State& state, base::Duration time) const;
   void call(State& state, const Move& move, std::string request);
@@ -175,8 +187,9 @@ class Rules {
   /// reachable target if the channel is kNone.
   void report_reach(State& state, Index agent, Index channel);
 
-  std::vector<Index> channels_;  // by message
-  int crashes_ = 0;              // in the current move
+  std::map<std::pair<Index, bool>, StoryStates> stories_;  // as story_of() creates them
+  std::vector<Index> channels_;                            // by message
+  int crashes_ = 0;                                        // in the current move
 
  protected:
   std::optional<Workloads> workloads_;  ///< created on first use, after the checkers

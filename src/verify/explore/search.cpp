@@ -17,6 +17,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/text_hash.hpp"
 #include "verify/explore/application/clock_jumps.hpp"
+#include "verify/explore/beam.hpp"
 #include "verify/explore/state_set.hpp"
 #include "verify/explore/transitions.hpp"
 #include "verify/explore/walk.hpp"
@@ -37,6 +38,8 @@ constexpr std::uint64_t kFirstTrialFuel = 1000;
 /// work at each depth get a trial, and so does each that has doubled the longest queue.
 constexpr int kTrialsPerDepth = 4;
 constexpr std::uint32_t kTriedDepthMax = 32;  ///< Beyond it, only powers of two count.
+constexpr std::size_t kFirstBeamWidth = 16;
+constexpr std::size_t kBeamFactor = 4;
 
 class Search final : Transitions, public StateSpace {
  public:
@@ -44,7 +47,8 @@ class Search final : Transitions, public StateSpace {
       : Transitions(model, options.seed, keeps_time), options_(options) {
     for (Index agent = 0; agent < model.agents.size(); ++agent)
       if (model.agents[agent].handlers) applications_.push_back(agent);
-    visited_.subsume_smaller_bounds(model.reduces && model.has_only_applications());
+    follows_ = !model.followed.empty();
+    if (options.widens) beam_.emplace(kFirstBeamWidth);
     result_.bounds = options.bounds;
   }
 
@@ -110,10 +114,10 @@ class Search final : Transitions, public StateSpace {
     if (handlers.has_lost_attempt)
       result_.remarks["some slow attempts were cut off, because a fake's reply depends on the time"]
           .insert(handlers.label);
-    if (!handlers.has_all_default_calls)
+    if (!follows_ && !handlers.has_all_default_calls)
       result_.omissions["the default workload has too many calls, so they were sampled"].insert(
           handlers.label);
-    if (handlers.has_default_workload)
+    if (!follows_ && handlers.has_default_workload)
       result_
           .remarks[fmt::format(
               "default workload: {}, with the keys a and b, and the numbers 0 to 2{}{}",
@@ -126,7 +130,9 @@ class Search final : Transitions, public StateSpace {
   /// At a limit, this looks for fair cycles among the states so far before it passes Stop on.
   void visit_states() {
     try {
-      expand_all();
+      for (expand_all(); beam_ && beam_->has_dropped(); expand_all())
+        beam_.emplace(beam_->width() * kBeamFactor);
+      result_.states = visited_.size() - 1;
       result_.growing_channel = 0;
       vary_incarnations();
     } catch (const Stop&) {
@@ -137,12 +143,16 @@ class Search final : Transitions, public StateSpace {
     }
   }
 
+  /// A repetition with a wider beam keeps the memoized steps.
   void expand_all() {
+    visited_ = {};
+    visited_.subsume_smaller_bounds(model_.reduces && model_.has_only_applications());
+    position_ = last_expanded_ = ends_ = 0;
     State state = initial_state(options_.bounds);
     bytes_.resize(encode(state, bytes_, 0));
     visited_.insert(bytes_, visited_.hash(bytes_), 0);
     Position level_end = 0;
-    for (std::uint32_t depth = 0;; position_ = visited_.next(position_)) {
+    for (std::uint32_t depth = 0;;) {
       stop_if_calls_are_missing();
       decode(visited_.at(position_), state);
       if (depth == 1) find_properties(state);
@@ -154,13 +164,24 @@ class Search final : Transitions, public StateSpace {
         next_cycle_check_ = result_.states * kCycleCheckFactor;
         check_properties(false);
       }
-      if (position_ == visited_.last()) return;
-      if (position_ != level_end) continue;
+      const std::optional<Position> following = next_position();
+      if (!following) return;
+      position_ = *following;
+      if (position_ <= level_end) continue;
       level_end = visited_.last();
       ++depth;
       // Long chains would otherwise take quadratic time.
       if (depth <= kTriedDepthMax || std::has_single_bit(depth)) trials_ = 0;
     }
+  }
+
+  std::optional<Position> next_position() {
+    if (beam_) return beam_->next();
+    return position_ == visited_.last() ? std::nullopt : std::optional(visited_.next(position_));
+  }
+
+  bool is_race(const State& state, Action action) const {
+    return action == Action::Call ? has_work(state) : !is_work(action);
   }
 
   /// A fair cycle must return to exactly the same state, so each must be visited.
@@ -180,12 +201,17 @@ class Search final : Transitions, public StateSpace {
     bool may_close_loop = false;
     for (const Successor& each : successors_) {
       const auto known = visited_.insert(bytes_of(begin, each), each.hash, position_);
-      if (!known) result_.depth = depth;
+      if (!known) result_.depth = std::max(result_.depth, depth);
+      if (!known && beam_) beam_->add(visited_.last(), each.hash, is_race(state, each.move.action));
+      if (known && beam_) beam_->reach_again(*known, is_race(state, each.move.action));
       // Each cycle has a move that leads to no later state.
       may_close_loop |= each.continues_work && known && *known <= position_;
       begin = each.end;
     }
-    result_.states = visited_.size() - 1;  // The state before the start does not count.
+    // The state before the start does not count.
+    result_.states = std::max(result_.states, visited_.size() - 1);
+    if (beam_ && state.started && std::ranges::count(moves_, Action::Call, &Move::action) == 0)
+      result_.ends = std::max(result_.ends, ++ends_);
     last_expanded_ = position_;
     if (!examples_.empty()) save_examples();
     if (may_close_loop) check_work_ends(state);
@@ -241,11 +267,19 @@ class Search final : Transitions, public StateSpace {
     return {bytes_.data() + begin, successor.end - begin};
   }
 
+  void add_searched_moves(const State& state, std::vector<Move>& moves) {
+    add_moves(state, moves);
+    if (options_.idle_callers.empty()) return;
+    std::erase_if(moves, [this](const Move& each) {
+      return each.action == Action::Call && options_.idle_callers.contains(each.subject);
+    });
+  }
+
   /// Returns a move that violates an invariant, if there is one.
   std::optional<Move> find_successors(const State& state) {
     moves_.clear();
     successors_.clear();
-    add_moves(state, moves_);
+    add_searched_moves(state, moves_);
     result_.has_fired_timer |= state.left.timers < options_.bounds.timers;
     result_.has_cut_timers |= state.left.timers == 0 &&
                               has_pending(state, [](Action each) { return each == Action::Timer; });
@@ -331,7 +365,9 @@ class Search final : Transitions, public StateSpace {
     static const Properties none;
     return state.is_old ? none : properties_in(state);
   }
-  bool is_expanded(Position position) const override { return position <= last_expanded_; }
+  bool is_expanded(Position position) const override {
+    return position <= last_expanded_ && !(beam_ && beam_->has_dropped(position));
+  }
   void count_examined() override { result_.examined = result_.examined.value_or(0) + 1; }
   void lift_limits() override { ignores_limits_ = true; }
 
@@ -339,7 +375,7 @@ class Search final : Transitions, public StateSpace {
     next_ = state;
     next_.left.timers = kUnbounded;
     std::vector<Move> all;
-    add_moves(next_, all);
+    add_searched_moves(next_, all);
     add_work(all.size() + 1);
     return all;
   }
@@ -379,6 +415,7 @@ class Search final : Transitions, public StateSpace {
     const bool ordered = model_.network == sim::Delivery::Ordered;
     if (((ordered && !state.messages.empty()) || has_work(state)) && !is_deepest) return;
     has_ended_ = true;
+    if (!model_.searches_final_checks) return;
     if (holds_at_end(state) && !(language_ && language_->has_final_checks())) return;
     if (model_.has_only_applications()) {
       if (holds_at_end(state) &&
@@ -492,6 +529,7 @@ class Search final : Transitions, public StateSpace {
       result_.omissions.try_emplace(
           fmt::format("some states skipped the final checks, because {}", entities::kUnjudgedWork));
     if (!trial.violation) return;
+    if (!model_.searches_final_checks && trial.schedule.settles && !trial.is_endless) return;
     result_.counterexample = trial.schedule;
     throw Stop();
   }
@@ -507,6 +545,8 @@ class Search final : Transitions, public StateSpace {
   const SearchOptions& options_;
   std::vector<Index> applications_;
 
+  std::optional<Beam> beam_;
+  std::uint64_t ends_ = 0;  // as in SearchResult, of the current beam
   StateSet visited_;
   StateSet ended_;              // states, less their messages, whose final checks have run
   Position position_ = 0;       // of the state that is being expanded

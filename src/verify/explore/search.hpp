@@ -8,6 +8,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "verify/explore/leads_to.hpp"
@@ -36,6 +37,8 @@ struct SearchResult {
   bool has_fired_timer = false;  ///< This is known only if timers have a bound.
   bool has_cut_timers = false;   ///< The bound on timers has kept one from firing.
   bool has_jumps = false;        ///< An application reads the clock, so that has jumped.
+  /// With SearchOptions::widens, this is the largest number of end states in one beam.
+  std::uint64_t ends = 0;
 };
 
 struct SearchOptions {
@@ -50,6 +53,9 @@ struct SearchOptions {
   std::uint32_t in_flight = kUnbounded;
   /// The search stops when SearchResult::work exceeds this.
   std::uint64_t work_max = std::numeric_limits<std::uint64_t>::max();
+  /// If set, ever wider beams (beam.hpp) come first, so a counterexample may not be a shortest one.
+  bool widens = false;
+  std::set<Index> idle_callers{};  ///< These make no calls.
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);

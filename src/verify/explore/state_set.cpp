@@ -36,7 +36,7 @@ void get(const char*& from, Number& number) {
 
 std::size_t encode(const State& state, std::string& buffer, std::size_t begin) {
   const std::size_t numbers = 16 + state.parts.size() + 2 * state.agents.size() +
-                              2 * state.callers.size() + state.messages.size();
+                              3 * state.callers.size() + state.messages.size();
   if (const std::size_t end = begin + state.links.size() + kWordBytesMax * numbers;
       buffer.size() < end)
     buffer.resize(end);
@@ -59,7 +59,8 @@ std::size_t encode(const State& state, std::string& buffer, std::size_t begin) {
   // Without further calls, it only matters whether a workload has begun: settling continues it.
   const bool has_begun = std::ranges::any_of(state.callers, &State::Caller::calls);
   for (const State::Caller& each : state.callers) {
-    put(to, left.calls > 0 ? each.calls : has_begun ? kLastPosition : 0);
+    const std::uint64_t position = std::uint64_t{each.progress} << 32 | each.calls;
+    put(to, left.calls > 0 ? position : has_begun ? kLastPosition : 0);
     put(to, left.calls > 0 ? each.port : 0);
   }
   for (const MessageId each : state.messages) put(to, each);
@@ -93,7 +94,10 @@ void decode(std::string_view bytes, State& state) {
   else
     for (Link& each : state.links) each = static_cast<Link>(*from++);
   for (State::Caller& each : state.callers) {
-    get(from, each.calls);
+    std::uint64_t position = 0;
+    get(from, position);
+    each.calls = static_cast<std::uint32_t>(position);
+    each.progress = static_cast<std::uint32_t>(position >> 32);
     get(from, each.port);
   }
   state.messages.clear();

@@ -15,8 +15,12 @@ if python_package.length() > 0
   test('package application search', package_python,
     args: [package_runner, files('application_search_test.py')],
     env: package_env, depends: python_package, suite: regular_system, timeout: 300)
+  test('package explore stories', package_python, args: [package_runner, files('story_test.py')],
+    env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package explore workflows', package_python,
     args: [package_runner, files('workflow_test.py', 'stopping_test.py')],
+    env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
+  test('package explore reports', package_python, args: [package_runner, files('report_test.py')],
     env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)
   test('package explore fidelity', package_python, args: [package_runner, files('fidelity_test.py')],
     env: package_env, depends: [python_package, ovid], suite: regular_system, timeout: 300)

@@ -30,6 +30,7 @@ MODULES = {
     "ovid._signature": "InvalidCall",
     "ovid._simulate": "simulate",
     "ovid._step": "StepError",
+    "ovid._story": "StoryCaller story",
     "ovid._streams": "AsyncStream Stream",
     "ovid._task": "Refused RetryAfter Task TaskFunction task",
     "ovid._workflow": "Workflow signal",

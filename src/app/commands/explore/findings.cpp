@@ -16,10 +16,9 @@ namespace ovid::app {
 namespace {
 
 constexpr std::uint64_t kRepeatedWalks = 32;  ///< one in so many runs twice
-/// For each step of a random walk. Neither strategy is the faster one for all bugs.
-constexpr std::int64_t kGuidedSteps = 3;
 /// This is the work that the searches of an application get, as they raise their bounds.
 constexpr std::uint64_t kDeepeningWork = 6'000'000;
+constexpr double kSearchShareMin = 0.4;
 
 std::uint64_t resident_bytes() {
   std::uint64_t pages = 0;
@@ -55,11 +54,25 @@ explore::Bounds bounds_or(const ExploreOptions& options, explore::Bounds bounds)
   return bounds;
 }
 
+/// Returns the share of its time that a search gets before walks. If its invented calls reach few
+/// of the handlers, guided rollouts make better use of the rest.
+double useful_share(const explore::Model& model) {
+  entities::HandlerCount count;
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers && each.handlers->has_default_workload)
+      model.coverage.handlers[each.name].count_handlers(each.handlers->schema(), count);
+  const double missed =
+      count.all == 0 ? 0 : static_cast<double>(count.ineffective) / static_cast<double>(count.all);
+  return std::max(1 - missed, kSearchShareMin);
+}
+
 /// Decides when a search must stop. A search with leads-to checks stops a little before each limit,
 /// so that it can still look for fair cycles among its states.
 class SearchLimits {
  public:
-  SearchLimits(double seconds, std::uint64_t mib) : seconds_(seconds), mib_(mib) {}
+  /// If `walked` is given, the search gets only its useful_share() of the time.
+  SearchLimits(double seconds, std::uint64_t mib, const explore::Model* walked)
+      : seconds_(seconds), mib_(mib), walked_(walked) {}
 
   /// Returns the limit that has been reached, or an empty string.
   std::string reached(const explore::SearchResult& so_far, std::size_t growth_bytes) {
@@ -72,9 +85,11 @@ class SearchLimits {
     const bool reserves = !so_far.examined && !so_far.leads_to.empty();
     const double check_seconds =
         std::max(now * kCheckShareMin, check_seconds_per_state_ * states * kCheckMargin);
-    if (now + (reserves ? check_seconds : 0) >= seconds_) return "the time limit was reached";
+    if (now + (reserves ? check_seconds : 0) >= seconds_ * share_)
+      return "the time limit was reached";
     if (now < last_measured_ + kMemoryPollSeconds) return {};
     last_measured_ = now;
+    if (walked_) share_ = useful_share(*walked_);
     const std::uint64_t bytes = mib_ << 20;
     if (resident_bytes() + growth_bytes + (reserves ? bytes / 16 : 0) <= bytes) return {};
     return fmt::format("the memory limit of {} MiB was reached", mib_);
@@ -90,6 +105,8 @@ class SearchLimits {
   const Stopwatch clock_;
   const double seconds_;
   const std::uint64_t mib_;
+  const explore::Model* const walked_;
+  double share_ = 1;
   double last_measured_ = -1;
   double last_search_poll_ = 0;
   double check_seconds_per_state_ = 0;
@@ -125,9 +142,12 @@ std::string ExploreTasks::encoded(ExploreFindings findings) {
 
 std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCounters& counters) {
   count_steps(counters, false);
-  SearchLimits limits(seconds, options_.memory_mib > 0
-                                   ? static_cast<std::uint64_t>(options_.memory_mib)
-                                   : default_memory_mib());
+  const bool shares_time =
+      model_.has_only_applications() && !options_.exhaustive && options_.walks < 0;
+  SearchLimits limits(seconds,
+                      options_.memory_mib > 0 ? static_cast<std::uint64_t>(options_.memory_mib)
+                                              : default_memory_mib(),
+                      shares_time ? &model_ : nullptr);
   const auto poll = [&](const explore::SearchResult& so_far, std::size_t growth) -> std::string {
     counters.states = so_far.states;
     counters.examined = so_far.examined.value_or(0);
@@ -144,7 +164,8 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
        static_cast<std::uint32_t>(options_.in_flight)},
       {.raises_calls = deepens && options_.calls < 0,
        .raises_timers = deepens && options_.timers < 0,
-       .work_max = has_budget ? kDeepeningWork : std::numeric_limits<std::uint64_t>::max()});
+       .work_max = has_budget ? kDeepeningWork : std::numeric_limits<std::uint64_t>::max(),
+       .reaches_end = options_.calls < 0});
   counters.states = result.states;
   if (result.growing_channel > 0)
     result.remarks.try_emplace(
@@ -195,7 +216,7 @@ void ExploreTasks::walk_and_roll_out(std::uint64_t seed, WorkerCounters& counter
     findings.schedule = text_of(model_, trial.schedule);
   else if (walks_++ % kRepeatedWalks == 0)
     findings.is_nondeterministic = explore::walk(model_, seed, bounds).digest != trial.digest;
-  guided_steps_due_ += kGuidedSteps * new_steps();
+  guided_steps_due_ += guide_->take_share() * new_steps();
   for (; guided_steps_due_ > 0 && !findings.failed() && !counters.stop; ++findings.rollouts) {
     if (const auto failure = guide_->roll_out())
       findings.schedule = text_of(model_, failure->schedule);

@@ -225,6 +225,8 @@ class PreviousDirectory {
     explore::Release release{code, code->code_version()};
     if (workload_source(plan) == PreviousPython::Workload::OfTest)
       release.calls = kind.calls;
+    else if (code->hello().value("story", false))
+      release.calls = explore::workload_of(code, {RunReport::give_up, RunReport::set_traceback});
     else if (code->hello().value("workload", false))
       release.calls = [code](const WorkloadContext& context) {
         return previous_python_workload(code, context);

@@ -5,6 +5,7 @@ from ._agents.handlers import on
 from ._base.call_errors import CallError, HandlerFailed, NotExecuted, OutcomeUnknown
 from ._base.step import StepError
 from ._checks.entity_view import Invocation
+from ._checks.story import StoryCaller, story
 from ._checks.world import (Call, Caller, Operation, World, assert_linearizable, at_end, eventually,
                             invariant)
 from ._clients.client import Client
@@ -41,6 +42,6 @@ __all__ = [
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
     "Fake", "outside", "Table", "Workflow", "Handle", "Cancelled", "GaveUp", "TimedOut", "signal",
     "AsyncApplicationClient", "AsyncStream", "Stream", "connect", "connect_async",
-    "WorkflowStatus",
+    "WorkflowStatus", "StoryCaller", "story",
 ]
 assign_aliases(globals()[name] for name in __all__)

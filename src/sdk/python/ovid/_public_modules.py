@@ -17,7 +17,7 @@ _MODULES = {f"ovid._{name}": f"ovid.{subpackage}.{name}" for subpackage, names i
     "_entities": ("entity", "fake", "signature", "task"),
     "_workflows": ("outcomes", "replay", "workflow"),
     "_clients": ("client", "entity_client", "streams", "workflow_status"),
-    "_checks": ("world",),
+    "_checks": ("story", "world"),
     "_agents": ("agent", "handlers"),
     "_testing": ("cluster", "explore", "sandbox", "search", "simulate"),
 }.items() for name in names}

@@ -135,6 +135,32 @@ class WorldReader {
   std::map<entities::EntityId, entities::TableReader> readers_;
 };
 
+std::deque<std::string> calls_in(const nlohmann::json& reply, const entities::Schema& schema) {
+  std::deque<std::string> calls;
+  for (const auto& each : reply_field<nlohmann::json::array_t>(reply, "calls")) {
+    const entities::EntityId entity{each.at("entity_type").get<std::string>(),
+                                    reply_field<std::string>(each, "entity_key")};
+    const auto arguments = reply_field<std::string>(each, "arguments");
+    calls.push_back(text_of(entities::Call{
+        schema.shown(entity),
+        schema.shown_method(entity.type, each.at("method").get<std::string>()),
+        arguments.empty() ? "[]" : arguments, reply_field<std::string>(each, "idempotency_key")}));
+  }
+  return calls;
+}
+
+entities::Story::Placeholder placeholder_in(const nlohmann::json& described) {
+  entities::Story::Placeholder found{.marker = described.at("marker").get<std::string>(),
+                                     .call = reply_field<std::size_t>(described, "call"),
+                                     .as_text = reply_field<bool>(described, "as_text")};
+  for (const auto& each : reply_field<nlohmann::json::array_t>(described, "path"))
+    if (each.is_string())
+      found.path.emplace_back(each.get<std::string>());
+    else
+      found.path.emplace_back(each.get<std::int64_t>());
+  return found;
+}
+
 /// Boxes run the handlers of the WorkerApplication itself, so only tests come through here.
 class CheckedWorker final : public entities::Decorator, public ApplicationChecks {
  public:
@@ -142,7 +168,8 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   CheckedWorker(std::shared_ptr<workers::WorkerApplication> code, FailureReport report)
       : Decorator(code), code_(std::move(code)), report_(report) {
     try {
-      has_workload = reply_field<bool>(code_->hello(), "workload");
+      has_story_ = reply_field<bool>(code_->hello(), "story");
+      has_workload = has_story_ || reply_field<bool>(code_->hello(), "workload");
       for (const auto& each : reply_field<nlohmann::json::array_t>(code_->hello(), "checks"))
         declare(each);
     } catch (const nlohmann::json::exception& error) {
@@ -185,6 +212,23 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     return *verdict;
   }
 
+  /// Returns null if the program has no story.
+  std::shared_ptr<const entities::Story> story(const std::string& agent) try {
+    if (story_ || !has_story_) return story_;
+    const nlohmann::json reply = code_->ask({{"type", "story"}});
+    if (const auto error = reply_field<std::string>(reply, "error"); !error.empty())
+      give_up(fmt::format("the story of {}: {}\n{}", agent, error,
+                          reply_field<std::string>(reply, "traceback")));
+    story_ = read_story(reply.dump(), schema());
+    if (story_->calls.empty()) give_up(fmt::format("the story of {} makes no call", agent));
+    for (const entities::Story::Placeholder& each : story_->placeholders)
+      if (each.marker.empty() || each.call >= story_->calls.size())
+        give_up(fmt::format("the story of {} has a placeholder without a marker or a call", agent));
+    return story_;
+  } catch (const nlohmann::json::exception& error) {
+    give_up(fmt::format("the story of {} has sent a malformed reply: {}", agent, error.what()));
+  }
+
   /// Returns the calls of one round of a caller.
   std::deque<std::string> draw_calls(const std::string& agent, std::uint64_t caller,
                                      std::uint64_t round, const app::RandomBelow& random) try {
@@ -196,12 +240,12 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     if (const auto error = reply_field<std::string>(reply, "error"); !error.empty())
       give_up(fmt::format("the workload of {}: {}\n{}", agent, error,
                           reply_field<std::string>(reply, "traceback")));
-    std::deque<std::string> calls = calls_in(reply);
+    std::deque<std::string> calls = calls_in(reply, schema());
     nlohmann::json again = request;
     again["choices"] = choices;
     // A counter would have the same value in both processes if each got the request once.
     for (int i = 0; i < 2 && workload_rounds_ < kRepeatedWorkloadRounds; ++i)
-      if (calls_in(code_->ask(again, workers::WorkerApplication::Child::Second)) != calls)
+      if (calls_in(code_->ask(again, workers::WorkerApplication::Child::Second), schema()) != calls)
         give_up(fmt::format(
             "the workload of {} is not deterministic: round {} of caller {} has had different "
             "calls\n  Use only the caller's own round and random numbers, and no global variables.",
@@ -315,21 +359,6 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     return shown;
   }
 
-  std::deque<std::string> calls_in(const nlohmann::json& reply) const {
-    std::deque<std::string> calls;
-    for (const auto& each : reply_field<nlohmann::json::array_t>(reply, "calls")) {
-      const entities::EntityId entity{each.at("entity_type").get<std::string>(),
-                                      reply_field<std::string>(each, "entity_key")};
-      const auto arguments = reply_field<std::string>(each, "arguments");
-      calls.push_back(text_of(
-          entities::Call{schema().shown(entity),
-                         schema().shown_method(entity.type, each.at("method").get<std::string>()),
-                         arguments.empty() ? "[]" : arguments,
-                         reply_field<std::string>(each, "idempotency_key")}));
-    }
-    return calls;
-  }
-
   const std::shared_ptr<workers::WorkerApplication> code_;
   const FailureReport report_;
   RepeatedSteps steps_{code_, *this};
@@ -338,10 +367,14 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
   std::unordered_map<std::uint64_t, Shown> shown_;  // by the item's digest
   std::size_t verdicts_bytes_ = 0;                  // of both
   int workload_rounds_ = 0;
+  bool has_story_ = false;
+  std::shared_ptr<const entities::Story> story_;  // read on first use
 };
 
 app::TerminalWorkload worker_workload(const std::shared_ptr<CheckedWorker>& worker,
                                       const app::WorkloadContext& context) {
+  if (auto story = worker->story(context.grid.agents.at(context.agent).name))
+    return {entities::StoryCalls{std::move(story)}};
   struct Progress {
     std::uint64_t rounds = 0;
     std::deque<std::string> calls{};
@@ -385,6 +418,16 @@ class CheckedWorkerLoader final : public workers::WorkerLoader {
 };
 
 }  // namespace
+
+std::shared_ptr<const entities::Story> read_story(const std::string& reply,
+                                                  const entities::Schema& schema) {
+  const auto parsed = nlohmann::json::parse(reply);
+  const std::deque<std::string> calls = calls_in(parsed, schema);
+  entities::Story story{{calls.begin(), calls.end()}};
+  for (const auto& each : reply_field<nlohmann::json::array_t>(parsed, "placeholders"))
+    story.placeholders.push_back(placeholder_in(each));
+  return std::make_shared<entities::Story>(std::move(story));
+}
 
 std::uint64_t caller_number(const app::WorkloadContext& context) {
   // A unique word ends with ".COUNT", and the number before that differs between callers.

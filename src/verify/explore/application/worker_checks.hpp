@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "agents/entities/application.hpp"
+#include "agents/entities/story.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::workers {
@@ -31,5 +33,9 @@ decltype(app::AgentKind::calls) workload_of(std::shared_ptr<workers::WorkerAppli
 /// Returns the kind whose loader provides all "worker:" types. If there is an `obstacle`, each load
 /// fails with it.
 app::AgentKind checked_worker_kinds(FailureReport report, std::string obstacle = {});
+
+/// Reads the JSON of a reply to `story`. Throws nlohmann::json::exception if it is malformed.
+std::shared_ptr<const entities::Story> read_story(const std::string& reply,
+                                                  const entities::Schema& schema);
 
 }  // namespace ovid::explore

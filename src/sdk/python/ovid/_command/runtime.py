@@ -1,6 +1,7 @@
 """The Python side of one `ovid` command. loader.cpp and simulation.cpp call it."""
 import functools
 import itertools
+import json
 import os
 import pickle
 import sys
@@ -16,6 +17,7 @@ from .._base.errors import exit_now, explain, give_up, handler_stack, write
 from .._base.importing import LoadError
 from .._checks.declarations import redirect_declarations
 from .._checks.entity_view import Reader
+from .._checks.story import Story, check_choice
 from .._checks.world import Invariant, Workload
 from .._testing.checks import Checks
 from .._testing.hidden_state import Entropy, HiddenState
@@ -63,6 +65,7 @@ class Runtime:
             remember_decoded()
         self._test_file = os.environ.get(TEST_VARIABLE) if simulating else None
         self._test = TestCode.load(self._test_file) if self._test_file else TestCode([], {})
+        self._stories: dict[Story, str] = {}
         self.has_test_code = bool(self._test.checks or self._test.workloads)
         self._directory = "."
         self._library_path = list(sys.path)  # before any module of the user's extends it
@@ -209,6 +212,22 @@ class Runtime:
     def previous_command(self, type_name: str, directory: bytes, module: str) -> list[bytes]:
         return list(map(os.fsencode, previous_command(
             self._applications[type_name], self._library_path, os.fsdecode(directory), module)))
+
+    def story(self, type_name: str, agent: str, agents: list[str]) -> str | None:
+        """Returns the JSON of an application's story, if it has one. Exits if that fails."""
+        if not (application := self._applications.get(type_name)):
+            return None
+        workload = self.workload_of(type_name, agent, agents)
+        try:
+            if workload not in self._test.workloads.values():
+                check_choice(application)
+            if not isinstance(workload, Story):
+                return None
+            if workload not in self._stories:
+                self._stories[workload] = json.dumps(workload.description())
+            return self._stories[workload]
+        except BaseException as error:
+            give_up(f"the story of {agent}: " + "\n".join(explain(error)))
 
     def requests(self, type_name: str, agent: str, seed: int,
                  caller_number: Callable[[], int]) -> Callable[[], object] | None:

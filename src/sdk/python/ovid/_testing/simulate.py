@@ -56,7 +56,7 @@ def simulate(file: str | os.PathLike[str], *, seeds: int | range | str = 100,
         faults: "all", "none", or names such as ["crash", "partition"].
         invariants: Functions of a `World`, in addition to those in the agents' modules.
             The summary names those that only `explore` runs.
-        workloads: By agent name, functions that yield the requests of a `Caller`.
+        workloads: By agent name, a `story` or a function that yields the requests of a `Caller`.
         seconds: The virtual duration of each run; 30 by default.
         options: Further arguments of ``ovid sim``, such as ["--apply", "new.toml"].
         expect_replies: False if the service answers no calls, such as one driven by timers.

@@ -36,6 +36,16 @@ _PARSERS: dict[Any, Reader] = {datetime: datetime.fromisoformat, date: date.from
                                timedelta: duration_of}
 # While decode_message skips unknown fields, this collects their names.
 _skipped: ContextVar[list[str] | None] = ContextVar("skipped", default=None)
+# This is set once an `Unresolved` was written. JSON with its marker cannot be read back.
+_has_marker: ContextVar[bool] = ContextVar("has_marker", default=False)
+
+
+class Unresolved:
+    """A value that is not known yet. It fits any annotation; write it in a copy of the context."""
+
+    def _marker(self) -> str:
+        """Returns the string that stands for it in JSON."""
+        raise NotImplementedError
 
 
 class Dialect:
@@ -177,6 +187,8 @@ def _writer(hint: Any, dialect: Dialect = _AGENTS) -> Writer:
             if errors:
                 raise errors[0]
             plain = _plain(value, has_peers)
+        if _has_marker.get():
+            return plain
         copy = read(plain)
         if copy != value and repr(copy) != repr(value):  # NaN and eq=False never compare equal
             raise _unequal(value, copy)
@@ -340,6 +352,9 @@ def _plain(value: Any, whole_peers: bool = False) -> Any:
     cls = value.__class__
     if cls in _SCALARS:
         return value
+    if isinstance(value, Unresolved):
+        _has_marker.set(True)
+        return value._marker()
     if cls is Peer:
         return {"Peer": [int(value), value.group]} if whole_peers else int(value)
     plain: Any = functools.partial(_plain, whole_peers=True) if whole_peers else _plain

@@ -24,8 +24,8 @@ from .._base.features import ZONES_LEVEL
 from .annotations import _UNIONS, _fields, _has_fields, _is_typed_dict, _parts, _required_keys
 from .changes import CHANGED_VALUE, changes, is_model, storage, warn_of_changes, without_zones
 from .conversion import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, Dialect, Reader, Writer,
-                         _json_writer, _plain, _read_formatted, _reader, _structured, _to_json,
-                         _writer)
+                         _has_marker, _json_writer, _plain, _read_formatted, _reader, _structured,
+                         _to_json, _writer)
 from .models import Model, model_schema
 from .times import ZONED, zone_suffixes, zoned_time
 
@@ -179,6 +179,8 @@ class Form:
         place = storage()
         place.has_doubts = False
         plain = self._write(value)
+        if _has_marker.get():
+            return plain
         if self._has_validation:  # A state that is stored, but cannot be read, would be stuck.
             copy = self.read(plain)
             with suppress(Exception):

@@ -89,7 +89,7 @@ class _Worker:
                 self._tasks.ping(request)
             elif request["type"] == "decode":
                 self._reply(request, **self._handlers.decode(request))
-            elif self._tests and request["type"] in ("attempt", "fake", "workload"):
+            elif self._tests and request["type"] in ("attempt", "fake", "story", "workload"):
                 self._reply(request, **getattr(self._tests, request["type"])(request))
             elif request["type"] != "entries":  # An exception may have interrupted its read.
                 self._reply(request, error=f"unknown request {request['type']}")

@@ -52,6 +52,12 @@ class TestWorker:
         return (request["name"], request["arguments"], request["task_id"], request["entity_key"],
                 request["attempt"])
 
+    def story(self, request: dict[str, Any]) -> dict[str, Any]:
+        try:
+            return dict(self._application.workload.description())
+        except BaseException as error:
+            return dict(zip(("error", "traceback"), explain(error)))
+
     def workload(self, request: dict[str, Any]) -> dict[str, Any]:
         """A generator only saves time: without it, the workload runs again from its start."""
         key = request["agent"], request["caller"], request["seed"]

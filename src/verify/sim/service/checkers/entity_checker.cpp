@@ -501,7 +501,7 @@ void EntityChecker::prepare_final_checks() {
     const std::string& agent = each.first;
     auto* const observer = dynamic_cast<entities::Observer*>(each.second.invariants.get());
     if (!observer) continue;
-    if (pending_in(agent)) {
+    if (pending_in(agent) || has_unfinished_story_[agent]) {
       if (const auto names = observer->drop_final_checks(); !names.empty())
         run_.coverage.skipped[fmt::format("{}{}", kUnhealedFault, fmt::join(names, ", "))] = 1;
     } else if (observer->wants_remaining_timers() &&

@@ -51,6 +51,10 @@ class EntityChecker final : public Plugin {
   void resuming(const std::string& agent) { applications_.at(agent).is_paused = false; }
   /// The default workload is about to make this call.
   void note_invented(const std::string& agent, std::string_view request);
+  /// The final checks do not run if a permanent fault keeps a story from its end.
+  void note_story(const std::string& agent, bool is_unfinished) {
+    has_unfinished_story_[agent] = is_unfinished;
+  }
   /// Returns whether a plain entity has started a workflow.
   bool starts_workflows(const std::string& agent) const {
     return applications_.at(agent).starts_workflows;
@@ -132,7 +136,8 @@ class EntityChecker final : public Plugin {
   std::map<cluster::GroupId, Frontier> groups_;
   /// This has the moment of each restore that must count the whole age of its images, by token.
   std::map<std::uint64_t, base::Time> exact_restores_;
-  std::set<std::uint64_t> inputs_;  // see EntityModel::Step
+  std::set<std::uint64_t> inputs_;                    // see EntityModel::Step
+  std::map<std::string, bool> has_unfinished_story_;  // by agent
   std::string recurrence_;
   bool has_refused_ = false;
   bool has_returned_ = false;

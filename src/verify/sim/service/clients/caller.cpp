@@ -28,6 +28,8 @@ namespace {
 
 constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
 constexpr int kCallRetriesMax = 3;
+/// The calls of a story that remain after the planned slots have slots from this one on.
+constexpr std::size_t kFirstLateSlot = 100'000'000;
 
 /// The many later calls of a default workload would repair most states that fail a final check, so
 /// every fourth seed makes only 2 to 8.
@@ -68,6 +70,9 @@ class Callers::Caller final : public Client {
     if (!workload_)
       workload_ = kind.calls ? kind.calls(context_) : app::TerminalWorkload{context_.unique};
     calls_max_ = calls_max_of(run_, id, *workload_);
+    if (const auto* const calls = workload_->next.target<entities::StoryCalls>())
+      story_ = &all_.stories_.try_emplace(agent_, SharedStory{calls->story}).first->second;
+    if (story_) note_story();
     if (run_.find<HttpChecker>()->covers(agent_))
       http_.emplace(run_, box, calls_, agent_,
                     [this](const cluster::Result& result) { complete(result); });
@@ -76,9 +81,12 @@ class Callers::Caller final : public Client {
   ~Caller() override {
     calls_.detach();
     for (const Open& each : open_) retry_later(each);
+    if (story_ && !open_.empty()) story_->is_waiting = false;
   }
 
   void tick() override {
+    if (story_ && run_.world().idle() && is_free()) continue_story(std::nullopt);
+    if (story_) return;
     if (auto& due = all_.retries_[agent_]; !due.empty() && is_free() && !run_.world().idle()) {
       const Retry retry = std::move(due.front());
       due.pop_front();
@@ -119,6 +127,9 @@ class Callers::Caller final : public Client {
 
   std::optional<std::string> pending() const override {
     if (auto what = http_ ? http_->pending() : std::nullopt) return what;
+    if (const auto next =
+            story_ && box_.serves(agent_) ? next_of_story(std::nullopt) : std::nullopt)
+      return fmt::format("{} does not answer \"{}\"", agent_, base::shown(next->request));
     if (workload_->final_lines.empty() || !box_.serves(agent_)) return std::nullopt;
     return fmt::format("{} does not answer \"{}\"", agent_,
                        base::shown(workload_->final_lines.front()));
@@ -141,11 +152,62 @@ class Callers::Caller final : public Client {
     for (std::size_t& next = planned_->passed; next < planned_->slots.size(); ++next) {
       const CallSlot& slot = planned_->slots[next];
       if (slot.at > now) return run_.world().wake_at({box_.number}, base::Time(slot.at));
-      if (now <= slot.at + kSlotLatenessMax && is_free()) use_slot(slot.number, now);
+      if (now <= slot.at + kSlotLatenessMax && is_free()) use_slot(slot.number);
     }
   }
 
-  void use_slot(std::size_t slot, base::Duration now) {
+  std::size_t late_slot(std::size_t position) const {
+    return kFirstLateSlot + (position << 16 | context_.agent.value);
+  }
+
+  /// Returns the story's call for a planned slot, or for the time after those. A reduction may
+  /// leave calls out.
+  std::optional<entities::Story::Next> next_of_story(std::optional<std::size_t> slot) const {
+    const auto& kept = run_.scenario.reduction.calls;
+    if (!kept) return story_->story->next(story_->progress);
+    for (const sim::CallId& id : *kept) {
+      if (id.request < story_->progress.position || id.slot != slot.value_or(late_slot(id.request)))
+        continue;
+      auto next = story_->story->next({id.request, story_->progress.results});
+      if (next && next->position == id.request) return next;
+    }
+    return std::nullopt;
+  }
+
+  /// A call is repeated, at any box, until it has a reply.
+  void continue_story(std::optional<std::size_t> slot) {
+    auto next = story_->is_waiting ? std::nullopt : next_of_story(slot);
+    if (!next) return;
+    story_->is_waiting = true;
+    story_->progress.position = next->position;
+    add_idempotency_key(next->request, next->position);
+    const sim::CallId id{slot.value_or(late_slot(next->position)), next->position};
+    if (std::ranges::none_of(run_.coverage.usage.calls,
+                             [&](const auto& each) { return each.id.slot == id.slot; }))
+      note_call(id, next->request);
+    call_alone(next->request, 0);
+  }
+
+  void complete_in_story(const cluster::Result& result) {
+    story_->is_waiting = false;
+    if (result.outcome != cluster::Outcome::Replied) return;
+    story_->progress =
+        story_->story->after(story_->progress, story_->progress.position, result.text);
+    run_.world().note_progress();
+    note_story();
+  }
+
+  void note_story() const {
+    run_.find<EntityChecker>()->note_story(agent_, next_of_story(std::nullopt).has_value());
+  }
+
+  void note_call(const sim::CallId& id, const std::string& request) {
+    run_.coverage.usage.calls.push_back({id, run_.world().now().time_since_epoch(),
+                                         fmt::format("call {}: {}", agent_, base::shown(request))});
+  }
+
+  void use_slot(std::size_t slot) {
+    if (story_) return continue_story(slot);
     if (all_.calls_made_[agent_] >= calls_max_) {
       run_.has_few_calls = true;
       return;
@@ -165,8 +227,7 @@ class Callers::Caller final : public Client {
     if (invented) run_.find<EntityChecker>()->note_invented(agent_, *request);
     ++all_.calls_made_[agent_];
     const bool has_key = add_idempotency_key(*request, slot);
-    run_.coverage.usage.calls.push_back(
-        {id, now, fmt::format("call {}: {}", agent_, base::shown(*request))});
+    note_call(id, *request);
     call_alone(*request, has_key ? kCallRetriesMax : 0);
   }
 
@@ -177,8 +238,8 @@ class Callers::Caller final : public Client {
     auto* const call = std::get_if<entities::Call>(&parsed);
     if (!call) return false;
     if (!call->idempotency_key.empty()) return true;
-    if (base::text_hash("idempotency", run_.seed + slot) % 4 == 0) return false;
-    call->idempotency_key = fmt::format("k{}", slot);
+    if (!story_ && base::text_hash("idempotency", run_.seed + slot) % 4 == 0) return false;
+    call->idempotency_key = fmt::format("{}{}", story_ ? "ovid-story-" : "k", slot);
     request = text_of(*call);
     return true;
   }
@@ -260,6 +321,7 @@ class Callers::Caller final : public Client {
       run_.fail(fmt::format("{} reordered pipelined calls: \"{}\" returned \"{}\"", agent_,
                             done.request, result.text));
     if (replied) ++run_.coverage.operations;
+    if (story_) complete_in_story(result);
     if (done.retries > 0 && (!replied || run_.random(8) == 0)) retry_later(done);
     if (planned_ && result.outcome == cluster::Outcome::Unknown) report_unanswered(done.request);
     if (!workload_->next && (replied || !workload_->awaits_replies))
@@ -276,6 +338,7 @@ class Callers::Caller final : public Client {
   Planned* const planned_;
   std::optional<app::TerminalWorkload> own_workload_;
   std::optional<app::TerminalWorkload>& workload_;
+  SharedStory* story_ = nullptr;
   CheckedCalls calls_;
   gateways::ZmqSessions gateway_;
   std::optional<HttpClient> http_;  // If it is set, gateway_ gets no requests.

@@ -7,11 +7,13 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "agents/entities/story.hpp"
 #include "analysis/history/recorder.hpp"
 #include "verify/sim/service/clients/call_plan.hpp"
 #include "verify/sim/service/service_run.hpp"
@@ -51,8 +53,15 @@ class Callers final : public Plugin {
     std::string request;
     int further = 0;  // the retries that may follow it
   };
+  /// The callers of all boxes share one story, and make one of its calls at a time.
+  struct SharedStory {
+    std::shared_ptr<const entities::Story> story{};
+    entities::Story::Progress progress{};
+    bool is_waiting = false;  // for the result of the call at that position
+  };
 
   ServiceRun& run_;
+  std::map<std::string, SharedStory> stories_;        // by agent
   std::map<std::string, std::deque<Retry>> retries_;  // by agent
   std::map<std::string, std::uint64_t> calls_made_;   // by agent, without retries
   std::map<std::pair<cluster::BoxNumber, config::PhysicalId>, Planned> planned_;

@@ -307,6 +307,9 @@ void HttpClient::complete(const Request& request, int status, const std::string&
     run_.coverage.warnings[rejected_call_warning(
         agent_, nlohmann::json::parse(body)["detail"].get<std::string>())] = 1;
   if (status == http::kOutcomeUnknown.status) return on_result_({cluster::Outcome::Unknown, body});
+  if (status == 200)
+    return on_result_({cluster::Outcome::Replied,
+                       text_of(entities::Reply{entities::Status::Ok, has_waited ? "null" : body})});
   on_result_({is_unserved ? cluster::Outcome::NotExecuted : cluster::Outcome::Replied, body});
 }
 

@@ -1,0 +1,190 @@
+"""Stories: fixed lists of calls, with placeholders for the results of earlier ones."""
+import contextvars
+import copy
+import dataclasses
+import typing
+import uuid
+from collections.abc import Callable
+from types import NoneType
+from typing import Any, Concatenate, NoReturn, TypeVar, cast
+
+from .._applications.application import Application
+from .._clients.request import check_idempotency_key, refuse_options, request_of
+from .._entities.entity_step import handler_of
+from .._values.annotations import _fields, _has_fields, _parts, choices_of, resolve
+from .._values.changes import is_model
+from .._values.conversion import _MAPS, Unresolved
+from .world import P, is_lazy
+
+R = TypeVar("R")
+Selector = str | int
+_NONCE = uuid.uuid4().int  # No text of a user has it. Digits survive `upper` and quoting.
+
+
+def _selected(hint: Any, selector: Selector) -> tuple[Selector, Any]:
+    """Returns where the JSON of a value has this field or item, and the annotation of that.
+
+    Raises LookupError if the annotation has none.
+    """
+    choices = [each for each in choices_of(resolve(hint)) if each is not NoneType]
+    cls, arguments = _parts(choices[0] if len(choices) == 1 else NoneType)
+    if cls in (Any, object):
+        return selector, Any
+    if is_model(cls):
+        field = cls.model_fields[selector]
+        return field.alias or selector, field.annotation
+    if hasattr(cls, "_fields"):
+        name = cls._fields[selector] if isinstance(selector, int) else selector
+        found = _fields(cls)[name]
+        return cls._fields.index(name), found
+    if isinstance(selector, str) and _has_fields(cls):
+        return selector, _fields(cls)[selector]
+    if isinstance(selector, str) and cls in _MAPS:
+        return selector, arguments[1] if arguments[1:] else Any
+    if isinstance(selector, int) and cls in (list, tuple):
+        is_fixed = cls is tuple and arguments and ... not in arguments
+        return selector, arguments[selector] if is_fixed else (*arguments, Any)[0]
+    raise LookupError
+
+
+class _Placeholder(Unresolved):
+    """Its attributes are private, so that they hide no field of a result."""
+
+    def __init__(self, used: list[dict[str, Any]], call: int, label: str, hint: Any,
+                 path: tuple[Selector, ...] = ()) -> None:
+        self.__used, self.__call, self.__label = used, call, label
+        self.__hint, self.__path = hint, path
+
+    def __getitem__(self, selector: Selector) -> "_Placeholder":
+        if not isinstance(selector, (str, int)) or str(_NONCE) in str(selector):
+            raise TypeError(f"{self.__label} needs a constant str or int as its index")
+        try:
+            position, hint = _selected(self.__hint, selector)
+        except LookupError:
+            raise TypeError(f"{self.__label} has no field or item {selector!r} that a placeholder "
+                            "can select") from None
+        return _Placeholder(self.__used, self.__call, f"{self.__label}[{selector!r}]", hint,
+                            (*self.__path, position))
+
+    def __getattr__(self, name: str) -> "_Placeholder":
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return self[name]
+
+    def _marker(self, as_text: bool = False) -> str:
+        if self.__hint is NoneType:
+            raise TypeError(f"{self.__label} is always None in a story; use a query's result")
+        marker = f"{_NONCE}{len(self.__used):06}"
+        self.__used.append({"marker": marker, "call": self.__call, "path": self.__path,
+                            "as_text": as_text})
+        return marker
+
+    def __str__(self) -> str:
+        return self._marker(as_text=True)
+
+    def __format__(self, specification: str) -> str:
+        return self.__refuse() if specification else str(self)
+
+    def __add__(self, other: object) -> str:
+        return f"{self}{other}" if isinstance(other, str) else self.__refuse()
+
+    def __radd__(self, other: object) -> str:
+        return f"{other}{self}" if isinstance(other, str) else self.__refuse()
+
+    def __repr__(self) -> str:
+        return f"<{self.__label}>"
+
+    def __deepcopy__(self, memo: object) -> "_Placeholder":
+        return self
+
+    def __refuse(self, *_: object) -> NoReturn:
+        raise TypeError(f"{self.__label} is a placeholder, because a story lists its calls before "
+                        "any of them runs; pass it to a later call, alone or in an f-string")
+
+    __bool__ = __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __iter__ = __len__ = __refuse
+    __sub__ = __rsub__ = __mul__ = __rmul__ = __floordiv__ = __truediv__ = __mod__ = __refuse
+    __neg__ = __int__ = __call__ = __refuse
+    __hash__ = object.__hash__
+
+
+def _as_text(value: Any) -> Any:
+    return str(value) if isinstance(value, _Placeholder) else value
+
+
+class StoryCaller:
+    """The one client of a `story`."""
+
+    def __init__(self) -> None:
+        self._calls: list[dict[str, Any]] = []
+        self._placeholders: list[dict[str, Any]] = []
+        self._idempotency_key: str | None = None
+
+    def with_options(self, *, idempotency_key: str | None = None) -> "StoryCaller":
+        """Returns a copy whose calls have this key, as `ApplicationClient.with_options` does."""
+        check_idempotency_key(key := _as_text(idempotency_key))
+        other = copy.copy(self)
+        other._idempotency_key = key or self._idempotency_key
+        return other
+
+    def call(self, method: Callable[Concatenate[Any, P], R], key: str, /,
+             *arguments: P.args, **keywords: P.kwargs) -> R:
+        """Adds a call of a public method or a query, and returns a placeholder for its result.
+
+        Later calls may use the placeholder, or a field or an item of it, as a key, within their
+        arguments, or in an f-string. Such a call is skipped where this one was refused or skipped,
+        or where its result lacks that item. The start of a workflow has no result.
+        """
+        refuse_options(method, {"idempotency_key"}.intersection(keywords))
+        key, handler = _as_text(key), handler_of(method)
+        request = contextvars.copy_context().run(request_of, method, key, arguments, keywords)
+        self._calls.append({"entity_type": handler.type_name, "entity_key": key,
+                            "method": handler.stored_name, "arguments": request.body,
+                            "idempotency_key": self._idempotency_key or ""})
+        hint = (NoneType if handler.starts_workflow else bool if handler.is_signal
+                else typing.get_type_hints(handler.function).get("return", Any))
+        return cast(R, _Placeholder(self._placeholders, len(self._calls) - 1,
+                                    f"the result of {handler.label}", hint))
+
+
+@dataclasses.dataclass(frozen=True)
+class Story:
+    function: Callable[[StoryCaller], object]
+    _ovid_is_story = True
+
+    def __call__(self, caller: Any) -> Any:
+        """Lets one story begin with another, and lets a story stand wherever a workload does."""
+        if not isinstance(caller, StoryCaller):
+            raise TypeError("a story can only be the whole workload of an application")
+        return self.function(caller)
+
+    def description(self) -> dict[str, Any]:
+        """Runs the function, and returns the fields of a reply to `story`."""
+        self(caller := StoryCaller())
+        if not caller._calls:
+            raise ValueError("it makes no call")
+        return {"calls": caller._calls, "placeholders": caller._placeholders}
+
+
+def story(function: Callable[[StoryCaller], object]) -> Story:
+    """Marks a function that lists the calls of one client, which `explore` searches to their end.
+
+    The calls keep their order, and all else may happen between them. The story in an application's
+    module is its workload; among several, ``workload = NAME`` chooses. For example::
+
+        @ovid.story
+        def one_order(caller: ovid.StoryCaller) -> None:
+            order = caller.call(Cart.check_out, "ann")
+            caller.call(Order.cancel, order.id)
+    """
+    if not callable(function) or is_lazy(function):
+        raise TypeError("a story must be a function without async or yield")
+    return Story(function)
+
+
+def check_choice(application: Application) -> None:
+    """Raises TypeError if the module leaves open which of its workloads is to run."""
+    if isinstance(chosen := vars(application.module).get("workload"), Story):
+        return
+    if len(names := [*application.stories.values(), *["workload"] * callable(chosen)]) > 1:
+        raise TypeError(f"the module has {' and '.join(names)}, but only one can run; "
+                        f"remove the others, or choose a story with `workload = {names[0]}`")
