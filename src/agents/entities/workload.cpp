@@ -33,20 +33,13 @@ struct ValuePool {
   std::vector<Schema::Comparison> compared{};
   std::string fresh_suffix{};
   bool renews_entities = false;
+  Suggestion suggest{};  ///< may be empty
 
   std::string key(std::size_t index, bool is_workflow, const app::RandomBelow& random) const {
     const bool is_fresh = is_workflow || (renews_entities && random(2) == 1);
     return std::string(kWorkloadKeys.at(index)) + (is_fresh ? fresh_suffix : "");
   }
 };
-
-/// The field `TotalCents` of Go is the parameter `total_cents`.
-std::string plain_name(std::string_view name) {
-  std::string plain;
-  for (const char each : name)
-    if (each != '_') plain += static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
-  return plain;
-}
 
 void add_property_names(const Json& schema, std::set<std::string>& names) {
   if (!schema.is_structured()) return;
@@ -117,6 +110,7 @@ class ValueSampler {
   static constexpr int kDepthSmall = 4;
   static constexpr std::uint64_t kNumbers = 3;
   static constexpr std::uint64_t kItemsMax = 2;
+  static constexpr std::size_t kUuidLength = 36;
 
   std::size_t below(std::uint64_t bound) { return bound > 1 ? random_(bound) : 0; }
   std::string key() { return pool_.key(below(pool_.keys), false, random_); }
@@ -130,6 +124,11 @@ class ValueSampler {
             fits(parsed) && std::ranges::count(found, parsed) == 0)
           found.push_back(std::move(parsed));
     return found;
+  }
+
+  Json suggested(bool is_number) const {
+    const std::string text = pool_.suggest ? pool_.suggest(name_, is_number) : "";
+    return text.empty() ? Json() : Json::parse(text, nullptr, false);
   }
 
   static Json member(const Json& schema, const char* name) { return schema.value(name, Json()); }
@@ -164,6 +163,12 @@ class ValueSampler {
   Json number(const Json& schema) {
     const double least = std::ceil(schema.value("minimum", -kDrawnNumberMax));
     const double most = std::floor(schema.value("maximum", kDrawnNumberMax));
+    const auto fits = [&](const Json& each) {
+      return (each.is_number_integer() ||
+              (each.is_number() && member(schema, "type") != "integer")) &&
+             each >= least && each <= most;
+    };
+    if (Json given = suggested(true); fits(given)) return given;
     if (!pool_.numbers.empty() && below(3) > 0)
       if (const double drawn = pool_.numbers[below(pool_.numbers.size())];
           drawn >= least && drawn <= most) {
@@ -173,11 +178,8 @@ class ValueSampler {
       }
     const double first = std::max(least, std::min(0.0, most - (kNumbers - 1)));
     const double count = std::clamp(most - first + 1, 1.0, double{kNumbers});
-    const std::vector<Json> more = compared([&](const Json& each) {
-      return (each.is_number_integer() ||
-              (each.is_number() && member(schema, "type") != "integer")) &&
-             each >= least && each <= most && (each < first || each >= first + count);
-    });
+    const std::vector<Json> more = compared(
+        [&](const Json& each) { return fits(each) && (each < first || each >= first + count); });
     const std::size_t drawn = below(std::uint64_t(count) + more.size());
     if (drawn < more.size()) return more[drawn];
     return static_cast<std::int64_t>(first + static_cast<double>(drawn - more.size()));
@@ -186,6 +188,12 @@ class ValueSampler {
   Json string(const Json& schema) {
     if (member(schema, "contentEncoding") == "base64") return below(2) == 0 ? "YQ==" : "Yg==";
     const Json format = member(schema, "format");
+    if (Json given = suggested(false); given.is_string())
+      if (const std::size_t length = given.get_ref<const std::string&>().size();
+          format.is_null() ? length >= schema.value("minLength", 0UL) &&
+                                 length <= schema.value("maxLength", length)
+                           : format == "uuid" && length == kUuidLength)
+        return given;
     if (format == "decimal") return number(schema).dump();
     if (format == "duration") return below(2) == 0 ? "PT1S" : "PT2S";
     if (format == "uuid") return "00000000-0000-4000-8000-00000000000" + std::to_string(below(2));
@@ -218,6 +226,11 @@ class ValueSampler {
     return items;
   }
 
+  Json member_name() {
+    const Json given = suggested(false);
+    return given.is_string() ? given : Json(key());
+  }
+
   Json object(const Json& schema, int depth) {
     Json members = Json::object();
     const Json properties = member(schema, "properties");
@@ -232,7 +245,7 @@ class ValueSampler {
     if (is_any(others) || depth >= kDepthSmall) return members;
     const Json names = member(schema, "propertyNames");
     for (std::size_t left = below(kItemsMax + 1); left > 0; --left) {
-      const Json name = names.is_object() ? value(names, depth) : Json(key());
+      const Json name = names.is_object() ? value(names, depth) : member_name();
       members[name.is_string() ? name.get<std::string>() : name.dump()] = value(others, depth);
     }
     return members;
@@ -310,10 +323,27 @@ app::TerminalWorkload default_workload(const std::shared_ptr<Application>& appli
 
 app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
                                       const app::RandomBelow& random) {
-  return {[application, pool = draw_pool(application->schema(), random), random] {
-    const auto call = draw_call_from(application->schema(), pool, random);
+  return {[application, pool = std::optional<ValuePool>(), random]() mutable {
+    if (!pool) pool = draw_pool(application->schema(), random);  // Most rollouts never need it.
+    const auto call = draw_call_from(application->schema(), *pool, random);
     return call ? std::optional(text_of(*call)) : std::nullopt;
   }};
+}
+
+std::string plain_name(std::string_view name) {
+  std::string plain;
+  for (const char each : name)
+    if (each != '_') plain += static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  return plain;
+}
+
+ArgumentSource varied_arguments(const Schema& schema, const app::RandomBelow& random,
+                                Suggestion suggest) {
+  ValuePool pool = draw_pool(schema, random);
+  pool.suggest = std::move(suggest);
+  return [pool = std::move(pool), random](const Schema::Method& method) {
+    return ValueSampler(method.parameters, pool, random).arguments();
+  };
 }
 
 std::string varied_values_text(const Schema& schema) {

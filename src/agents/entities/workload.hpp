@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,6 +56,15 @@ app::TerminalWorkload default_workload(const std::shared_ptr<Application>& appli
 /// with their neighbours, and all compared strings.
 app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
                                       const app::RandomBelow& random);
+/// Returns a name without case and underscores, so that Go's `TotalCents` equals `total_cents`.
+std::string plain_name(std::string_view name);
+/// Proposes a number or a string, as JSON, for the parameter or field with this plain_name(). An
+/// empty text is no proposal.
+using Suggestion = std::function<std::string(std::string_view name, bool is_number)>;
+using ArgumentSource = std::function<std::string(const Schema::Method&)>;
+/// Draws arguments as that workload does, except where a suggestion fits.
+ArgumentSource varied_arguments(const Schema& schema, const app::RandomBelow& random,
+                                Suggestion suggest);
 /// Says which keys and numbers that workload draws, for a summary.
 std::string varied_values_text(const Schema& schema);
 /// Returns every query with each key that either workload draws, and one set of arguments.

@@ -1,6 +1,7 @@
 #include "verify/explore/guide.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "verify/explore/rounds.hpp"
 
@@ -12,8 +13,8 @@ constexpr std::uint32_t kRolloutSteps = 20;
 constexpr std::uint32_t kStepsAfterNovelty = 8;
 constexpr std::uint32_t kRestartCost = 10;
 constexpr int kSampledEntries = 12;
-/// A table with more entries than this is cleared.
-constexpr std::size_t kEntriesMax = 100'000;
+/// All tables together hold this many entries. One that exceeds its share is cleared.
+constexpr std::size_t kEntriesMax = 200'000;
 /// A table with fewer entries than this gets a smaller share of the rollouts.
 constexpr std::size_t kEntriesForFullShare = 32;
 // These fractions of the rollouts ignore the corpus, use random steps instead of rounds, and end
@@ -21,73 +22,219 @@ constexpr std::size_t kEntriesForFullShare = 32;
 constexpr double kFromStart = 0.02;
 constexpr double kWithRandomSteps = 0.1;
 constexpr double kWithFinalChecks = 0.1;
+/// Neither walks nor rollouts are the faster strategy for all bugs.
+constexpr std::int64_t kGuidedShareMin = 3;
+constexpr std::size_t kAgentTables = std::tuple_size_v<Features>;
+
+// The remaining constants are for applications.
+/// Rollouts get this share once a quarter of them find a new feature.
+constexpr std::int64_t kGuidedShareMax = 50;
+constexpr int kSampledBranches = 8;
+constexpr int kSampledEntriesOfBranch = 4;
+constexpr std::uint64_t kBranchUsesPerPick = 4;
+/// A rollout goes on for longer after a branch that has had at most this many uses.
+constexpr std::uint64_t kNewBranchUsesMax = 8;
+/// This fraction of the rollouts runs each new step twice, to find nondeterminism.
+constexpr double kWithRepeatedSteps = 0.1;
+/// The invariants run after this fraction of the steps that have no new feature.
+constexpr double kCheckedSteps = 0.1;
 
 }  // namespace
 
-Guide::Prefix Guide::pick() {
+/// Replays a prefix, continues it, and adds what it reaches to the corpus.
+class Guide::Rollout {
+ public:
+  Rollout(Guide& guide, bool of_application)
+      : guide_(guide), is_of_application_(of_application), from_(guide.pick(of_application)) {
+    execution_.on_move = [this](const Move& move) { follow(move); };
+  }
+  Rollout(const Rollout&) = delete;
+  ~Rollout() { repeat_new_steps(true); }
+
+  std::optional<Trial> run_agents() {
+    guide_.reader_.begin(model_);
+    replay();
+    const auto take_steps = random_.chance(kWithRandomSteps) ? take_random_steps : take_rounds;
+    take_steps(execution_, random_.next(), [&] { return reached_.depth < end_; });
+    return conclude(execution_.violation() || random_.chance(kWithFinalChecks));
+  }
+
+  std::optional<Trial> run_applications() {
+    execution_.skips_checks = guide_.may_skip_checks_ && !execution_.have_checks_memory();
+    repeat_new_steps(random_.chance(kWithRepeatedSteps));
+    end_ = from_.depth + static_cast<std::uint32_t>(random_.log_uniform(3, 24));
+    replay();
+    take_application_steps(execution_, random_.next(), guide_.generators_,
+                           [&] { return reached_.depth < end_; });
+    execution_.run_skipped_checks();
+    ++guide_.recent_rollouts_;
+    guide_.recent_discoveries_ += has_discovered_ ? 1 : 0;
+    // Settling takes long if timers recur, so it gets no more steps than the rollouts do.
+    guide_.settling_steps_due_ += static_cast<std::int64_t>(reached_.depth) - from_.depth;
+    auto failure = conclude(execution_.violation() || guide_.settling_steps_due_ > 0);
+    guide_.settling_steps_due_ -=
+        static_cast<std::int64_t>(execution_.schedule().steps.size() - reached_.length);
+    if (!execution_.skips_checks) return failure;
+    guide_.may_skip_checks_ = !failure && !execution_.have_checks_memory();
+    if (!failure) return std::nullopt;
+    // A check may have failed earlier, or only because it has missed a step.
+    Trial checked = run_schedule(model_, failure->schedule);
+    return checked.violation ? std::optional(std::move(checked)) : std::nullopt;
+  }
+
+ private:
+  void repeat_new_steps(bool on) const {
+    for (const Actor& each : model_.agents)
+      if (each.handlers) each.handlers->repeats_new_steps = on;
+  }
+
+  void replay() {
+    const Path& path = *from_.path;
+    for (std::size_t i = 0; i < from_.length; ++i) {
+      const Options* const options = path.choices.contains(i) ? &path.choices.at(i) : nullptr;
+      if (path.requests.contains(i))
+        execution_.call(path.moves[i].subject, path.requests.at(i), options);
+      else
+        execution_.make(path.moves[i], options);
+    }
+  }
+
+  void follow(const Move& move) {
+    if (const Options& options = execution_.choices().options(); !options.empty())
+      path_->choices[reached_.length] = options;
+    if (move.action == Action::Call &&
+        model_.has_default_workload(move.subject, execution_.state().is_old))
+      path_->requests[reached_.length] = execution_.schedule().steps.back().text;
+    path_->moves.push_back(move);
+    ++reached_.length;
+    if (move.action == Action::Lose) return;
+    ++reached_.depth;
+    reached_.cost += move.action == Action::Restart ? 1 + kRestartCost : 1;
+    if (reached_.length <= from_.length || execution_.violation()) return;
+    const bool is_new = reached_.depth <= kGuidedDepthMax &&
+                        (is_of_application_ ? record_step(move) : record_state());
+    has_discovered_ |= is_new;
+    if (execution_.skips_checks && (is_new || random_.chance(kCheckedSteps)))
+      execution_.run_skipped_checks();
+  }
+
+  bool record_state() {
+    const Features& features = guide_.reader_.read(execution_);
+    bool has_new = false;
+    for (std::size_t kind = 0; kind < kAgentTables; ++kind)
+      has_new |= guide_.record(guide_.tables_[kind], features[kind], reached_);
+    if (has_new) extend();
+    return has_new;
+  }
+
+  void extend() { end_ = std::max(end_, reached_.depth + kStepsAfterNovelty); }
+
+  bool record_step(const Move& move) {
+    if (is_global(move.action)) return false;
+    const Index agent = move.action == Action::Call ? model_.callers[move.subject] : move.subject;
+    const ApplicationProcess& application = *execution_.process(agent).application();
+    Table& table = guide_.table_of(application.branch().hash + (execution_.state().is_old ? 1 : 0));
+    if (++table.uses <= kNewBranchUsesMax) extend();
+    std::vector<std::uint64_t> features = step_features(application, guide_.shapes_);
+    if (move.action == Action::Call && model_.story_of(move.subject))
+      features.push_back(execution_.state().callers[move.subject].calls);
+    return guide_.record(table, features, reached_);
+  }
+
+  std::optional<Trial> conclude(bool has_final_checks) {
+    execution_.on_move = nullptr;
+    if (!has_final_checks) return std::nullopt;
+    Trial trial = run_final_checks(execution_);
+    return trial.violation ? std::optional(std::move(trial)) : std::nullopt;
+  }
+
+  Guide& guide_;
+  const Model& model_ = guide_.model_;
+  Random& random_ = guide_.random_;
+  const bool is_of_application_;
+  const Prefix from_;
+  const std::shared_ptr<Path> path_ = std::make_shared<Path>(Path{from_.path->seed});
+  Execution execution_{model_, path_->seed, false, guide_.bounds_};
+  Prefix reached_{path_};
+  std::uint32_t end_ = from_.depth + kRolloutSteps;
+  bool has_discovered_ = false;
+};
+
+Guide::Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
+    : model_(model), bounds_(bounds), random_(seed ^ 0x6775696465) {
+  for (const Actor& actor : model.agents)
+    for (const Handlers* code : {actor.handlers.get(), actor.previous.get()})
+      if (code && code->has_default_workload)
+        generators_.try_emplace(code, code->schema(), shapes_, random_.next());
+}
+
+std::int64_t Guide::take_share() {
+  const std::int64_t share = 4 * kGuidedShareMax * std::exchange(recent_discoveries_, 0) /
+                             (std::exchange(recent_rollouts_, 0) + 1);
+  return std::clamp(share, kGuidedShareMin, kGuidedShareMax);
+}
+
+Guide::Table& Guide::table_of(std::uint64_t branch) {
+  const auto [at, is_new] = branches_.try_emplace(branch, tables_.size());
+  return is_new ? tables_.emplace_back(Table{.is_of_branch = true}) : tables_[at->second];
+}
+
+Guide::Table& Guide::pick_table(bool of_application) {
+  if (!of_application) {
+    const auto share = [this](std::size_t kind) {
+      return std::min(tables_[kind].entries.size(), kEntriesForFullShare);
+    };
+    return tables_[share(1) > 0 && random_.below(share(0) + share(1)) < share(1) ? 1 : 0];
+  }
+  if (branches_.empty()) return table_of(0);
+  Table* best = nullptr;
+  for (int i = 0; i < kSampledBranches; ++i)
+    if (Table* each = &tables_[kAgentTables + random_.below(branches_.size())];
+        !best || each->uses < best->uses)
+      best = each;
+  best->uses += kBranchUsesPerPick;
+  return *best;
+}
+
+Guide::Prefix Guide::pick(bool of_application) {
   for (Table& table : tables_)
-    if (table.entries.size() > kEntriesMax) table = {};
-  const auto share = [this](std::size_t kind) {
-    return std::min(tables_[kind].entries.size(), kEntriesForFullShare);
-  };
-  const bool takes_second = share(1) > 0 && random_.below(share(0) + share(1)) < share(1);
-  std::vector<Entry>& entries = tables_[takes_second ? 1 : 0].entries;
+    if (table.entries.size() > kEntriesMax / tables_.size())
+      table = {{}, {}, table.uses, table.is_of_branch};
+  std::vector<Entry>& entries = pick_table(of_application).entries;
   if (entries.empty() || random_.chance(kFromStart))
     return {std::make_shared<Path>(Path{random_.next() >> 40})};
-  const auto score = [](const Entry* entry) {
-    return (entry->uses + 1) * entry->prefix.cost * entry->prefix.cost;
+  const auto score = [&](const Entry* entry) {
+    return (entry->uses + 1) * entry->prefix.cost * (of_application ? 1 : entry->prefix.cost);
   };
   Entry* best = nullptr;
-  for (int i = 0; i < kSampledEntries; ++i)
+  for (int i = 0; i < (of_application ? kSampledEntriesOfBranch : kSampledEntries); ++i)
     if (Entry* each = &entries[random_.below(entries.size())]; !best || score(each) < score(best))
       best = each;
   ++best->uses;
   return best->prefix;
 }
 
-bool Guide::record(const Features& features, const Prefix& prefix) {
+bool Guide::record(Table& table, std::span<const std::uint64_t> features, const Prefix& prefix) {
   bool has_new = false;
-  for (std::size_t kind = 0; kind < tables_.size(); ++kind)
-    for (const std::uint64_t feature : features[kind]) {
-      auto& [positions, entries] = tables_[kind];
-      const auto [at, is_new] = positions.try_emplace(feature, entries.size());
-      Entry& entry = is_new ? entries.emplace_back() : entries[at->second];
-      if (is_new || prefix.cost < entry.prefix.cost) entry.prefix = prefix;
-      if (std::exchange(entry.last_rollout, rollouts_) != rollouts_) ++entry.uses;
-      has_new |= is_new;
-    }
+  for (const std::uint64_t feature : features) {
+    const auto [at, is_new] = table.positions.try_emplace(feature, table.entries.size());
+    Entry& entry = is_new ? table.entries.emplace_back() : table.entries[at->second];
+    // Features ignore most values, so the cheapest prefix of an application may be a dead end.
+    if (is_new || prefix.cost < entry.prefix.cost ||
+        (table.is_of_branch && random_.below(2 * (entry.uses + 1)) == 0))
+      entry.prefix = prefix;
+    if (std::exchange(entry.last_rollout, rollouts_) != rollouts_) ++entry.uses;
+    has_new |= is_new;
+  }
   return has_new;
 }
 
 std::optional<Trial> Guide::roll_out() {
   ++rollouts_;
-  const Prefix from = pick();
-  const auto path = std::make_shared<Path>(Path{from.path->seed});
-  Execution execution(model_, path->seed, false, bounds_);
-  Prefix reached{path};
-  std::uint32_t end = from.depth + kRolloutSteps;
-  reader_.begin(model_);
-  execution.on_move = [&](const Move& move) {
-    if (const Options& options = execution.choices().options(); !options.empty())
-      path->choices[reached.length] = options;
-    path->moves.push_back(move);
-    ++reached.length;
-    if (move.action == Action::Lose) return;
-    ++reached.depth;
-    reached.cost += move.action == Action::Restart ? 1 + kRestartCost : 1;
-    if (reached.length > from.length && reached.depth <= kGuidedDepthMax &&
-        !execution.violation() && record(reader_.read(execution), reached))
-      end = std::max(end, reached.depth + kStepsAfterNovelty);
-  };
-  for (std::size_t i = 0; i < from.length; ++i)
-    execution.make(from.path->moves[i],
-                   from.path->choices.contains(i) ? &from.path->choices.at(i) : nullptr);
-  const auto take_steps = random_.chance(kWithRandomSteps) ? take_random_steps : take_rounds;
-  take_steps(execution, random_.next(), [&] { return reached.depth < end; });
-  execution.on_move = nullptr;
-  if (!execution.violation() && !random_.chance(kWithFinalChecks)) return std::nullopt;
-  Trial trial = run_final_checks(execution);
-  return trial.violation ? std::optional(std::move(trial)) : std::nullopt;
+  const bool of_application =
+      model_.has_only_applications() || (model_.has_applications() && random_.chance(0.5));
+  Rollout rollout(*this, of_application);
+  return of_application ? rollout.run_applications() : rollout.run_agents();
 }
 
 }  // namespace ovid::explore

@@ -4,14 +4,16 @@
 // the cheapest prefix that reaches each feature (novelty.hpp), and a rollout continues one whose
 // feature is rare.
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "verify/explore/application/application_steps.hpp"
 #include "verify/explore/novelty.hpp"
 #include "verify/explore/random.hpp"
 #include "verify/explore/walk.hpp"
@@ -21,9 +23,12 @@ namespace ovid::explore {
 /// The rollouts of a Guide depend only on the model, the bounds and the seed.
 class Guide {
  public:
-  Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
-      : model_(model), bounds_(bounds), random_(seed ^ 0x6775696465) {}
+  Guide(const Model& model, std::uint64_t seed, const Bounds& bounds);
+  Guide(const Guide&) = delete;
 
+  /// Returns how many steps the next rollouts should get for each step of a random walk. That is
+  /// more if those since the last call have kept finding new features of an application.
+  std::int64_t take_share();
   /// Runs one rollout, and returns its trial if it found a violation.
   std::optional<Trial> roll_out();
 
@@ -32,7 +37,8 @@ class Guide {
   struct Path {
     std::uint64_t seed = 0;
     std::vector<Move> moves{};
-    std::map<std::size_t, Options> choices{};  // by position
+    std::map<std::size_t, Options> choices{};       // by position
+    std::map<std::size_t, std::string> requests{};  // of invented calls
   };
   struct Prefix {
     std::shared_ptr<const Path> path{};
@@ -46,20 +52,35 @@ class Guide {
     std::uint64_t last_rollout = 0;
   };
   struct Table {
-    std::unordered_map<std::uint64_t, std::size_t> positions;  // by feature
-    std::vector<Entry> entries;
+    std::unordered_map<std::uint64_t, std::size_t> positions{};  // by feature
+    std::vector<Entry> entries{};
+    std::uint64_t uses = 0;  // of a branch: its steps and its picks
+    bool is_of_branch = false;
   };
 
-  Prefix pick();
+  class Rollout;
+
+  Table& pick_table(bool of_application);
+  Prefix pick(bool of_application);
+  Table& table_of(std::uint64_t branch);
   /// Returns whether one of the features is new.
-  bool record(const Features& features, const Prefix& prefix);
+  bool record(Table& table, std::span<const std::uint64_t> features, const Prefix& prefix);
 
   const Model& model_;
   const Bounds bounds_;
   Random random_;
   FeatureReader reader_;
-  std::array<Table, std::tuple_size_v<Features>> tables_;
+  EntityShapes shapes_;
+  CallGenerators generators_;
+  /// One for each kind of Features, followed by one for each branch of an application.
+  std::vector<Table> tables_{std::tuple_size_v<Features>};
+  std::unordered_map<std::uint64_t, std::size_t> branches_;  // their positions in tables_
   std::uint64_t rollouts_ = 0;
+  // These count rollouts of applications since take_share().
+  std::int64_t recent_rollouts_ = 0;
+  std::int64_t recent_discoveries_ = 0;
+  std::int64_t settling_steps_due_ = 0;
+  bool may_skip_checks_ = true;  // until a check fails, or turns out to have a memory
 };
 
 }  // namespace ovid::explore

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "agents/entities/trace.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::explore {
@@ -51,14 +50,6 @@ void read_described_fields(const Process& process, std::vector<Field>& fields) {
   fields.push_back({2, Field::Kind::Number, static_cast<std::int64_t>(process.starts())});
 }
 
-/// Each entity is an entry, so that its key does not count.
-void read_entity_fields(const entities::ApplicationState& state, std::vector<Field>& fields) {
-  for (const auto& entity : state.items(entities::ApplicationState::Kind::Entity))
-    for (const auto& [name, text] : entities::fields_in(entity->json))
-      fields.emplace_back(field_of(name, text)).entry =
-          base::text_hash(entity->entity.key, base::text_hash(entity->entity.type)) | 1;
-}
-
 std::pair<std::uint64_t, std::uint64_t> key_of(const Field& field) {
   return {field.entry, field.name};
 }
@@ -79,6 +70,25 @@ std::int64_t symbol_of(std::string_view text) {
   return static_cast<std::int64_t>(base::text_hash(is_word(text) ? text : "0"));
 }
 
+std::vector<std::uint64_t> step_features(const ApplicationProcess& application,
+                                         EntityShapes& shapes) {
+  const ApplicationProcess::Branch& branch = application.branch();
+  const EntityShape& shape = shapes.of(application.state().state_of(branch.entity));
+  std::vector<std::uint64_t> features{branch.attempt, shape.hash};
+  features.insert(features.end(), shape.fields.begin(), shape.fields.end());
+  for (const ApplicationProcess::Item* each : application.state().moves()) {
+    std::uint64_t work = mixed(base::text_hash(each->name), each->entity == branch.entity);
+    if (std::ranges::count(features, work) > 0) ++work;  // Two of a kind may race.
+    features.push_back(work);
+  }
+  // A later step may need what another entity has, which the shortest prefix would lack.
+  for (const auto& each : application.state().items(entities::ApplicationState::Kind::Entity))
+    if (each->entity != branch.entity)
+      for (const auto field : shapes.of(each.get()).fields)
+        features.push_back(base::text_hash(each->entity.type, field));
+  return features;
+}
+
 const Field* FeatureReader::Agent::find(std::uint64_t entry, std::uint64_t name) const {
   const std::pair key(entry, name);
   const auto found = std::ranges::lower_bound(fields, key, {}, key_of);
@@ -94,7 +104,6 @@ void FeatureReader::refresh(const Execution& execution, Index agent) {
   Language* const language = execution.model().language;
   if (process.agent() && !(language && language->read_fields(*process.agent(), own.fields)))
     read_described_fields(process, own.fields);
-  if (process.application()) read_entity_fields(process.application()->state(), own.fields);
   std::ranges::sort(own.fields, {}, key_of);
   for (const Field& before : former_) {
     if (before.entry != 0) break;

@@ -9,6 +9,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "verify/explore/application/entity_shapes.hpp"
 #include "verify/explore/execution.hpp"
 
 namespace ovid::explore {
@@ -20,6 +21,11 @@ namespace ovid::explore {
 /// 1. For each message whose sender has restarted since: its type, the coarse states, and how its
 ///    numbers compare with the fields of the same name in its sender and its receiver.
 using Features = std::array<std::vector<std::uint64_t>, 2>;
+
+/// Returns the features of an application's last step, which count separately for each branch: the
+/// shape of its entity, each field of any entity, and each kind of pending work.
+std::vector<std::uint64_t> step_features(const ApplicationProcess& application,
+                                         EntityShapes& shapes);
 
 class FeatureReader {
  public:

@@ -33,8 +33,6 @@ class Rounds : Random {
     for (int idle = 0; idle < kIdleRoundsMax && !execution_.violation() && should_continue();) {
       if (is_overloaded(execution_)) return;
       if (chance(0.7)) actor_ = below(model_.agents.size());
-      if (wait_ > 0 && chance(wait_)) execution_.make({Action::Wait, 0, any(model_.walked_jumps)});
-      if (state_.is_old && chance(0.15)) execution_.make({Action::Upgrade});
       first_ = execution_.next_message();
       idle = trigger() ? 0 : idle + 1;
       if (idle == 0) deliver();
@@ -180,7 +178,6 @@ class Rounds : Random {
   // These are probabilities.
   const double early_end_ = fault_rate(0.03, 0.4);           // before each delivery
   const double restart_after_send_ = fault_rate(0.25, 0.7);  // after a trigger that sends
-  const double wait_ = model_.has_applications() ? fault_rate(0.05, 0.4) : 0;  // before a round
 
   Index actor_ = below(model_.agents.size());
   std::vector<bool> group_;                      // by agent

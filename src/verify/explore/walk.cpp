@@ -20,18 +20,26 @@ struct Stage {
   int timers = 0;
   std::chrono::seconds time{};  // more timers fire until this has passed
 };
+constexpr int kStageCallsMax = 16;  ///< In that stage, a story goes on to its end.
 constexpr std::array<Stage, kSettleStages> kStages{{{0, 0},
                                                     {0, 8},
                                                     {0, 32},
                                                     {0, 256},
                                                     {1, 256},
                                                     {4, 256},
-                                                    {16, 256},
+                                                    {kStageCallsMax, 256},
                                                     {0, 1792, std::chrono::seconds(30)}}};
 /// Limits the deliveries between two timers, in case the agents never stop sending.
 constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
 constexpr std::uint64_t kShortFuelDivisor = 20;
+constexpr int kStepsPerStoryCall = 20;
+
+/// Returns 0 unless the caller has a story.
+int story_length(const Model& model, Index caller) {
+  const auto* const story = model.story_of(caller);
+  return story ? static_cast<int>(story->calls.size()) : 0;
+}
 
 /// Repairs one link, or delivers the oldest message. Returns false if neither is possible.
 bool make_progress(Execution& execution) {
@@ -61,7 +69,9 @@ class Walker : Random {
   void run(const std::function<bool()>& should_continue) {
     if (chance(0.1)) execution_.make({Action::StartDisconnected});
     execution_.make({Action::Start});
-    const int steps = chance(0.05) ? 1500 : 300;
+    int steps = chance(0.05) ? 1500 : 300;
+    for (Index caller = 0; caller < model_.callers.size(); ++caller)
+      steps += kStepsPerStoryCall * story_length(model_, caller);
     for (; step_ < steps && !execution_.violation() && should_continue(); ++step_) {
       if (is_overloaded(execution_)) return;
       sort_moves();
@@ -296,6 +306,7 @@ void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t 
   execution.seed_choices(execution.schedule().seed);
   if (stages > 0) execution.make({Action::Upgrade});
   const auto calls_on = [&](Index caller) {
+    if (model.story_of(caller)) return checks != FinalChecks::ForbiddingCalls;
     return checks == FinalChecks::All || (checks == FinalChecks::UndeclaredWithWorkloads &&
                                           !execution.model().has_default_workload(caller));
   };
@@ -306,6 +317,9 @@ void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t 
     for (int round = 0; round < stage.calls && !execution.is_abandoned(); ++round)
       for (Index caller = 0; caller < execution.model().callers.size(); ++caller)
         if (calls_on(caller) && execution.make({Action::Call, caller})) drain();
+    for (Index caller = 0; stage.calls == kStageCallsMax && caller < model.callers.size(); ++caller)
+      while (model.story_of(caller) && calls_on(caller) && execution.make({Action::Call, caller}))
+        drain();
     // The first stage alone has shown that more timers do not help.
     const bool is_repeated = model.has_only_applications() && stages > 1;
     if (number == 0 || stage.calls > 0)

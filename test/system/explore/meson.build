@@ -13,7 +13,7 @@ if python_package.length() > 0
     args: [package_runner, files('application_test.py')],
     env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package application search', package_python,
-    args: [package_runner, files('application_search_test.py')],
+    args: [package_runner, files('application_search_test.py', 'guide_test.py')],
     env: package_env, depends: python_package, suite: regular_system, timeout: 300)
   test('package explore stories', package_python, args: [package_runner, files('story_test.py')],
     env: package_env, depends: python_package, suite: regular_system, timeout: 300)

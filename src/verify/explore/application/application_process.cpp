@@ -13,6 +13,7 @@
 #include "agents/entities/workflow_text.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
+#include "verify/explore/choices.hpp"
 #include "verify/sim/network/seeded_random.hpp"
 
 namespace ovid::explore {
@@ -39,6 +40,24 @@ std::string objection_to(const entities::TaskResult& result, const ApplicationPr
     return "would be parked, because the result of its fake cannot be stored: " + result.text;
   if (result.end != End::Refused || !task.then || task.otherwise) return {};
   return entities::unhandled_refusal_text(gives_up);
+}
+
+std::uint64_t branch_of(const entities::Event& event, const entities::Outcome& outcome) {
+  if (outcome.end != entities::Outcome::End::Returned) return 0;
+  // Each name sets one bit, so that neither the order nor the number of the effects counts.
+  std::uint64_t effects = 0;
+  const auto add = [&](std::string_view name) {
+    effects |= std::uint64_t{1} << base::text_hash(name) % 64;
+  };
+  for (const entities::Send& each : outcome.sends) add(each.method);
+  for (const entities::Task& each : outcome.tasks) add(each.name);
+  for (const entities::TimerChange& each : outcome.timers)
+    if (each.delay) add(each.method);
+  if (outcome.keeps_state) add("keeps");
+  const std::string_view awaited = outcome.awaited ? *outcome.awaited : std::string_view("(none)");
+  return base::text_hash(
+      awaited.substr(std::min(awaited.rfind('('), awaited.size())),
+      base::text_hash(event.method, base::text_hash(event.entity.type, effects)));
 }
 
 }  // namespace
@@ -96,6 +115,8 @@ cluster::Step ApplicationProcess::run(const agent::Event& event, agent::StepTime
                                       cluster::Chooser& chooser) {
   Turn turn(*this, time, chooser);
   taken_ = {};
+  branch_ = {};
+  unix_time_at_start_ = time.unix_time - time.elapsed;
   const auto before = is_old_ ? std::optional(state_) : std::nullopt;
   if (const auto* request = std::get_if<agent::Delivery>(&event)) {
     call(turn, *request);
@@ -137,6 +158,27 @@ cluster::Step ApplicationProcess::upgrade(agent::StepTime time, cluster::Chooser
                             names().entity_text(each->entity), error));
   run_queries(turn, nullptr);
   return std::move(turn.step);
+}
+
+ApplicationProcess::Effect ApplicationProcess::try_call(const entities::Call& call,
+                                                        base::Duration now) const {
+  using End = entities::Outcome::End;
+  const auto event = std::get<entities::Event>(entities::event_of(call, code().schema()));
+  ApplicationProcess scratch = *this;
+  sim::SeededRandom random(seed_ + next_sequence_);
+  Choices choices;
+  choices.begin({}, &random);
+  Turn turn(scratch, {unix_time_at_start_ + now, now}, choices);
+  const auto before =
+      scratch.forgets(turn, event) ? std::nullopt : state_.state_for(event, nullptr);
+  const entities::Outcome outcome = code().run(event, before, turn);
+  if (outcome.end != End::Returned || event.cause == entities::Event::Cause::Query)
+    return outcome.end == End::Failed ? Effect::Fails : Effect::None;
+  if (!outcome.sends.empty() || !outcome.tasks.empty()) return Effect::StartsWork;
+  const bool is_unchanged = before && before->json == outcome.state && !outcome.deletes &&
+                            outcome.timers.empty() && outcome.cancellations.empty() &&
+                            outcome.table_changes.empty();
+  return is_unchanged ? Effect::OnlyReturns : Effect::ChangesState;
 }
 
 void ApplicationProcess::load(entities::ApplicationState state, bool is_old) {
@@ -277,6 +319,10 @@ void ApplicationProcess::attempt(Turn& turn, const Item& task) {
   entities::TaskResult result = end.run ? end.run->result : entities::TaskResult();
   if (gives_up) result = entities::simulated_giving_up(*code().schema().stored_task(task.name));
   trace_attempt(task, end, result);
+  branch_ = {task.entity, base::text_hash(task.name), task.count};
+  for (const int each :
+       {static_cast<int>(task.kind), static_cast<int>(end.kind), static_cast<int>(result.end)})
+    branch_.attempt = branch_.attempt << 8U | static_cast<unsigned>(each);
   state_.apply(end.calls);
   for (const entities::OutsideCall& call : end.calls) taken_.bytes += call.state.size();
   state_.remove(task);
@@ -440,7 +486,10 @@ entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step
   state_.apply(step, code().version);
   state_.order_timers(step, turn.step.asked_time ? step.now : std::nullopt);
   if (!turn.is_querying) taken_.bytes += event.arguments.size() + outcome.state.size();
+  if (event.cause != Cause::Query)
+    branch_ = {event.entity, branch_of(event, outcome), branch_.attempt};
   taken_.is_of_workflow |= type != nullptr && type->is_workflow;
+  taken_.has_failed |= fails;
   for (const auto& task : open.items(ItemKind::Task))
     if (std::ranges::none_of(state_.items(ItemKind::Task),
                              [&](const auto& each) { return each->sequence == task->sequence; }))

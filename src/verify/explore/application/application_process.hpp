@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "agents/entities/call.hpp"
 #include "agents/entities/check/settle.hpp"
 #include "core/observe/agent_event.hpp"
 #include "replication/cluster/machine/instance.hpp"
@@ -24,6 +25,14 @@ namespace ovid::explore {
 class ApplicationProcess {
  public:
   using Item = entities::ApplicationState::Item;
+
+  /// The code path of a step, as far as its effects show it.
+  struct Branch {
+    entities::EntityId entity{};
+    /// This covers the method or task, its end, its next await, and the names of its effects.
+    std::uint64_t hash = 0;
+    std::uint64_t attempt = 0;  ///< a hash of how an attempt has gone
+  };
 
   ApplicationProcess(const Model& model, Index agent, std::uint64_t seed)
       : model_(model),
@@ -44,6 +53,11 @@ class ApplicationProcess {
   const entities::ApplicationState& state() const { return state_; }
   /// Describes the last step. Its `has_chosen` leaves out what the step's chooser has decided.
   const entities::Settleable::Taken& taken() const { return taken_; }
+  /// Returns the branch of the last step.
+  const Branch& branch() const { return branch_; }
+  enum class Effect : std::uint8_t { None, OnlyReturns, ChangesState, StartsWork, Fails };
+  /// Runs the handler of a public method or a query, and discards its outcome.
+  Effect try_call(const entities::Call& call, base::Duration now) const;
   /// The calls so far count only if checks read them, and deadlines only `with_deadlines`.
   std::string comparable_state(bool with_deadlines) const;
 
@@ -93,6 +107,8 @@ class ApplicationProcess {
   entities::ApplicationState state_;
   std::uint64_t next_sequence_ = 1;
   entities::Settleable::Taken taken_;
+  Branch branch_;
+  base::Duration unix_time_at_start_{};
 };
 
 }  // namespace ovid::explore

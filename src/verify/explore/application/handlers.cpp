@@ -23,7 +23,7 @@ constexpr std::size_t kKnownBytesMax = std::size_t{128} << 20;
 constexpr std::size_t kKnownOverheadBytes = 512;
 /// An outcome is checked again whenever its uses have grown by this factor.
 constexpr std::uint64_t kRecheckFactor = 8;
-constexpr std::uint64_t kFirstCheckInWorker = 512;
+constexpr std::uint64_t kLateFirstCheck = 512;
 constexpr std::size_t kDifferenceBytesMax = 400;
 constexpr const char* kNotDeterministic = "it is not deterministic";
 constexpr std::size_t kDefaultCallsMax = 1000;
@@ -210,12 +210,16 @@ entities::Outcome Handlers::outcome_of(const entities::Event& event,
   const auto [at, is_new] = known_.try_emplace(std::move(key));
   if (is_new) known_bytes_ += 2 * at->first.size() + kKnownOverheadBytes;
   Known& known = at->second;
-  if (is_new && is_in_worker_) known.next_check = kFirstCheckInWorker;
+  if (is_new && (is_in_worker_ || !repeats_new_steps)) known.next_check = kLateFirstCheck;
   const bool is_due = runs_twice && ++known.uses >= known.next_check;
+  if (known.time && known.time != recorded.now()) known.outcome.reset();
   if (known.outcome && !is_due) return *known.outcome;
   entities::Outcome outcome = known.outcome ? *known.outcome : run_once();
   if (outcome.end == entities::Outcome::End::Failed) return outcome;
-  if (!known.outcome && !recorded.was_asked()) known.outcome = outcome;
+  if (!known.outcome && recorded.choices().empty()) {
+    known.outcome = outcome;
+    if (recorded.has_used_time()) known.time = recorded.now();
+  }
   if (!is_due) return outcome;
   if (!determinism_.confirm(event, state, recorded, outcome)) {
     known.outcome.reset();

@@ -76,6 +76,7 @@ class Handlers {
   /// If false, each step runs its handler exactly once, as a debugger needs it.
   bool is_cached = true;
   bool runs_twice = true;  ///< Some steps run again, which shows whether they are deterministic.
+  bool repeats_new_steps = true;  ///< If false, only frequently used steps do.
   bool has_default_workload = false;
   /// A search tries each of these requests, instead of one sequence of them.
   std::vector<std::string> default_calls;
@@ -89,7 +90,8 @@ class Handlers {
 
  private:
   struct Known {
-    std::optional<entities::Outcome> outcome{};  // unless it depends on the time or on choices
+    std::optional<entities::Outcome> outcome{};  // unless it depends on choices
+    std::optional<base::Duration> time{};  // at which alone it holds, if it has read the clock
     std::uint64_t uses = 0;
     std::uint64_t next_check = 0;
   };
