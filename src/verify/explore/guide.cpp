@@ -78,7 +78,9 @@ class Guide::Rollout {
     guide_.may_skip_checks_ = !failure && !execution_.have_checks_memory();
     if (!failure) return std::nullopt;
     // A check may have failed earlier, or only because it has missed a step.
+    model_.is_concluding = true;
     Trial checked = run_schedule(model_, failure->schedule);
+    model_.is_concluding = false;
     return checked.violation ? std::optional(std::move(checked)) : std::nullopt;
   }
 
