@@ -1,8 +1,13 @@
 #include "verify/explore/shrink.hpp"
 
 #include <algorithm>
+#include <map>
+#include <string>
 #include <utility>
 #include <vector>
+
+#include "verify/explore/application/settling.hpp"
+#include "verify/sim/shrinker.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -12,6 +17,7 @@ constexpr std::size_t kShortSteps = 60;
 /// Limits the steps of all attempts to shrink one example. Every successful exploration pays this
 /// cost, so the limit is small.
 constexpr std::size_t kExampleStepsMax = 20'000;
+constexpr std::uint64_t kQuietFuel = 1000;
 
 class Shrinker {
  public:
@@ -22,12 +28,12 @@ class Shrinker {
         kept_(kept),
         best_(std::move(failure)) {}
 
-  Trial run() && {
+  Trial run(std::size_t short_steps = kShortSteps) && {
     for (std::size_t before = 0; std::exchange(before, size()) != size();) {
       remove_kinds();
       remove_runs();
-      if (size() == before && size() <= kShortSteps) remove_pairs();
-      if (size() == before && size() <= kShortSteps) move_steps();
+      if (size() == before && size() <= short_steps) remove_pairs();
+      if (size() == before && size() <= short_steps) move_steps();
     }
     return std::move(best_);
   }
@@ -94,7 +100,111 @@ class Shrinker {
   Trial best_;
 };
 
+/// Returns the positions of the calls that come from an application's workload or story.
+std::vector<std::size_t> scripted_calls(const Model& model, const Schedule& schedule) {
+  std::vector<std::size_t> positions;
+  bool is_old = model.upgrades;
+  for (std::size_t i = 0; i < schedule.steps.size(); ++i) {
+    const Step& step = schedule.steps[i];
+    is_old &= step.action != Action::Upgrade;
+    if (step.action == Action::Call && model.agents[model.callers[step.subject]].handlers &&
+        !model.has_default_workload(step.subject, is_old))
+      positions.push_back(i);
+  }
+  return positions;
+}
+
+/// By caller, this has the scripted requests that a replay takes from the schedule itself.
+using Scripts = std::map<Index, std::vector<std::string>>;
+
+Scripts scripts_of(const Model& model, const Schedule& schedule) {
+  Scripts scripts;
+  for (const std::size_t position : scripted_calls(model, schedule))
+    if (const Step& call = schedule.steps[position]; call.id == 0)
+      scripts[call.subject].push_back(call.text);
+  return scripts;
+}
+
+/// Returns whether each caller makes its requests in their order, and unless it `may_skip`, omits
+/// only its last ones.
+bool follows(const Scripts& part, const Scripts& whole, bool may_skip) {
+  for (const auto& [caller, requests] : part) {
+    const auto script = whole.find(caller);
+    if (script == whole.end()) return false;
+    auto next = script->second.begin();
+    for (const std::string& request : requests) {
+      if (may_skip) next = std::find(next, script->second.end(), request);
+      if (next == script->second.end() || *next++ != request) return false;
+    }
+  }
+  return true;
+}
+
+/// Returns whether the schedule's calls fail without a race, when the work of each ends before the
+/// next one.
+bool fails_without_races(const Model& model, const Schedule& schedule) {
+  Execution execution(model, schedule.seed);
+  execution.make({Action::Start});
+  for (const Step& step : schedule.steps)
+    if (step.action == Action::Call && execution.take(step) &&
+        model.agents[model.callers[step.subject]].handlers)
+      settle_application(execution, model.callers[step.subject], entities::Timers::Never,
+                         FinalChecks::All, kQuietFuel);
+  if (schedule.settles) {
+    settle(execution, 1, FinalChecks::All, kQuietFuel);
+    execution.finish(FinalChecks::All);
+  }
+  return execution.violation().has_value();
+}
+
+/// The text of a livelock depends on the fuel, of which shrinking has less.
+bool is_same_violation(const Trial& one, const Trial& other) {
+  if (!has_settled_long(one) || !has_settled_long(other)) return one.violation == other.violation;
+  return one.is_endless || other.is_endless ||
+         sim::is_same_check(one.violation.value_or(""), other.violation.value_or(""));
+}
+
+/// A check may rely on a workload's earlier calls, so their absence could cause another failure.
+/// Hence the first pass skips none. The second skips one only if the violation stays the same, and
+/// still needs a race if it did.
+Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
+                       const std::function<bool()>& should_continue, std::size_t kept) {
+  Scripts scripts = scripts_of(model, failure.schedule);
+  bool may_skip = false;
+  bool needs_race = false;
+  const auto test = [&](const Schedule& each) {
+    if (!follows(scripts_of(model, each), scripts, may_skip)) return Trial();
+    Trial trial = run_schedule(model, each, stages_max);
+    const bool is_other = may_skip && trial.violation &&
+                          (!is_same_violation(trial, failure) ||
+                           (needs_race && fails_without_races(model, trial.schedule)));
+    return is_other ? Trial() : trial;
+  };
+  if (has_scripted_calls(model, failure.schedule)) {
+    failure = Shrinker(test, failure, should_continue, kept).run(0);
+    // A final check that fails without any call expects the result of all of them.
+    may_skip = !fails_without_races(model, {failure.schedule.seed, {}, failure.schedule.settles});
+  }
+  if (may_skip) {
+    for (const std::size_t position : scripted_calls(model, failure.schedule))
+      failure.schedule.steps[position].id = 0;
+    scripts = scripts_of(model, failure.schedule);
+    needs_race = !fails_without_races(model, failure.schedule);
+  }
+  return Shrinker(test, failure, should_continue, kept).run();
+}
+
 }  // namespace
+
+bool reproduces(const Execution& execution, const Trial& failure) {
+  if (execution.recurrence.empty())
+    return execution.violation() == failure.violation && failure.recurrence.empty();
+  return sim::is_same_check(execution.violation().value_or(""), failure.violation.value_or(""));
+}
+
+bool has_scripted_calls(const Model& model, const Schedule& schedule) {
+  return !scripted_calls(model, schedule).empty();
+}
 
 /// Shrinking with few stages of settling is much faster, but may end at a schedule that only needs
 /// longer to settle. In that case it starts again with more stages.
@@ -103,9 +213,8 @@ Trial shrink(const Model& model, const Trial& failure, const std::function<bool(
   for (const int stages_max : {2, 4, 6, 7, kSettleStages}) {
     // An application has no stages between the first and the last.
     if (model.has_only_applications() && stages_max != 2 && stages_max != kSettleStages) continue;
-    const auto test = [&](const Schedule& each) { return run_schedule(model, each, stages_max); };
-    Trial trial =
-        run_schedule(model, Shrinker(test, failure, should_continue, kept).run().schedule);
+    Trial trial = run_schedule(
+        model, shrink_in_stages(model, failure, stages_max, should_continue, kept).schedule);
     if (trial.violation) return trial;
   }
   return failure;

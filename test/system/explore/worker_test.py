@@ -95,6 +95,13 @@ def test_the_race_of_the_tutorial_is_found_recorded_and_replayed(language, tmp_p
     assert (tmp_path / "race.ovr").stat().st_size > 0
     replayed = result_of(file, ("explore",), "--replay", found["schedule"])
     assert replayed["violation"] == found["violation"]
+    with open(found["schedule"]) as lines:
+        (tmp_path / "unfit").write_text("".join(each for each in lines if "expire" not in each))
+    strict = ("explore", "--replay", tmp_path / "unfit", "--strict", "--seconds", "100")
+    assert result_of(file, strict[:3])["result"] == "passed"
+    assert result_of(file, strict)["violation"] == found["violation"]
+    fixed = service_of(tmp_path, shop=language.program("fixed", language.shop))
+    assert result_of(fixed, strict)["search"]["complete"]
 
 
 @pytest.mark.parametrize("language", ["go"], indirect=True)

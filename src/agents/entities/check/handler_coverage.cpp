@@ -9,6 +9,7 @@
 
 #include "agents/entities/call.hpp"
 #include "agents/entities/workflow_text.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::entities {
@@ -37,6 +38,11 @@ bool is_private(const Schema::Method& method) {
 }
 
 }  // namespace
+
+std::string HandlerCount::clause() const {
+  if (ineffective == 0) return {};
+  return fmt::format("; {} of {} never took effect", ineffective, base::counted(all, "handler"));
+}
 
 void HandlerCoverage::note(const Schema& schema, const Event& event, const Outcome& outcome) {
   using End = Outcome::End;
@@ -116,6 +122,16 @@ std::string HandlerCoverage::rejection_text(const Schema& schema) const {
             "valid ones",
             type.name, method.name, base::on_one_line(found->second));
   return {};
+}
+
+void HandlerCoverage::count_handlers(const Schema& schema, HandlerCount& count) const {
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods) {
+      if (is_built_in(type, method) || is_private(method)) continue;
+      const auto found = handlers.find(type.stored_name + "." + method.stored_name);
+      ++count.all;
+      if (found == handlers.end() || !found->second.has_succeeded) ++count.ineffective;
+    }
 }
 
 bool HandlerCoverage::has_run_a_call(const Schema& schema) const {

@@ -3,6 +3,7 @@
 // Records which handlers and tasks of an application a test has run, so that a pass can name what
 // it has not covered.
 
+#include <cstddef>
 #include <map>
 #include <set>
 #include <string>
@@ -12,6 +13,15 @@
 #include "agents/entities/application.hpp"
 
 namespace ovid::entities {
+
+/// Counts the handlers of one or more applications. Tasks are not among them.
+struct HandlerCount {
+  std::size_t all = 0;
+  std::size_t ineffective = 0;  ///< These never ran, or were always refused.
+
+  /// Returns the clause that ends the first line of a pass; empty if all have taken effect.
+  std::string clause() const;
+};
 
 struct HandlerCoverage {
   struct Ends {
@@ -44,6 +54,8 @@ struct HandlerCoverage {
   /// Returns the failure of a test in which a public method has rejected all invented arguments, or
   /// nothing.
   std::string rejection_text(const Schema& schema) const;
+  /// Adds the handlers of this application to `count`.
+  void count_handlers(const Schema& schema, HandlerCount& count) const;
   /// Returns whether a public method of the author's has run.
   bool has_run_a_call(const Schema& schema) const;
 };

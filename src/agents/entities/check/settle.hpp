@@ -37,6 +37,7 @@ class Settleable {
     std::size_t bytes = 0;
     bool has_chosen = false;  ///< The same step could have had another outcome.
     bool is_of_workflow = false;
+    bool has_failed = false;  ///< The handler itself has failed, and not a check after it.
   };
   /// Says why a correct application may need more than the usual fuel.
   struct Demand {

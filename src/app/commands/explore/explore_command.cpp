@@ -29,6 +29,7 @@
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/server/options/configuration_file.hpp"
+#include "verify/explore/application/settling.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
 #include "verify/maelstrom/exec_kind.hpp"
@@ -42,6 +43,8 @@ constexpr double kShortSearchSecondsMax = 3;
 /// The search of an application has few faults to try, and so is more likely to finish.
 constexpr double kApplicationSearchShare = 0.5;
 constexpr double kShrinkSecondsMax = 60;
+/// The report of a livelock is due at twice the time limit, so its shrinking ends at this multiple.
+constexpr double kLivelockTimeFactor = 1.7;
 constexpr double kBusyShare = 0.3;
 constexpr int kInterruptedStatus = 130;
 
@@ -51,6 +54,10 @@ std::vector<std::string> texts_of(const explore::Reasons& reasons) {
     texts.push_back(agents.empty() ? reason
                                    : fmt::format("{} ({})", reason, fmt::join(agents, ", ")));
   return texts;
+}
+
+bool has_warning(const explore::Coverage& coverage, const std::string& kind) {
+  return std::ranges::count(coverage.warnings, kind, &base::Finding::kind) > 0;
 }
 
 std::string search_progress(const WorkerCounters& counters) {
@@ -85,12 +92,7 @@ class Exploration {
 
   int run() {
     const std::string checks = describe_checks(model_);
-    if (!run_search() || (!options_.exhaustive && !interruption_.happened() && !run_walks()))
-      return interruption_.happened() && !has_violation_ ? kInterruptedStatus : 1;
-    if (interruption_.happened()) {
-      print_result(summary_ + "interrupted; no invariant has failed so far\n");
-      return kInterruptedStatus;
-    }
+    if (const auto status = look_for_failure()) return *status;
     // With --depth 1 the search makes no call, and a few walks may draw only invalid ones.
     if (const std::string rejected = rejected_workload(model_, coverage_);
         !rejected.empty() && options_.depth != 1) {
@@ -101,7 +103,28 @@ class Exploration {
     return report_pass(checks);
   }
 
+  /// Follows a replay. The calls of one schedule need not cover the code or the `sometimes` checks.
+  int run_after_replay() {
+    if (const auto status = look_for_failure()) return *status;
+    const bool is_judged = !has_warning(coverage_, explore::kUnjudgedWarning);
+    print_result(base::printable_lines(fmt::format(
+        "other orders, {:.2f} s: all invariants held\n{}", clock_.seconds(), summary_)));
+    if (!is_complete_)
+      report_.warn(base::warning("incomplete-search",
+                                 "the search has not tried every order, so the bug may remain"));
+    return is_judged ? 0 : report_.fail("--strict", entities::kUnjudgedWork);
+  }
+
  private:
+  /// Returns the exit status after reporting a failure or an interruption.
+  std::optional<int> look_for_failure() {
+    if (!run_search() || (!options_.exhaustive && !interruption_.happened() && !run_walks()))
+      return interruption_.happened() && !has_violation_ ? kInterruptedStatus : 1;
+    if (!interruption_.happened()) return std::nullopt;
+    print_result(summary_ + "interrupted; no invariant has failed so far\n");
+    return kInterruptedStatus;
+  }
+
   /// No check has failed in any schedule. Returns the exit status.
   int report_pass(const std::string& checks) {
     std::vector<std::string> reached;
@@ -131,9 +154,10 @@ class Exploration {
       report_.add({"not-covered", base::Finding::Severity::Error,
                    fmt::format("{}", fmt::join(gaps, "; "))});
     print_result(base::printable_lines(fmt::format(
-        "{} network, {:.2f} s: all invariants held{}\n{}{}{}{}", explore::text_of(model_.network),
-        clock_.seconds(), fails ? ", but --strict requires that all code has run" : "", summary_,
-        checks, fmt::join(gaps, "\n"), gaps.empty() ? "" : "\n")));
+        "{} network, {:.2f} s: all invariants held{}{}\n{}{}{}{}", explore::text_of(model_.network),
+        clock_.seconds(), fails ? ", but --strict requires that all code has run" : "",
+        count_handlers(model_, coverage_).clause(), summary_, checks, fmt::join(gaps, "\n"),
+        gaps.empty() ? "" : "\n")));
     if (!coverage_.has_acted)
       report_.warn(base::warning(
           "no-activity",
@@ -151,8 +175,11 @@ class Exploration {
 
   /// Returns a line for a `sometimes` check that never held, if every schedule had few calls.
   std::string advice_on_calls() const {
+    bool has_only_stories = true;
+    for (explore::Index each = 0; each < model_.callers.size(); ++each)
+      has_only_stories &= model_.story_of(each) != nullptr;
     if (model_.callers.empty() ||
-        (options_.calls < 0 && !options_.exhaustive && options_.walks != 0))
+        (options_.calls < 0 && (has_only_stories || (!options_.exhaustive && options_.walks != 0))))
       return {};
     return fmt::format("  It may need more calls than --calls {} allows.\n", searched_calls_);
   }
@@ -162,9 +189,10 @@ class Exploration {
     std::vector<std::string> parts;
     if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", search.calls));
     bool has_workload = false;
-    for (std::size_t each = 0; each < model_.callers.size(); ++each)
-      has_workload |= !model_.has_default_workload(static_cast<explore::Index>(each));
-    if (has_workload) parts.push_back(fmt::format("--callers {}", options_.callers));
+    for (explore::Index each = 0; each < model_.callers.size(); ++each)
+      has_workload |= !model_.has_default_workload(each) && model_.story_of(each) == nullptr;
+    if (has_workload && model_.followed.empty())
+      parts.push_back(fmt::format("--callers {}", options_.callers));
     if (search.timers) parts.push_back(fmt::format("--timers {}", *search.timers));
     if (search.has_jumps) parts.push_back(fmt::format("--jumps {}", bounds.jumps));
     if (model_.uses_fakes())
@@ -195,7 +223,7 @@ class Exploration {
     Workers worker({"search", 0, 1, task, interpreter_of(options_.kinds), true});
     const std::atomic<std::uint64_t>& states = worker.first_counters().states;
     const auto result = worker.next([&] {
-      show_progress(search_progress(worker.first_counters()));
+      show_progress(search_progress(worker.first_counters()) + overtime_note());
       if (interruption_.happened()) worker.stop(true);
     });
     progress_.reset();
@@ -204,6 +232,7 @@ class Exploration {
     const ExploreFindings findings = add(*result);
     if (findings.failed()) return report_failure(findings, std::nullopt);
     searched_calls_ = findings.calls;
+    is_complete_ = findings.omissions.empty();
     report_.fields["search"] = {{"states", states.load()},
                                 {"calls", findings.calls},
                                 {"depth", findings.depth},
@@ -240,7 +269,7 @@ class Exploration {
       Workers workers({"walks", static_cast<std::uint64_t>(options_.walks) - 1, options_.jobs, task,
                        interpreter_of(options_.kinds), true});
       const auto tick = [&] {
-        show_progress(figures());
+        show_progress(figures() + overtime_note());
         if (interruption_.happened() || clock_.seconds() >= seconds_)
           workers.stop(interruption_.happened());
       };
@@ -272,6 +301,7 @@ class Exploration {
     auto findings = cluster::decode<ExploreFindings>(result.output).value();
     coverage_.add(findings.coverage);
     model_.coverage.warnings = coverage_.warnings;
+    model_.coverage.livelocks = coverage_.livelocks;
     return findings;
   }
 
@@ -281,7 +311,31 @@ class Exploration {
     return verdict.is_violation ? explore::Trial{schedule, verdict.text} : explore::Trial();
   }
 
-  /// Repeats the failure in this process, and shrinks that of a walk. Returns false.
+  /// A shorter livelock must be confirmed with all the fuel. That gets half of the time that is
+  /// left, and if it needs more, the failure stays as it is.
+  explore::Trial shrunk(const explore::Trial& failure) {
+    const Stopwatch shrinking;
+    double seconds = kShrinkSecondsMax;
+    if (explore::has_settled_long(failure)) {
+      seconds = std::min(seconds, seconds_ * (kLivelockTimeFactor / 2) - clock_.seconds() / 2);
+      model_.on_step = [&] {
+        if (shrinking.seconds() >= 2 * seconds || interruption_.happened()) throw explore::Stop();
+      };
+    }
+    explore::Trial result = failure;
+    try {
+      result = explore::shrink(model_, failure, [&] {
+        show_progress("shrinking a counterexample");
+        return shrinking.seconds() < seconds && !interruption_.happened();
+      });
+    } catch (const explore::Stop&) {
+      // The result is still the original failure.
+    }
+    model_.on_step = nullptr;
+    return result;
+  }
+
+  /// Repeats the failure in this process, and shrinks it. Returns false.
   bool report_failure(const ExploreFindings& findings, std::optional<std::uint64_t> walk) {
     const std::string subject = walk ? fmt::format("seed {}", *walk) : "the search";
     if (!findings.coverage.nondeterminism.empty())
@@ -305,14 +359,13 @@ class Exploration {
       return false;
     }
     has_violation_ = true;
-    const std::string origin =
-        walk ? fmt::format("shrunk from {}", failure.schedule.steps.size()) : "breadth-first";
-    const Stopwatch shrinking;
-    const auto go_on = [&] {
-      show_progress("shrinking a counterexample");
-      return shrinking.seconds() < kShrinkSecondsMax && !interruption_.happened();
-    };
-    if (walk) failure = explore::shrink(model_, failure, go_on);
+    const std::size_t found_steps = failure.schedule.steps.size();
+    const bool is_shortest =
+        !walk && model_.followed.empty() && !explore::has_scripted_calls(model_, failure.schedule);
+    if (!is_shortest && !failure.schedule.cycle) failure = shrunk(failure);
+    const std::string origin = walk || failure.schedule.steps.size() < found_steps
+                                   ? fmt::format("shrunk from {}", found_steps)
+                                   : "breadth-first";
     progress_.reset();
     report_violation(options_, model_, failure, walk ? subject : "a schedule", origin, report_);
     if (model_.language && !failure.schedule.cycle)
@@ -320,6 +373,13 @@ class Exploration {
         print_result(
             base::printable_lines("  note: the schedule may not replay, because " + reason + "\n"));
     return false;
+  }
+
+  /// The time limit does not interrupt settling, because that would drop its verdict.
+  std::string overtime_note() const {
+    if (!model_.has_applications() || clock_.seconds() < seconds_ + 1) return {};
+    return "; pending work has not ended yet, which may be a livelock (a lower --fuel decides "
+           "sooner)";
   }
 
   void show_progress(const std::string& text) {
@@ -339,6 +399,7 @@ class Exploration {
   std::optional<ProgressLine> progress_;
   std::string summary_;
   std::uint32_t searched_calls_ = 0;
+  bool is_complete_ = false;  // the search
   bool has_violation_ = false;
 };
 
@@ -357,11 +418,15 @@ explore::Releases prepare_upgrade(config::Configuration& service, const ExploreO
   return load_previous_release(service, options.kinds, options.upgrade_from);
 }
 
+void set_replaying(explore::Model& model, bool is_replay) {
+  model.is_replay = is_replay;
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers) each.handlers->is_cached = !is_replay;
+}
+
 /// `saved` is the schedule to replay, if there is one.
 void configure(explore::Model& model, const ExploreOptions& options, const std::string& saved) {
-  model.is_replay = !options.replay.empty();
-  for (const explore::Actor& each : model.agents)
-    if (each.handlers) each.handlers->is_cached = !model.is_replay;
+  set_replaying(model, !options.replay.empty());
   model.reduces = !options.unreduced;
   model.attempts = options.attempts > 0 ? static_cast<std::uint32_t>(options.attempts)
                                         : explore::attempts_in(saved).value_or(model.attempts);
@@ -369,6 +434,61 @@ void configure(explore::Model& model, const ExploreOptions& options, const std::
   if (options.preemptions >= 0) model.preemptions = static_cast<std::uint32_t>(options.preemptions);
   if (options.fuel > 0) model.fuel = static_cast<std::uint64_t>(options.fuel);
   model.orders_timers = options.ordered_timers || explore::orders_timers(saved);
+}
+
+/// Limits the exploration of applications to a search of the schedule's calls, with bounds that
+/// admit its jumps.
+void follow_calls(const explore::Schedule& schedule, ExploreOptions& options,
+                  explore::Model& model) {
+  std::vector<std::pair<explore::Index, std::string>> calls;
+  int jumps = 0;
+  for (const explore::Step& step : schedule.steps) {
+    if (step.action == explore::Action::Call) calls.emplace_back(step.subject, step.text);
+    if (step.action != explore::Action::Wait) continue;
+    ++jumps;
+    if (const auto seconds = static_cast<std::uint32_t>(std::stoul(step.text));
+        std::ranges::count(model.searched_jumps, seconds) == 0)
+      model.searched_jumps.push_back(seconds);
+  }
+  model.follow(calls, schedule.settles);
+  if (options.jumps < 0 && jumps > 0) options.jumps = jumps;
+  if (options.seconds < 0) options.seconds = kExploreSeconds;
+  options.exhaustive = true;
+}
+
+/// Returns a line for each handler that has only refused. A saved call may have an outdated id.
+std::string refusals_in(const explore::Coverage& coverage) {
+  std::string lines;
+  for (const auto& [label, covered] : coverage.handlers)
+    for (const auto& [name, ends] : covered.handlers)
+      if (!ends.has_succeeded)
+        lines += fmt::format("always refused: {} ({}) ({})\n", name,
+                             base::on_one_line(ends.objection), label);
+  return lines;
+}
+
+/// With --strict, a search follows a replay that proves nothing. Returns the exit status.
+int run_replay(ExploreOptions options, explore::Model& model, const explore::Schedule& schedule,
+               RunReport& report) {
+  if (Workers::assignment().empty()) {
+    const ReplayVerdict verdict = replay_schedule(options, model, schedule, report);
+    if (verdict == ReplayVerdict::Violates) return 1;
+    if (options.strict && has_warning(model.coverage, "rejected-calls"))
+      return report.fail("--strict", "the application rejects a saved call; update the schedule");
+    if (options.strict) print_result(base::printable_lines(refusals_in(model.coverage)));
+    if (verdict == ReplayVerdict::Holds) return 0;
+    if (!options.strict && model.has_applications())
+      print_result("A regression test needs --strict, which also searches other orders.\n");
+    if (!options.strict) return 0;
+    print_result("--strict: this replay does not prove a fix, so a search follows\n");
+  }
+  options.replay.clear();
+  set_replaying(model, false);
+  const auto crashes =
+      std::ranges::count(schedule.steps, explore::Action::Crash, &explore::Step::action);
+  options.crashes = std::max(options.crashes, static_cast<int>(crashes));
+  if (model.has_only_applications()) follow_calls(schedule, options, model);
+  return Exploration(options, model, schedule.seed, report).run_after_replay();
 }
 
 /// Turns --seeds into --seed and --walks. Returns the usage error, if any.
@@ -401,7 +521,8 @@ void declare_for_applications(CLI::App& explore, ExploreOptions& options) {
       explore, "--upgrade-from", "DIRECTORY", options.upgrade_from,
       "begin with the applications' previous code from this directory, and switch at any step");
   add_flag(explore, "--strict", options.strict,
-           "fail if a handler, task or await of an application never ran, or never succeeded");
+           "fail if a handler, task or await of an application never ran, or never succeeded; "
+           "with --replay, search other orders if the schedule no longer fits");
   add_flag(explore, "--unreduced", options.unreduced,
            "search an application without reductions, and without raising the bounds");
 }
@@ -422,7 +543,8 @@ void declare_explore(CLI::App& explore, ExploreOptions& options) {
       .shown_default("10; none with --exhaustive or --walks");
   add_integer(explore, "--calls", options.calls, 0, kMax, "most calls in a schedule")
       .shown_default(
-          "2 in a search, or as many as a budget allows for an application; any in a walk");
+          "2 in a search, or as many as a budget allows for an application; all of a story; any in "
+          "a walk");
   add_integer(explore, "--timers", options.timers, 0, kMax, "most timers that fire in a schedule")
       .shown_default("any, except in the search of an application");
   add_integer(explore, "--restarts", options.restarts, 0, kMax, "most restarts in a schedule")
@@ -511,6 +633,8 @@ int run_explore(ExploreOptions options) {
     return refuse_exploration(
         fmt::format("--upgrade-from {}: {}", options.upgrade_from, error.what()));
   }
+  // The model runs the functions of stories, whose failures need the report.
+  RunReport report(options.json, interpreter_of(options.kinds));
   explore::Model model(std::move(*service), options.kinds, network, options.callers, previous);
   if (model.has_only_applications() && (network != sim::Delivery::Ordered || options.restarts > 0 ||
                                         options.disconnects > 0 || options.crashes > 0))
@@ -524,9 +648,9 @@ int run_explore(ExploreOptions options) {
     return refuse_exploration("--replay " + options.replay + ": " + *error);
   const auto& schedule = std::get<explore::Schedule>(parsed);
   if (options.serve) return serve_exploration(options, model, schedule);
-  RunReport report(options.json, interpreter_of(options.kinds));
+  report.warn_of_programs(options.kinds);
   const int status = options.replay.empty() ? Exploration(options, model, *seed, report).run()
-                                            : replay_schedule(options, model, schedule, report);
+                                            : run_replay(options, model, schedule, report);
   for (const base::Finding& each : model.coverage.warnings) report.warn(each);
   return report.finish(status);
 }

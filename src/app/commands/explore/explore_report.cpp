@@ -32,7 +32,10 @@
 namespace ovid::app {
 namespace {
 
-constexpr std::size_t kReportedLinesMax = 300;
+/// A report has at most so many lines from the start of a trace, and from its end.
+constexpr std::size_t kHeadLines = 100;
+constexpr std::size_t kTailLines = 200;
+constexpr std::size_t kLoopTailLines = 30;  ///< if the end repeats itself
 constexpr std::size_t kReportedLineBytesMax = 300;
 constexpr std::size_t kExampleNameBytesMax = 80;
 
@@ -61,7 +64,7 @@ Traced trace_failure(const explore::Model& model, const explore::Trial& failure)
       explore::settle(*execution, stages, failure.checks, model.fuel);
       execution->finish(failure.checks);
     }
-    if (failure.schedule.settles && execution->violation() != failure.violation &&
+    if (failure.schedule.settles && !explore::reproduces(*execution, failure) &&
         stages < explore::kSettleStages)
       continue;
     traced.execution = std::move(execution);
@@ -78,6 +81,32 @@ std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::Age
                               [](const auto& each) { return each.kind == Kind::Change; }),
                end);
   return events;
+}
+
+/// Returns the indented lines of a trace, without the middle of a long one.
+std::string abridged_trace(const explore::Execution& execution, std::size_t tail_lines) {
+  std::vector<std::string> lines = observe::trace_of(without_initial_fields(execution.events()));
+  if (lines.size() > kHeadLines + tail_lines + 1) {
+    lines[kHeadLines] = fmt::format("... {} more lines, which the recording has ...",
+                                    lines.size() - kHeadLines - tail_lines);
+    lines.erase(lines.begin() + kHeadLines + 1,
+                lines.end() - static_cast<std::ptrdiff_t>(tail_lines));
+  }
+  std::string text;
+  for (const std::string& line : lines)
+    text += fmt::format("    {}\n", base::truncated(line, kReportedLineBytesMax));
+  return text;
+}
+
+/// Counts the steps as the trace numbers them, which includes those of settling.
+std::string length_text(const Traced& traced, const std::string& origin) {
+  const std::size_t scheduled = traced.schedule.steps.size();
+  std::size_t all = scheduled;
+  for (const observe::AgentEvent& each : traced.execution->events())
+    all = std::max<std::size_t>(all, each.step);
+  if (all == scheduled) return fmt::format("{} ({})", base::counted(all, "step"), origin);
+  return fmt::format("{} steps ({} {}, then {} of settling)", all, scheduled, origin,
+                     all - scheduled);
 }
 
 std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
@@ -148,6 +177,20 @@ std::string skipped_in_replay(const explore::Model& model, const explore::Schedu
   return model.language ? lines + model.language->skipped_checks() : lines;
 }
 
+entities::HandlerCoverage covered_by(const explore::Handlers& code,
+                                     const explore::Coverage& coverage) {
+  const auto found = coverage.handlers.find(code.label);
+  return found == coverage.handlers.end() ? entities::HandlerCoverage() : found->second;
+}
+
+bool has_pending_steps(const explore::Execution& execution) {
+  for (explore::Index agent = 0; agent < execution.model().agents.size(); ++agent)
+    if (const explore::Process& each = execution.process(agent);
+        each.application() && !each.timers().empty())
+      return true;
+  return false;
+}
+
 }  // namespace
 
 void report_violation(const ExploreOptions& options, const explore::Model& model,
@@ -156,15 +199,11 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
   const Traced traced = trace_failure(model, failure);
   const std::string& violation = *failure.violation;
   report.add(base::violation(violation));
-  std::string text = fmt::format("{} violates {}: {}\n  counterexample, {} ({}):\n", subject,
-                                 kind_of_check(failure.schedule.cycle.has_value()), violation,
-                                 base::counted(traced.schedule.steps.size(), "step"), origin);
-  const std::vector<std::string> lines =
-      observe::trace_of(without_initial_fields(traced.execution->events()));
-  for (std::size_t i = 0; i < std::min(lines.size(), kReportedLinesMax); ++i)
-    text += fmt::format("    {}\n", base::truncated(lines[i], kReportedLineBytesMax));
-  if (lines.size() > kReportedLinesMax)
-    text += fmt::format("    ... and {} more lines\n", lines.size() - kReportedLinesMax);
+  std::string text = fmt::format(
+      "{} violates {}: {}\n  counterexample, {}:\n{}", subject,
+      kind_of_check(failure.schedule.cycle.has_value()), violation, length_text(traced, origin),
+      abridged_trace(*traced.execution,
+                     explore::has_settled_long(failure) ? kLoopTailLines : kTailLines));
   if (failure.schedule.settles && !failure.is_endless && !failure.recurrence.empty())
     text += fmt::format("  The check still failed {}.\n", failure.recurrence);
   else if (failure.schedule.settles && !failure.is_endless)
@@ -177,6 +216,8 @@ void report_violation(const ExploreOptions& options, const explore::Model& model
   print_result(base::printable_lines(text + cycle_note(traced.schedule) +
                                      early_timer_note(traced.early_timer) +
                                      save_files(options, *traced.execution, file, report)));
+  if (model.has_applications())
+    print_result("  As a regression test, keep the schedule and replay it with --strict.\n");
 }
 
 std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model,
@@ -195,8 +236,8 @@ std::vector<observe::AgentEvent> drawn_events(const explore::Execution& executio
   return has_lifeline ? events : execution.events();
 }
 
-int replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                    const explore::Schedule& schedule, RunReport& report) {
+ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                              const explore::Schedule& schedule, RunReport& report) {
   model.watch_sometimes();
   explore::Execution execution(model, schedule.seed, true);
   std::size_t printed = 0;
@@ -246,10 +287,13 @@ int replay_schedule(const ExploreOptions& options, const explore::Model& model,
     print_result(base::printable_lines(save_files(options, execution, {}, report)));
   if (!violation)
     print_result(base::printable_lines(skipped_in_replay(model, schedule, execution)));
-  if (skipped + execution.substitutions() > 0)
+  const bool is_exact = skipped + execution.substitutions() == 0;
+  if (!is_exact)
     print_result(fmt::format("the replay is not exact: {} skipped, {} substituted\n",
                              base::counted(skipped, "step"), execution.substitutions()));
-  return violation ? 1 : 0;
+  if (violation) return ReplayVerdict::Violates;
+  return is_exact && !has_pending_steps(execution) ? ReplayVerdict::Holds
+                                                   : ReplayVerdict::Inconclusive;
 }
 
 std::string save_examples(const ExploreOptions& options, const explore::Model& model,
@@ -333,15 +377,22 @@ std::string rejected_workload(const explore::Model& model, const explore::Covera
   return {};
 }
 
+entities::HandlerCount count_handlers(const explore::Model& model,
+                                      const explore::Coverage& coverage) {
+  entities::HandlerCount count;
+  for (const explore::Actor& each : model.agents)
+    if (each.handlers)
+      covered_by(*each.handlers, coverage).count_handlers(each.handlers->schema(), count);
+  return count;
+}
+
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage) {
   std::vector<std::string> lines;
   for (const explore::Actor& each : model.agents)
     for (const auto& code : {each.previous, each.handlers}) {
       if (!code) continue;
-      const auto found = coverage.handlers.find(code->label);
-      const auto covered =
-          found == coverage.handlers.end() ? entities::HandlerCoverage() : found->second;
+      const entities::HandlerCoverage covered = covered_by(*code, coverage);
       for (const std::string& gap : covered.gaps(code->schema()))
         lines.push_back(fmt::format("{} ({})", gap, code->label));
       if (const std::string gap = covered.unreached_awaits(code->schema()); !gap.empty())
@@ -349,6 +400,11 @@ std::vector<std::string> coverage_gaps(const explore::Model& model,
     }
   if (std::ranges::count(coverage.warnings, explore::kUnjudgedWarning, &base::Finding::kind) > 0)
     lines.push_back(fmt::format("never settled: in some runs, {}", entities::kUnjudgedWork));
+  for (const auto& [label, calls] : coverage.story_calls)
+    for (const auto& [name, is_made] : calls)
+      if (!is_made)
+        lines.push_back(fmt::format(
+            "never called: {} of the story, because a placeholder had no value ({})", name, label));
   return lines;
 }
 

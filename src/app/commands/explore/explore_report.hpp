@@ -2,6 +2,7 @@
 
 // What `ovid explore` prints and saves of a schedule.
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,9 +26,16 @@ std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model
 /// Returns the events for a diagram, in which entities take the place of their application.
 std::vector<observe::AgentEvent> drawn_events(const explore::Execution& execution);
 
-/// Runs a saved schedule and prints its trace. Returns the exit status.
-int replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                    const explore::Schedule& schedule, RunReport& report);
+enum class ReplayVerdict : std::uint8_t {
+  Violates,
+  Holds,
+  /// No check has failed, but steps were skipped or replaced, or an application has steps left.
+  Inconclusive,
+};
+
+/// Runs a saved schedule and prints its trace.
+ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                              const explore::Schedule& schedule, RunReport& report);
 
 /// Shrinks and saves the examples of the `sometimes` checks. Returns lines for the summary.
 std::string save_examples(const ExploreOptions& options, const explore::Model& model,
@@ -39,6 +47,9 @@ std::string describe_checks(const explore::Model& model);
 std::string describe_walked_values(const explore::Model& model);
 /// Returns why the invented calls cannot test an application; empty if they can.
 std::string rejected_workload(const explore::Model& model, const explore::Coverage& coverage);
+/// Counts the handlers of the applications' current code.
+entities::HandlerCount count_handlers(const explore::Model& model,
+                                      const explore::Coverage& coverage);
 /// Returns the lines, without their ends, that name what the applications have not run.
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage);

@@ -14,6 +14,7 @@
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/os/files.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -80,6 +81,11 @@ void RunReport::add(const base::Finding& finding) {
 void RunReport::warn(const base::Finding& warning) {
   add(warning);
   print_error("warning: " + warning.full_text() + "\n");
+}
+
+void RunReport::warn_of_programs(const AgentKinds& kinds) {
+  if (Workers::assignment().empty())
+    for (const base::Finding& each : workers::program_warnings(kinds)) warn(each);
 }
 
 int RunReport::fail(const std::string& subject, const std::string& problem) {

@@ -10,6 +10,7 @@
 
 #include "app/commands/sim/interpreter.hpp"
 #include "core/base/finding.hpp"
+#include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::app {
 
@@ -55,6 +56,8 @@ class RunReport {
   void add(const base::Finding& finding);
   /// Adds a warning to the object, and prints it.
   void warn(const base::Finding& warning);
+  /// Warns of stale programs and unlisted checks, except in a worker.
+  void warn_of_programs(const AgentKinds& kinds);
   /// For a failure without a counterexample. The subject may be empty. Returns the exit status.
   int fail(const std::string& subject, const std::string& problem);
   /// Prints the object, unless the status is that of a usage error. Returns the status.

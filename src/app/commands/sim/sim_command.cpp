@@ -136,6 +136,14 @@ SeedRuns run_with_progress(const SimOptions& options) {
       [&](std::uint64_t seed) { return sim::run_seed(options.campaign, seed); }, tell, interpreter);
 }
 
+entities::HandlerCount count_handlers(const SimOptions& options, const SeedRuns& runs) {
+  entities::HandlerCount count;
+  for (const auto& [type, application] : options.applications)
+    if (const auto covered = runs.handlers.find(type); covered != runs.handlers.end())
+      covered->second.count_handlers(application->schema(), count);
+  return count;
+}
+
 /// Prints what no seed has covered in the applications, and returns those lines.
 std::vector<std::string> print_gaps(const SimOptions& options, const SeedRuns& runs,
                                     RunReport& report) {
@@ -187,10 +195,10 @@ int run_range(const SimOptions& options, RunReport& report) {
                         {"trace_hash", fmt::format("{:016x}", runs.hash)}});
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
   if (reports_rejected_workload(options, runs, report)) return 1;
-  print_result(fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered\n",
+  print_result(fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered{}\n",
                            base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
                            std::chrono::duration<double>(options.campaign.length).count(),
-                           runs.delivered));
+                           runs.delivered, count_handlers(options, runs).clause()));
   const bool has_workload = sim::has_workload(options.campaign.mode);
   if (has_workload)
     print_result(fmt::format("{} completed\n{}{}",
@@ -290,6 +298,7 @@ int run_sim(const SimOptions& options) {
   // A wrong path is an error now, and not after many seeds.
   if (!options.record.empty()) disk::make_recording(options.record);
   RunReport report(options.json, interpreter_of(options.kinds));
+  report.warn_of_programs(options.kinds);
   if (options.script.empty() && !options.trace) return report.finish(run_range(options, report));
   report.fields["seed"] = options.seeds.first;
   return report.finish(options.script.empty() ? run_traced(options, report)

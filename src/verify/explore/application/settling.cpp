@@ -1,8 +1,12 @@
 #include "verify/explore/application/settling.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <limits>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -10,6 +14,7 @@
 #include "agents/entities/workload.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -39,6 +44,7 @@ class LiveApplication final : public entities::Settleable {
   }
 
   std::optional<Taken> take(std::size_t index) override {
+    if (steps_ == steps_max) return std::nullopt;
     const Timer& next = process_.timers()[positions_[index]];
     if (is_work(next.action)) last_work = base::truncated(next.name, kLoopNameBytesMax);
     if (++steps_ <= kShownStepsMax + 1) shown_events = execution_.events().size();
@@ -62,8 +68,9 @@ class LiveApplication final : public entities::Settleable {
   std::size_t backlog() override { return process_.application()->state().backlog(); }
   std::uint64_t digest() override { return process_.application()->state().digest(); }
   bool passes_final_checks() override {
-    failing_check = execution_.failing_final_check(agent_, checks_);
-    return !failing_check;
+    const auto before =
+        std::exchange(failing_check, execution_.failing_final_check(agent_, checks_));
+    return !failing_check || (failing_check != before && never_passes(*failing_check));
   }
 
   Demand demand() override {
@@ -80,6 +87,9 @@ class LiveApplication final : public entities::Settleable {
     return found;
   }
 
+  /// Settling does not wait for a final check of which this is true.
+  std::function<bool(const std::string& check)> never_passes;
+  std::size_t steps_max = std::numeric_limits<std::size_t>::max();
   std::string last_work;
   std::size_t shown_events = 0;
   std::optional<std::string> failing_check;
@@ -91,6 +101,101 @@ class LiveApplication final : public entities::Settleable {
   const Process& process_;
   std::vector<std::uint32_t> positions_;  // of pending(), in Process::timers()
   std::size_t steps_ = 0;
+};
+
+/// Lets one application settle, and acts on the verdict. A livelock takes all the fuel to
+/// establish, so Coverage::livelocks keeps it for the runs that repeat, shrink and trace the
+/// schedule.
+class Settling {
+ public:
+  Settling(Execution& execution, Index agent, entities::Timers timers, FinalChecks checks,
+           std::uint64_t fuel)
+      : execution_(execution), agent_(agent), timers_(timers), checks_(checks), fuel_(fuel) {}
+
+  void run() && {
+    application_.never_passes = [this](const std::string& check) {
+      return known(check) != nullptr;
+    };
+    const Livelock* const loop = known(selection());
+    if (loop) application_.steps_max = kShownStepsMax + 1;
+    const entities::Settled settled = entities::settle(application_, timers_, fuel_);
+    if (loop)
+      execution_.abandon(loop->violation, application_.shown_events);
+    else
+      judge(settled);
+  }
+
+ private:
+  std::string selection() const { return fmt::format("#{}", static_cast<int>(checks_)); }
+
+  /// Hashes all that a verdict depends on. `checks` is the name of the final check that keeps
+  /// failing, or else selection(). No message between agents reaches an application.
+  std::uint64_t key(const std::string& checks) const {
+    std::uint64_t hash =
+        base::text_hash(fmt::format("{} {} {} {} {}", execution_.schedule().seed, agent_,
+                                    static_cast<int>(timers_), fuel_, checks));
+    for (const Step& step : std::span(execution_.schedule().steps).first(earlier_steps_))
+      if (!is_message(step.action)) hash = base::text_hash(text_of(model_, step), hash);
+    return hash;
+  }
+
+  const Livelock* known(const std::string& checks) const {
+    const auto& all = model_.coverage.livelocks;
+    const auto found = all.empty() ? all.end() : all.find(key(checks));
+    return found == all.end() ? nullptr : &found->second;
+  }
+
+  void judge(const entities::Settled& settled) {
+    using End = entities::Settled::End;
+    if (settled.end == End::Endless) {
+      fail_in_loop(model_.agents[agent_].name + ": " +
+                   settled.endless_text(application_.last_work));
+    } else if (settled.end == End::Unjudged) {
+      model_.coverage.warnings.insert(base::warning(
+          kUnjudgedWarning,
+          fmt::format("some runs skipped the final checks, because {}", entities::kUnjudgedWork)));
+      execution_.abandon({}, 0);
+    } else if (execution_.violation() && settled.steps > kListedStepsMax) {
+      fail_late(base::counted(settled.steps, "step"));
+    } else if (settled.end == End::Recurring && application_.failing_check) {
+      const Livelock* const earlier = known(*application_.failing_check);
+      execution_.recurrence = earlier ? earlier->recurrence : settled.recurring_text();
+      // With other agents, the check may yet pass, in a state that one lap does not reach.
+      if (model_.agents.size() == 1)
+        model_.coverage.livelocks[key(*application_.failing_check)] = {.recurrence =
+                                                                           execution_.recurrence};
+    }
+  }
+
+  void fail_in_loop(const std::string& violation) {
+    model_.coverage.livelocks[key(selection())] = {violation};
+    execution_.abandon(violation, application_.shown_events);
+  }
+
+  void fail_late(const std::string& steps) {
+    const auto& check = application_.failing_check;
+    const std::string violation =
+        (check ? fmt::format("{} still fails after {}, and then ", *check, steps)
+               : fmt::format("after {}, ", steps)) +
+        execution_.violation().value();
+    // The loop of a workflow ends so when its journal is full. The violation names that last step.
+    if (const auto& last = execution_.process(agent_).application()->taken();
+        last.is_of_workflow && last.has_failed)
+      return fail_in_loop(violation);
+    const auto& events = execution_.events();
+    const auto replaced =
+        std::ranges::find(events, observe::AgentEvent::Kind::Violation, &observe::AgentEvent::kind);
+    execution_.abandon(violation, static_cast<std::size_t>(replaced - events.begin()));
+  }
+
+  Execution& execution_;
+  const Index agent_;
+  const entities::Timers timers_;
+  const FinalChecks checks_;
+  const std::uint64_t fuel_;
+  const Model& model_ = execution_.model();
+  const std::size_t earlier_steps_ = execution_.schedule().steps.size();
+  LiveApplication application_{execution_, agent_, checks_};
 };
 
 }  // namespace
@@ -105,30 +210,10 @@ bool is_overloaded(const Execution& execution) {
 
 bool settle_application(Execution& execution, Index agent, entities::Timers timers,
                         FinalChecks checks, std::uint64_t fuel) {
-  using End = entities::Settled::End;
   if (execution.violation() || execution.is_abandoned()) return false;
-  LiveApplication application(execution, agent, checks);
-  const entities::Settled settled = entities::settle(application, timers, fuel);
-  if (settled.end == End::Endless) {
-    execution.abandon(
-        execution.model().agents[agent].name + ": " + settled.endless_text(application.last_work),
-        application.shown_events);
-  } else if (settled.end == End::Unjudged) {
-    execution.model().coverage.warnings.insert(base::warning(
-        kUnjudgedWarning,
-        fmt::format("some runs skipped the final checks, because {}", entities::kUnjudgedWork)));
-    execution.abandon({}, 0);
-  } else if (execution.violation() && settled.steps > kListedStepsMax) {
-    const std::string steps = base::counted(settled.steps, "step");
-    execution.abandon((application.failing_check ? fmt::format("{} still fails after {}, and then ",
-                                                               *application.failing_check, steps)
-                                                 : fmt::format("after {}, ", steps)) +
-                          execution.violation().value(),
-                      application.shown_events);
-  } else if (settled.end == End::Recurring && application.failing_check) {
-    execution.recurrence = settled.recurring_text();
-  }
-  return settled.steps > 0;
+  const std::size_t steps = execution.schedule().steps.size();
+  Settling(execution, agent, timers, checks, fuel).run();
+  return execution.schedule().steps.size() > steps;
 }
 
 }  // namespace ovid::explore

@@ -41,6 +41,8 @@ def run(arguments: list[str]) -> int:
     simulating = arguments[:1] in (["sim"], ["replay"], ["explore"])
     replaying = simulating and (arguments[0] == "replay" or any(
         each.partition("=")[0] in ("--trace", "--script", "--replay") for each in arguments))
+    if arguments[:1] == ["explore"] and launch.WORKER_VARIABLE in os.environ:
+        replaying = False  # This process runs the search that follows a strict replay.
     if replaying or not simulating:  # a campaign outlives its workers
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     _protect_streams(simulating, replaying)

@@ -71,7 +71,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         fuel: About how many steps an application may take to finish its pending work.
         upgrade_from: The directory of the applications' previous code, with which each schedule
             then begins.
-        strict: Fails if a handler, a task or an await never ran, or never succeeded.
+        strict: Fails if a handler, a task or an await never ran, or never succeeded. With
+            `replay`, it instead searches other orders if the schedule no longer fits.
         depth: The most steps in a schedule of the search.
         in_flight: The most messages in one channel during the search.
         crashes: The most agents that crash and never restart; 0 by default.
@@ -79,7 +80,8 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         invariants: Checks, including `sometimes`, `leads_to` and `constraint`, in addition to
             those in the agents' modules.
         workloads: By agent name, functions that yield the requests of a `Caller`.
-        replay: Runs only the schedule in this file, such as a saved counterexample.
+        replay: Runs the schedule in this file, such as a saved counterexample. A regression test
+            also needs `strict`.
         options: Further arguments of ``ovid explore``, such as ["--memory-mib", "500"].
 
     Raises:
