@@ -42,9 +42,11 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
                     std::optional<BoxNumber> better, paxos::Slot recovered_end) {
   const paxos::Slot next = applier.position().next;
   const std::optional<Donor> donor = best_donor(&applier);
+  if (next == learner.next()) backlog_max_ = 0;
   const paxos::Slot reachable = std::min(learner.next(), next + backlog_max_);
   if (donor && status_of(box_.up, donor->box, group_)->retained > reachable) better = donor->box;
-  if (donor && !better && cost.exceeds_snapshot(donor->applied - next, applier.state_bytes()) &&
+  if (donor && !better && donor->applied - next > backlog_max_ &&
+      cost.exceeds_snapshot(donor->applied - next, applier.state_bytes()) &&
       status_of(box_.up, donor->box, group_)->code.deferred == 0) {
     box_.count_state("snapshot preferred to a costly log");
     better = donor->box;

@@ -143,8 +143,8 @@ OVID_SCENARIO(a_snapshot_is_fetched_instead_of_a_costly_log) {
   require(grid.recover('c') < 100, "the box has executed most of the log");
 }
 
-OVID_SCENARIO(the_writes_during_a_transfer_need_no_second_snapshot) {
-  CostlyGrid grid("abc", CostlyGrid::kNoSnapshots);
+inline void write_during_a_transfer(base::Duration snapshot_cost) {
+  CostlyGrid grid("abc", snapshot_cost);
   grid.kill("abc");
   grid.tuning.retained_bytes = 1000;
   grid.start("ab");
@@ -160,6 +160,14 @@ OVID_SCENARIO(the_writes_during_a_transfer_need_no_second_snapshot) {
   grid['c'].readable_parts = SIZE_MAX;
   grid.until([&] { return grid.has_all_calls('c'); });
   require(grid.steps['c'] == 200, "the box has not used the decisions that it had collected");
+}
+
+OVID_SCENARIO(the_writes_during_a_transfer_need_no_second_snapshot) {
+  write_during_a_transfer(CostlyGrid::kNoSnapshots);
+}
+
+OVID_SCENARIO(costly_writes_during_a_transfer_need_no_second_snapshot) {
+  write_during_a_transfer(std::chrono::milliseconds(500));
 }
 
 OVID_SCENARIO(a_planned_exit_completes_the_replay) {
