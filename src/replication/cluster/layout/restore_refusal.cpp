@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "replication/cluster/layout/agent_versions.hpp"
+#include "replication/cluster/layout/key_levels.hpp"
 #include "replication/cluster/layout/planner.hpp"
 #include "replication/cluster/layout/scripts.hpp"
 #include "replication/cluster/layout/upgrade.hpp"
@@ -66,10 +67,7 @@ std::string restore_refusal(const Layout& layout, const RestoredShards& shards) 
     for (const RestoredShard& each : own)
       if (each.level > layout.level) return data_too_new(each.level, layout.level);
   if (shards.size() < 2 || layout.level >= agent::kPauseLevel) return {};
-  return fmt::format(
-      "restoring several agents together needs level {}, but the grid is at level {}; run "
-      "`ovid upgrade` first",
-      agent::kPauseLevel, layout.level);
+  return level_objection("restoring several agents together", agent::kPauseLevel, layout.level);
 }
 
 std::string restore_refusal(const Layout& layout, const Reports& reports,

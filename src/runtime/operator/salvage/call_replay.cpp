@@ -100,10 +100,9 @@ class CallReplay {
 
   cluster::Image image_of(SlotSet slots) const {
     cluster::Image image = shard_.image;
-    cluster::Image state{{}, store_.has_checkpoint(), store_.saved_values().take_all()};
     image.slots = std::move(slots);
-    image.has_checkpoint = state.has_checkpoint;
-    image.values = std::move(state.values);
+    image.has_checkpoint = store_.has_checkpoint();
+    image.values = store_.saved_values().take_all();
     image.time = timestamp_.time;
     return image;
   }
