@@ -1,8 +1,7 @@
 """A replica that needs a snapshot stays within the sizing table, and `status` waits for it."""
-import pathlib
-import re
 import unittest
 
+from support import SANITIZED, isolate
 from support.configurations import store_service
 from support.service import Service
 from support.service_case import groups_of
@@ -34,13 +33,12 @@ class CatchUp(unittest.TestCase):
             service.start("c")
             self.await_health(service)
             self.assertEqual(len({each["bytes"] for each in groups_of(service)[0]["replicas"]}), 1)
+            if SANITIZED:
+                self.skipTest("the sanitizer multiplies the memory")
             for box in "abc":
-                process = pathlib.Path(f"/proc/{service.processes[box].pid}")
-                if "libasan" in (process / "maps").read_text():
-                    self.skipTest("the sanitizer multiplies the memory")
-                peak = int(re.search(r"VmHWM:\s+(\d+)", (process / "status").read_text())[1]) << 10
-                self.assertLess(peak, PEAK_BYTES_MAX, box)
+                self.assertLess(service.processes[box].peak_kib() << 10, PEAK_BYTES_MAX, box)
 
 
 if __name__ == "__main__":
+    isolate()
     unittest.main()

@@ -6,13 +6,13 @@ duration, the longest wait of a client, and the peak memory of each box.
 import concurrent.futures
 import contextlib
 import os
-import pathlib
 import random
 import re
 import threading
 import time
 import unittest
 
+from support import isolate
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
@@ -65,11 +65,6 @@ def count_until(done, redis):
     return longest
 
 
-def peak_mib(process):
-    status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) >> 10
-
-
 class FullShard(unittest.TestCase):
     def operate(self, command, *arguments):
         process = self.service.popen(command, command, self.service.file, *arguments)
@@ -94,7 +89,7 @@ class FullShard(unittest.TestCase):
                 self.await_health()
             finally:
                 done.set()
-        peaks = {box: peak_mib(service.processes[box]) for box in "abc"}
+        peaks = {box: service.processes[box].peak_kib() >> 10 for box in "abc"}
         print(f"{name}: {time.monotonic() - began:.0f} s, longest wait {client.result():.2f} s, "
               f"peaks in MiB {peaks}", flush=True)
         self.assertLessEqual(max(peaks.values()), ADVISED_MIB)
@@ -146,4 +141,5 @@ class FullShard(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    isolate()
     unittest.main()
