@@ -9,6 +9,7 @@
 #include "agents/entities/call.hpp"
 #include "agents/entities/json_parts.hpp"
 #include "core/base/check.hpp"
+#include "core/base/replaced.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -43,20 +44,16 @@ std::string_view placeholder_value(const Story::Placeholder& placeholder,
   return value;
 }
 
-void replace_marker(std::string& text, std::string_view marker, std::string_view value) {
-  for (std::size_t at = 0; (at = text.find(marker, at)) != std::string::npos; at += value.size())
-    text.replace(at, marker.size(), value);
-}
-
 /// Returns false if the call needs text, but the value is neither a string nor a number.
 bool fill_placeholder(Call& call, const Story::Placeholder& placeholder, std::string_view value) {
-  if (!placeholder.as_text) replace_marker(call.arguments, '"' + placeholder.marker + '"', value);
+  if (!placeholder.as_text)
+    call.arguments = base::replaced(call.arguments, '"' + placeholder.marker + '"', value);
   if (value.find_first_of("\"-0123456789") != 0) return !has_marker(text_of(call), placeholder);
   const std::string_view escaped =
       value.starts_with('"') ? value.substr(1, value.size() - 2) : value;
-  replace_marker(call.arguments, placeholder.marker, escaped);
+  call.arguments = base::replaced(call.arguments, placeholder.marker, escaped);
   for (std::string* const key : {&call.entity.key, &call.idempotency_key})
-    replace_marker(*key, placeholder.marker, JsonPart{escaped, {}}.decoded_name());
+    *key = base::replaced(*key, placeholder.marker, JsonPart{escaped, {}}.decoded_name());
   return true;
 }
 

@@ -1,7 +1,6 @@
 #include "runtime/workers/program_sources.hpp"
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <sstream>
 #include <string>
@@ -10,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/base/base64.hpp"
 #include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/source_files.hpp"
@@ -125,31 +125,13 @@ Paths go_sources(const Path& executable, std::string_view contents, const Path& 
   return sources;
 }
 
-/// Decodes the base64 that follows the first comma.
-std::string data_in_url(std::string_view url) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string bytes;
-  std::uint32_t bits = 0;
-  int count = 0;
-  for (const char digit : url.substr(url.find(',') + 1)) {
-    const std::size_t value = kDigits.find(digit);
-    if (value == kDigits.npos) break;
-    bits = bits << 6 | static_cast<std::uint32_t>(value);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes.push_back(static_cast<char>(bits >> count));
-  }
-  return bytes;
-}
-
 Paths sources_in_map(const Path& script, std::string_view contents) {
   const std::string_view url = line_after(contents, "\n//# sourceMappingURL=");
   const bool is_inline = url.starts_with("data:");
   const Path file = is_inline ? script : script.parent_path() / url;
-  auto map =
-      nlohmann::json::parse(is_inline ? data_in_url(url) : text_in_file(file), nullptr, false);
+  const std::string text =
+      is_inline ? base::from_base64(url.substr(url.find(',') + 1)) : text_in_file(file);
+  auto map = nlohmann::json::parse(text, nullptr, false);
   if (!map.is_object()) return {};
   const auto path_in = [](const nlohmann::json& value) {
     return value.is_string() ? value.get<std::string>() : "";

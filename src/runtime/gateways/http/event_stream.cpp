@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/replaced.hpp"
 #include "core/base/words.hpp"
 #include "runtime/gateways/http/parser.hpp"
 
@@ -23,21 +24,12 @@ std::string chunk_of(std::string_view bytes) {
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kUnicodeLineEnds{
     {{"\xc2\x85", "\\u0085"}, {"\u2028", "\\u2028"}, {"\u2029", "\\u2029"}}};
 
-std::string replaced(std::string_view text, std::string_view part, std::string_view replacement) {
-  std::string changed;
-  for (std::size_t at = text.find(part); at != std::string_view::npos; at = text.find(part)) {
-    changed.append(text.substr(0, at)).append(replacement);
-    text.remove_prefix(at + part.size());
-  }
-  return changed.append(text);
-}
-
 /// A line break would end the event's data. In JSON it can only be white space.
 std::string event_chunk(std::string_view name_line, std::string json) {
   std::ranges::replace_if(
       json, [](char each) { return each == '\n' || each == '\r'; }, ' ');
   for (const auto& [line_end, escape] : kUnicodeLineEnds)
-    if (json.find(line_end) != std::string::npos) json = replaced(json, line_end, escape);
+    if (json.find(line_end) != std::string::npos) json = base::replaced(json, line_end, escape);
   return chunk_of(fmt::format("{}data: {}\n\n", name_line, json));
 }
 
