@@ -176,12 +176,14 @@ class Deepener {
         deepening_.raises_calls && deepening_.raises_timers && !has_swept_ && !options_.widens;
     SearchOptions options = options_;
     bool is_postponed = false;
-    options.poll = [&](const SearchResult& so_far, std::size_t growth_bytes) -> std::string {
-      is_postponed |= may_lead
-                          ? spent_ + so_far.work > kWorkBeforeSweep
-                          : may_sweep && so_far.has_fired_timer && so_far.work > kWorkBeforeSweep;
-      return is_postponed ? "postponed" : options_.poll ? options_.poll(so_far, growth_bytes) : "";
-    };
+    if (may_lead || may_sweep)
+      options.poll = [&](const SearchResult& so_far, std::size_t growth_bytes) -> std::string {
+        is_postponed |= may_lead ? spent_ + so_far.work > kWorkBeforeSweep
+                                 : so_far.has_fired_timer && so_far.work > kWorkBeforeSweep;
+        return is_postponed    ? "postponed"
+               : options_.poll ? options_.poll(so_far, growth_bytes)
+                               : "";
+      };
     SearchResult result = search_noting(options);
     if (is_postponed && !result.counterexample) {
       if (may_lead) {

@@ -18,6 +18,10 @@
 
 namespace ovid::explore {
 
+bool Coverage::has_warning(std::string_view kind) const {
+  return std::ranges::count(warnings, kind, &base::Finding::kind) > 0;
+}
+
 void Coverage::add(const Coverage& other) {
   for (const auto& [name, held] : other.sometimes) sometimes[name] |= held;
   examples.insert(other.examples.begin(), other.examples.end());

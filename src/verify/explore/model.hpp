@@ -117,6 +117,7 @@ struct Coverage {
                     self.livelocks, self.story_calls);
   }
   void add(const Coverage& other);
+  bool has_warning(std::string_view kind) const;
 };
 
 /// A Model is used by one thread. With a Language, only the newest Execution may take steps.

@@ -56,10 +56,6 @@ std::vector<std::string> texts_of(const explore::Reasons& reasons) {
   return texts;
 }
 
-bool has_warning(const explore::Coverage& coverage, const std::string& kind) {
-  return std::ranges::count(coverage.warnings, kind, &base::Finding::kind) > 0;
-}
-
 std::string search_progress(const WorkerCounters& counters) {
   const std::string states = base::counted(counters.states, "state");
   if (const std::uint64_t examined = counters.examined; examined > 0)
@@ -106,7 +102,7 @@ class Exploration {
   /// Follows a replay. The calls of one schedule need not cover the code or the `sometimes` checks.
   int run_after_replay() {
     if (const auto status = look_for_failure()) return *status;
-    const bool is_judged = !has_warning(coverage_, explore::kUnjudgedWarning);
+    const bool is_judged = !coverage_.has_warning(explore::kUnjudgedWarning);
     print_result(base::printable_lines(fmt::format(
         "other orders, {:.2f} s: all invariants held\n{}", clock_.seconds(), summary_)));
     if (!is_complete_)
@@ -473,7 +469,7 @@ int run_replay(ExploreOptions options, explore::Model& model, const explore::Sch
   if (Workers::assignment().empty()) {
     const ReplayVerdict verdict = replay_schedule(options, model, schedule, report);
     if (verdict == ReplayVerdict::Violates) return 1;
-    if (options.strict && has_warning(model.coverage, "rejected-calls"))
+    if (options.strict && model.coverage.has_warning("rejected-calls"))
       return report.fail("--strict", "the application rejects a saved call; update the schedule");
     if (options.strict) print_result(base::printable_lines(refusals_in(model.coverage)));
     if (verdict == ReplayVerdict::Holds) return 0;

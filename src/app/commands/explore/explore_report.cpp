@@ -398,7 +398,7 @@ std::vector<std::string> coverage_gaps(const explore::Model& model,
       if (const std::string gap = covered.unreached_awaits(code->schema()); !gap.empty())
         lines.push_back(fmt::format("{} ({})", gap, code->label));
     }
-  if (std::ranges::count(coverage.warnings, explore::kUnjudgedWarning, &base::Finding::kind) > 0)
+  if (coverage.has_warning(explore::kUnjudgedWarning))
     lines.push_back(fmt::format("never settled: in some runs, {}", entities::kUnjudgedWork));
   for (const auto& [label, calls] : coverage.story_calls)
     for (const auto& [name, is_made] : calls)

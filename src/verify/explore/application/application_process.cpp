@@ -234,7 +234,7 @@ void ApplicationProcess::call(Turn& turn, const agent::Delivery& request) {
     trace->push_back({Traced::Reply, lifeline, {}, text_of(reply)});
   }
   if ((reply.status == entities::Status::Invalid || reply.status == entities::Status::NotFound) &&
-      std::ranges::count(model_.coverage.warnings, "rejected-calls", &base::Finding::kind) == 0)
+      !model_.coverage.has_warning("rejected-calls"))
     model_.coverage.warnings.insert(
         base::warning("rejected-calls", "a call of the workload was rejected: " + reply.text));
   if (!turn.has_failed() || is_old_)
@@ -298,7 +298,7 @@ void ApplicationProcess::check_attempt(Turn& turn, const Item& task,
                           [](const entities::AttemptRun& each) {
                             return !each.result.is_final() && !each.result.retry_after;
                           }) &&
-      std::ranges::count(model_.coverage.warnings, "failing-task", &base::Finding::kind) == 0)
+      !model_.coverage.has_warning("failing-task"))
     model_.coverage.warnings.insert(base::warning(
         "failing-task", fmt::format("an attempt of {} failed whatever the fakes chose: {}", name,
                                     runs.front().result.text)));
