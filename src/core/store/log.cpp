@@ -189,7 +189,7 @@ std::optional<std::string> Log::wanted(Gain gain) const {
   }
   const std::uint64_t borne =
       gain == Gain::Any ? 0 : segments_.live_bytes() / 2 + kSegmentsBorne * settings_.segment_bytes;
-  if (segments_.obsolete_bytes() <= borne) return {};
+  if (segments_.obsolete_bytes() <= borne && !is_purging()) return {};
   return file_name(segments_.first_needed().number);
 }
 

@@ -86,6 +86,11 @@ class Log {
   /// segment. Not while a plan is carried out. Refuses damaged bytes: the node must end.
   std::optional<Refusal> move(const File& segment);
 
+  /// Makes wanted() name segments, whatever the gain, until all the present ones are removed.
+  void begin_purge() { purge_end_ = segments_.last().number + 1; }
+  /// Returns whether no plan has been sealed yet that removes the last of those segments.
+  bool is_purging() const { return segments_.all().front().number < purge_end_; }
+
   /// Returns whether moved values are pending. No part can be read until they are durable.
   bool is_moving() const { return moved_bytes_ > 0; }
   /// The values that this process has appended since an agent's checkpoint consist of parts, each
@@ -138,7 +143,8 @@ class Log {
   AgentBytes pending_live_;
   // This is the size of the files moved since the last seal(), with tiny ones rounded up.
   std::size_t moved_bytes_ = 0;
-  bool sealed_ = false;  // a plan is being carried out
+  std::uint64_t purge_end_ = 0;  // All segments before this one are to be removed.
+  bool sealed_ = false;          // a plan is being carried out
 };
 
 }  // namespace ovid::store

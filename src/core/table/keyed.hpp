@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "core/agent/level.hpp"
+#include "core/base/log_fields.hpp"
 #include "core/table/table.hpp"
 #include "ovid/agent/effects.hpp"
 
@@ -29,6 +30,9 @@ class Access {
   virtual void put(std::string_view key, std::optional<std::string_view> value) = 0;
   /// Like put(), for Table::erase_range(). It needs level 5.
   virtual void erase_range(std::string_view prefix) = 0;
+  /// Like Effects::note(). It needs level 7.
+  virtual void note_with_fields(base::Severity severity, std::string_view text,
+                                const base::LogFields& fields) = 0;
   /// A step may change only the slots that the group serves, and those that it imports.
   virtual bool serves(std::uint16_t slot) const = 0;
   /// Returns the level of the group's log. A step must store nothing that a later level has added.
@@ -45,6 +49,11 @@ class Access {
   virtual std::span<const std::string_view> upcoming_requests() const { return {}; }
   /// Returns what Effects::step_time() would, but does not count as a use of the time.
   virtual agent::StepTime peek_time() const = 0;
+  /// Returns whether that time comes from a round of clock readings that began after the step's
+  /// input had arrived. A deadline may then count from it. Otherwise it can be late by any amount.
+  virtual bool has_fresh_time() const = 0;
+  /// Returns whether the time is stale, and Keyed::awaits_round() would get the step a fresh one.
+  virtual bool can_await_round() const = 0;
   /// Undoes all effects that the step has had so far.
   virtual void discard_effects() = 0;
   /// Ends a step for a call or a timer without any effects. The group takes no further step while
@@ -63,6 +72,9 @@ class Keyed {
   virtual void imported(std::string_view page, base::Duration shift, agent::Effects& effects) = 0;
   /// Returns whether what a postponed step needs is still missing. The box asks in each turn.
   virtual bool is_waiting() const = 0;
+  /// Returns whether the last step was postponed for a fresh time. The group then repeats it after
+  /// a round of clock readings, and does not count its use of the stale time.
+  virtual bool awaits_round() const = 0;
   /// Returns whether this box cannot run the agent's code for now, so that another should lead.
   virtual bool is_unavailable() const { return false; }
 };

@@ -20,7 +20,7 @@
 namespace ovid::table {
 
 using Space = std::uint8_t;
-inline constexpr Space kSpaces = 17;
+inline constexpr Space kSpaces = 22;
 inline constexpr std::size_t kPrefixBytes = 3;
 
 /// Returns the bytes with which the keys of this space and slot begin.

@@ -1,7 +1,6 @@
 #pragma once
 // A store's log on real files.
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -59,6 +58,8 @@ class DurableLog {
   void sync(std::uint64_t number);
   /// See store::GroupCommit::read_back.
   std::vector<std::string> read_back(store::AgentNumber agent, std::size_t part);
+  /// See store::GroupCommit::purge.
+  bool purge(std::uint64_t sync) { return commit_.purge(sync); }
 
   using Synced = store::GroupCommit::Synced;
   /// One line for people. There is no other news after it.
@@ -70,24 +71,15 @@ class DurableLog {
   int descriptor() const { return worker_->descriptor(); }
 
  private:
-  using Clock = std::chrono::steady_clock;
-  enum class Activity { Idle, Committing, Removing, SyncingMark };
-
   store::Log open(const store::Identity& identity, std::uint64_t salt,
                   const store::Settings& settings, const Inspect& inspect);
-  bool begin_mark_sync();
   void go_on();
-  void spread_removals(store::Plan& plan);
 
   Folder folder_;
   std::optional<MappedStore> mapped_;
   store::Contents recovered_;  // views into it
   store::GroupCommit commit_;
   std::optional<Worker> worker_;  // until the destructor
-  Activity activity_ = Activity::Idle;
-  store::Plan removals_;        // postponed
-  std::size_t files_read_ = 0;  // The log has read this many since the last plan.
-  Clock::time_point mark_due_;  // of its next sync, or the beginning of the one under way
   bool failed_ = false;
 };
 

@@ -39,11 +39,14 @@ std::string parent_of(std::string path) {
 /// a file system is frozen, even if the folder exists.
 void make_folder(const std::string& path) {
   if (access(path.c_str(), F_OK) == 0) return;
+  const std::string parent = parent_of(path);
   if (mkdir(path.c_str(), kFolderMode) != 0) {
     if (errno == EEXIST) return;
+    // The parent may be on a disk that is not mounted, so no further levels are created.
+    if (errno == ENOENT)
+      fail(fmt::format("create the directory {} (first mount or create {})", path, parent));
     fail("create the directory " + path);
   }
-  const std::string parent = parent_of(path);
   if (fsync(open_folder(parent).number()) != 0) fail("sync the directory " + parent);
 }
 

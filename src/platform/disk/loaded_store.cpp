@@ -7,6 +7,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/store/recovery.hpp"
 #include "platform/disk/durable_log.hpp"
+#include "platform/disk/writer.hpp"
 
 namespace ovid::disk {
 
@@ -33,6 +34,21 @@ LoadedStore load_store(const Folder& folder) {
   if (const auto* refusal = std::get_if<store::Refusal>(&contents)) refuse(folder, *refusal);
   loaded.contents = std::get<store::Contents>(std::move(contents));
   return loaded;
+}
+
+void compact_store(const Folder& folder, const LoadedStore& found, std::uint64_t salt) {
+  auto opened = store::open(found.contents.identity, views_of(found.files), {}, salt);
+  auto& [contents, plan, log] = std::get<store::Opened>(opened);  // it was read before
+  Writer writer(folder);
+  writer.carry_out(plan);
+  while (const auto name = log.wanted(store::Gain::Any)) {
+    const FileBytes segment = folder.read(*name);
+    if (const auto refusal = log.move({segment.name, segment.view()})) refuse(folder, *refusal);
+    if (log.wanted(store::Gain::Any)) continue;  // The next segment fits into the same file.
+    writer.carry_out(log.seal());
+    log.done();
+  }
+  writer.carry_out({store::write_mark(log.mark(), false), store::SyncFile{store::kMarkFile}});
 }
 
 store::Identity peek_identity(const std::string& path) {

@@ -1,6 +1,6 @@
 #pragma once
 
-// Reads a store that is not open.
+// Reads or compacts a store that is not open.
 
 #include <cstdint>
 #include <string>
@@ -24,6 +24,9 @@ Folder locked(Folder folder, Access access = Access::Write);
 std::vector<FileBytes> read_store_files(const Folder& folder, Unreadable unreadable);
 /// Throws like refuse() (durable_log.hpp).
 LoadedStore load_store(const Folder& folder);
+/// Rewrites the live values until no obsolete one is left. The folder must be locked, and `salt` is
+/// a new random number.
+void compact_store(const Folder& folder, const LoadedStore& found, std::uint64_t salt);
 /// Reads only the last header and needs no lock. Empty if there is no readable store.
 store::Identity peek_identity(const std::string& path);
 /// 0 if there is none.

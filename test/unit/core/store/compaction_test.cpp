@@ -46,10 +46,10 @@ class Compaction : public testing::Test {
     commit.sync(++syncs);
     std::size_t read_bytes = 0;
     int reads = 0;
-    while (const auto work = commit.next_work()) {
+    while (const auto work = commit.next_work({})) {
       if (const auto* plan = std::get_if<store::Plan>(&*work)) {
         ASSERT_TRUE(machine.carry_out(*plan));
-        commit.plan_done();
+        commit.plan_done({});
         read_bytes = 0;
         reads = 0;
         continue;
@@ -60,7 +60,7 @@ class Compaction : public testing::Test {
       const auto file =
           std::ranges::find(files, std::get<store::ReadFile>(*work).name, &store::File::name);
       ASSERT_NE(file, files.end());
-      ASSERT_FALSE(commit.file_read(*file));
+      ASSERT_FALSE(commit.file_read(*file, {}));
       read_bytes += file->bytes.size();
     }
   }
@@ -72,7 +72,7 @@ class Compaction : public testing::Test {
   }
 
   Machine machine{{.segment_bytes = kSegmentBytes, .ahead_bytes = kSegmentBytes / 8}};
-  store::GroupCommit commit{open()};
+  store::GroupCommit commit{open(), {}};
   std::uint64_t syncs = 0;
   std::string quiet_values;
 };
@@ -110,10 +110,27 @@ TEST_F(Compaction, RefusesToReadBackADamagedValue) {
   commit.append(kSecond, "intact");
   sync();
   commit.read_back(kSecond, 0);
-  const std::string name = std::get<store::ReadFile>(commit.next_work().value()).name;
+  const std::string name = std::get<store::ReadFile>(commit.next_work({}).value()).name;
   std::string bytes(machine.segments().back().bytes);
   bytes.at(bytes.find("intact")) = '?';
-  EXPECT_TRUE(commit.file_read({name, bytes}));
+  EXPECT_TRUE(commit.file_read({name, bytes}, {}));
+}
+
+TEST_F(Compaction, APurgeRemovesEvenOneObsoleteValueAndThenEnds) {
+  for (int i = 0; i < 3; ++i) fill_segment();
+  commit.append(kSecond, "deleted");
+  commit.checkpoint(kSecond, "state");
+  sync();
+  const std::string kept = machine.kept(kFirst);
+  const std::uint64_t mark = syncs;
+  EXPECT_FALSE(commit.purge(mark));
+  commit.append(kSecond, "later");
+  sync();
+  EXPECT_TRUE(commit.purge(mark));
+  for (const store::File& file : machine.segments())
+    EXPECT_EQ(file.bytes.find("deleted"), std::string::npos) << file.name;
+  EXPECT_EQ(machine.kept(kFirst), kept);
+  EXPECT_EQ(machine.kept(kSecond), "state|later");
 }
 
 TEST_F(Compaction, LeavesLittleOfALongLog) {

@@ -24,29 +24,29 @@ class AGroupCommit : public testing::Test {
     for (int i = 0; i < values; ++i) commit_.append(kAgent, "value");
   }
   bool has_plan() {
-    const auto work = commit_.next_work();
+    const auto work = commit_.next_work({});
     return work && std::holds_alternative<Plan>(*work);
   }
   /// "<sync>: <values>"
   std::string finished() {
-    const auto synced = commit_.plan_done();
+    const auto synced = commit_.plan_done({});
     return synced ? std::to_string(synced->number) + ": " + std::to_string(synced->values) : "";
   }
 
-  GroupCommit commit_{log()};
+  GroupCommit commit_{log(), {}};
 };
 
 TEST_F(AGroupCommit, GivesTheDiskNothingBeforeASync) {
-  EXPECT_FALSE(commit_.next_work());
+  EXPECT_FALSE(commit_.next_work({}));
   append(2);
-  EXPECT_FALSE(commit_.next_work());
+  EXPECT_FALSE(commit_.next_work({}));
   EXPECT_EQ(commit_.unsynced(), 2u);
   commit_.sync(1);
   ASSERT_TRUE(has_plan());
   EXPECT_EQ(commit_.under_way(), 2u);
   EXPECT_EQ(finished(), "1: 2");
   EXPECT_EQ(commit_.unsynced(), 0u);
-  EXPECT_FALSE(commit_.next_work());
+  EXPECT_FALSE(commit_.next_work({}));
 }
 
 TEST_F(AGroupCommit, MakesOnePlanOfAllThatGathersWhileTheDiskIsBusy) {
@@ -57,7 +57,7 @@ TEST_F(AGroupCommit, MakesOnePlanOfAllThatGathersWhileTheDiskIsBusy) {
   commit_.sync(2);
   append(3);
   commit_.sync(3);
-  EXPECT_FALSE(commit_.next_work());
+  EXPECT_FALSE(commit_.next_work({}));
   EXPECT_EQ(finished(), "1: 1");
   ASSERT_TRUE(has_plan());
   EXPECT_EQ(finished(), "3: 5");
@@ -71,7 +71,7 @@ TEST_F(AGroupCommit, WaitsForTheEndOfATurnWhoseValuesMayStillBeLost) {
   commit_.sync(2);
   append(1);
   EXPECT_EQ(finished(), "1: 1");
-  EXPECT_FALSE(commit_.next_work());
+  EXPECT_FALSE(commit_.next_work({}));
   commit_.sync(3);
   ASSERT_TRUE(has_plan());
   EXPECT_EQ(finished(), "3: 2");

@@ -2,6 +2,7 @@
 
 #include "core/store/mark.hpp"
 
+#include <chrono>
 #include <string>
 #include <variant>
 #include <vector>
@@ -18,16 +19,16 @@ class AMarkedLog : public testing::Test {
  protected:
   AMarkedLog() {
     machine_.start();
-    commit_.emplace(std::move(*machine_.log));
+    commit_.emplace(std::move(*machine_.log), base::Time());
   }
   store::Plan plan_of(const std::string& value) {
     commit_->append(kFirst, value);
     commit_->sync(++syncs_);
-    return std::get<store::Plan>(*commit_->next_work());
+    return std::get<store::Plan>(*commit_->next_work({}));
   }
   void commit(const std::string& value) {
     ASSERT_TRUE(machine_.carry_out(plan_of(value)));
-    commit_->plan_done();
+    commit_->plan_done({});
   }
   std::string bytes_of(std::size_t file) {
     return std::string(machine_.folder.files()[file].bytes);
@@ -71,7 +72,9 @@ TEST_F(AMarkedLog, IsRefusedWithoutItsWholeMark) {
 
 TEST_F(AMarkedLog, KeepsTheSyncedMarkThroughAPowerFailure) {
   commit("a");
-  machine_.carry_out({commit_->sync_mark()});
+  const base::Time later(std::chrono::seconds(1));
+  machine_.carry_out(std::get<store::Plan>(commit_->next_work(later).value()));
+  commit_->plan_done(later);
   commit("b");
   machine_.folder.damage(store::kMarkFile, 4096, machine_.random);  // a torn write
   EXPECT_EQ(store::mark_in(machine_.folder.files())->transaction, 1u);

@@ -11,4 +11,5 @@ unit_core += files(
   'replace_test.cpp',
   'steps_test.cpp',
   'torn_test.cpp',
+  'upkeep_test.cpp',
 )

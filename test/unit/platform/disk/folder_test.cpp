@@ -30,6 +30,17 @@ TEST(AFolder, IsMadeWithTheOneItIsIn) {
   EXPECT_THROW(Folder(temporary.path() + "/none"), std::system_error);
 }
 
+TEST(AFolder, IsNotMadeOnADiskThatMayNotBeMountedAndTheErrorSaysWhatToDo) {
+  const TemporaryFolder temporary;
+  const std::string disk = temporary.path() + "/disk";
+  try {
+    Folder::make(disk + "/data/0");
+    ADD_FAILURE() << "no error";
+  } catch (const std::system_error& error) {
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "first mount or create " + disk + ")", error.what());
+  }
+}
+
 TEST(AFolder, IsLockedAgainstOtherProcessesWhichLearnTheOwnersId) {
   const TemporaryFolder temporary;
   Folder folder(temporary.path());
