@@ -134,6 +134,13 @@ void append_seconds(std::string& to, std::chrono::nanoseconds time) {
 void append_members(std::string& to, const observe::Event& event, std::size_t text_max) {
   Fields fields(to, text_max);
   std::visit([&](const auto& e) { e.fields(fields); }, event);
+  const auto* note = std::get_if<observe::AgentNote>(&event);
+  if (!note) return;
+  const auto& [trace_id, entity, task, attempt] = note->about;
+  if (!trace_id.empty()) fields("trace_id", trace_id);
+  if (!entity.empty()) fields("entity", entity);
+  if (!task.empty()) fields("task", task);
+  if (attempt != 0) fields("attempt", attempt);
 }
 
 std::string name_members(base::NodeId node, const observe::Event& event,

@@ -192,14 +192,19 @@ Family Metrics::detections() const {
   return family;
 }
 
-Family Metrics::certificates() const {
-  Family family{
-      "ovid_certificate_expiry_timestamp_seconds",
-      "Earliest expiry among the TLS certificates of the box's gateways; absent without TLS"};
-  for (const auto& [id, node] : nodes_)
-    if (node.own && node.own->certificate_expires != 0)
-      put(family, {id, std::nullopt, {}, static_cast<double>(node.own->certificate_expires)});
-  return family;
+void Metrics::add_certificates(std::vector<Family>& families) const {
+  const auto add = [&](Family family, std::int64_t NodeFigures::*time) {
+    for (const auto& [id, node] : nodes_)
+      if (node.own && (*node.own).*time != 0)
+        put(family, {id, std::nullopt, {}, static_cast<double>((*node.own).*time)});
+    if (!family.series.empty()) families.push_back(std::move(family));
+  };
+  add({"ovid_certificate_expiry_timestamp_seconds",
+       "Earliest expiry among the TLS certificates of the box's gateways; absent without TLS"},
+      &NodeFigures::certificate_expires);
+  add({"ovid_certificate_warning_timestamp_seconds",
+       "Time from which the box warns that a TLS certificate expires; absent without TLS"},
+      &NodeFigures::certificate_warning);
 }
 
 /// A replica has the series of a capacity only if it reports its limit.
@@ -284,6 +289,8 @@ void Metrics::add_groups(std::vector<Family>& families) const {
   add({"ovid_entities", "Entities of the shard"}, &GroupFigures::entities, true);
   add({"ovid_entity_timers", "Pending timers of the shard's entities"}, &GroupFigures::timers,
       true);
+  add({"ovid_timer_lag_seconds", "How long the earliest pending timer has been overdue"},
+      &GroupFigures::timer_lag_s, true);
   add({"ovid_open_tasks", "Tasks without a result, including the parked ones"},
       &GroupFigures::tasks, true);
   add({"ovid_oldest_task_seconds", "Age of the oldest open task"}, &GroupFigures::oldest_task_s,
@@ -321,7 +328,7 @@ std::vector<Family> Metrics::families() const {
   }
   families.push_back(ended_sessions());
   families.push_back(detections());
-  if (Family family = certificates(); !family.series.empty()) families.push_back(std::move(family));
+  add_certificates(families);
   if (!names_.empty()) add_groups(families);
   return families;
 }

@@ -97,7 +97,7 @@ class Metrics {
   void put(Family& family, Series series, bool adds_up = true) const;
   Family ended_sessions() const;
   Family detections() const;
-  Family certificates() const;
+  void add_certificates(std::vector<Family>& families) const;
   void add_capacities(std::vector<Family>& families) const;
   void add_groups(std::vector<Family>& families) const;
 

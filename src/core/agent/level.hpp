@@ -72,6 +72,12 @@ inline constexpr Level kWithdrawalLevel = 6;
 inline constexpr Level kEventOrderLevel = 7;
 /// Applications have the attribute `capacity_margin`.
 inline constexpr Level kMarginLevel = 7;
+/// Calls and the work that they cause carry a `traceparent`, and logged notes have fields.
+inline constexpr Level kTracingLevel = 7;
+/// Shards count the ends of workflows and keep their histories, within `history_capacity`.
+inline constexpr Level kHistoryLevel = 7;
+/// The deadline of a task or a retention may get its timestamp after its step.
+inline constexpr Level kProvisionalDeadlineLevel = 7;
 /// A service file may have zones, and a change may rebalance the replicas.
 inline constexpr Level kPlacementLevel = 7;
 /// Each shard of a restore is founded on one of its own boxes.
@@ -81,6 +87,8 @@ inline constexpr Level kPackedLevel = 7;
 /// Programs that support this level accept layouts as deltas, whatever the level of their grid. In
 /// a grid at this level, a box reports mere progress only to the boxes that need it.
 inline constexpr Level kDeltaLevel = 7;
+/// Programs that support this level purge their disks, whatever the level of their grid.
+inline constexpr Level kPurgeLevel = 7;
 
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.

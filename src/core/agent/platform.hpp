@@ -48,6 +48,9 @@ class Platform {
   virtual std::vector<std::string> read_back(StreamId /*stream*/, std::size_t /*part*/) {
     return {};
   }
+  /// Returns whether all that was discarded up to this mark has left the disk. The mark must be
+  /// durable. The first call requests that, and the work begins with the next write.
+  virtual bool purge(std::uint64_t /*mark*/) { return true; }
 
   // A platform without links keeps these defaults.
 

@@ -60,13 +60,32 @@ inline std::size_t printable_bytes(std::string_view text) {
   return size;
 }
 
-/// The whole text. What is not printable appears as in a string of C: \n, \r, \t or \x1b.
+/// Whether printable_bytes() accepts every character of the text. Keys and names must be printable.
+inline bool is_printable(std::string_view text) {
+  while (const std::size_t size = printable_bytes(text)) text.remove_prefix(size);
+  return text.empty();
+}
+
+/// Like printable_bytes(), but also 0 for a character with Unicode's property Bidi_Control. Such a
+/// character is valid in a key, but makes a terminal reorder the rest of the line.
+inline std::size_t displayable_bytes(std::string_view text) {
+  const std::size_t size = printable_bytes(text);
+  if (text.starts_with("\xd8\x9c")) return 0;  // U+061C
+  if (size != 3 || text[0] != '\xe2') return size;
+  const int code = 0x2000 | ((text[1] & 0x3f) << 6) | (text[2] & 0x3f);
+  const bool is_mark = code == 0x200e || code == 0x200f;
+  const bool is_embedding = code >= 0x202a && code <= 0x202e;
+  const bool is_isolate = code >= 0x2066 && code <= 0x2069;
+  return is_mark || is_embedding || is_isolate ? 0 : size;
+}
+
+/// The whole text. What is not displayable appears as in a string of C: \n, \r, \t or \x1b.
 inline std::string on_one_line(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   std::string line;
   line.reserve(text.size());
   while (!text.empty()) {
-    const std::size_t size = printable_bytes(text);
+    const std::size_t size = displayable_bytes(text);
     line += text.substr(0, size);
     if (size == 0) {
       const auto c = static_cast<unsigned char>(text.front());

@@ -32,7 +32,8 @@ const char* name_of(const Entry& entry) {
       "a sync",
       "a crash",
       "a failure",
-      "a change of peers"};
+      "a change of peers",
+      "a check of a purge"};
   return kNames[entry.index()];
 }
 
@@ -118,6 +119,12 @@ std::vector<std::string> Recorder::read_back(agent::AgentId agent, std::size_t p
   std::vector<std::string> values = driver_.store->read_back(agent, part);
   entries_.emplace_back(GotRecovered{agent, std::nullopt, values});
   return values;
+}
+
+bool Recorder::purge(std::uint64_t sync) {
+  const bool is_purged = driver_.store->purge(sync);
+  entries_.emplace_back(FoundPurged{is_purged});
+  return is_purged;
 }
 
 void Recorder::append(agent::AgentId agent, std::string_view value) {

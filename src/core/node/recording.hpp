@@ -43,6 +43,9 @@ struct FoundFault {
 struct FoundRepliesLeft {
   std::size_t bytes;
 };
+struct FoundPurged {
+  bool is_purged;
+};
 struct GotRecovered {
   agent::AgentId agent;
   std::optional<std::string> checkpoint;
@@ -95,7 +98,7 @@ struct DidFail {
 using Entry = std::variant<Starts, TurnBegins, Reported, SawMessage, SawLine, Came, Left, Stored,
                            SawStoreFail, TurnEnds, Drew, FoundFault, FoundRepliesLeft, GotRecovered,
                            DidConnect, DidSend, DidReply, DidSendReplies, DidAppend, DidCheckpoint,
-                           DidSync, DidCrash, DidFail, PeerChanged>;
+                           DidSync, DidCrash, DidFail, PeerChanged, FoundPurged>;
 
 /// A short text for an entry, without its contents.
 const char* name_of(const Entry& entry);
@@ -133,6 +136,7 @@ class Recorder final : private link::Transport,
   // Store
   Recovery recover(agent::AgentId agent) override;
   std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
+  bool purge(std::uint64_t sync) override;
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

@@ -122,6 +122,10 @@ class Replay final : private link::Transport,
     const Recovery got = recover(agent);
     return {got.appended.begin(), got.appended.end()};
   }
+  bool purge(std::uint64_t /*sync*/) override {
+    const auto* found = expect<FoundPurged>();
+    return found != nullptr && found->is_purged;
+  }
   void append(agent::AgentId agent, std::string_view value) override {
     expect_same(DidAppend{agent, std::string(value)});
   }

@@ -46,6 +46,8 @@ class Store {
   virtual std::vector<std::string> read_back(agent::AgentId /*agent*/, std::size_t /*part*/) {
     return {};
   }
+  /// See agent::Platform::purge. Only the store of a service's box needs it.
+  virtual bool purge(std::uint64_t /*sync*/) { return false; }
   virtual void append(agent::AgentId agent, std::string_view value) = 0;
   /// Replaces all that was appended and checkpointed for this agent so far.
   virtual void checkpoint(agent::AgentId agent, std::string_view value) = 0;

@@ -78,6 +78,7 @@ class TurnEffects final : public agent::Platform {
   std::vector<std::string> read_back(agent::StreamId stream, std::size_t part) override {
     return obeys() ? services_.store->read_back({stream}, part) : std::vector<std::string>();
   }
+  bool purge(std::uint64_t mark) override { return obeys() && services_.store->purge(mark); }
   void write(agent::StreamId stream, std::string_view value) override {
     if (obeys()) append({stream}, value);
   }

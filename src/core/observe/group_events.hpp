@@ -41,6 +41,7 @@ struct GroupFigures {
   std::uint64_t parked = 0;
   std::uint64_t backlog_bytes = 0;
   std::uint64_t oldest_task_s = 0;
+  std::uint64_t timer_lag_s = 0;
   std::uint64_t limits_reached = 0;
   std::uint64_t backlog_capacity = 0;
   std::uint64_t parked_bytes = 0;
@@ -68,6 +69,7 @@ struct GroupFigures {
     f("parked_capacity", parked_capacity), f("idempotency_bytes", idempotency_bytes);
     f("idempotency_capacity", idempotency_capacity);
     f("used_bytes", used_bytes), f("capacity", capacity), f("discarded", discarded);
+    f("timer_lag_s", timer_lag_s);
   }
   bool operator==(const GroupFigures&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/log_fields.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/severity.hpp"
 #include "ovid/base/time.hpp"
@@ -44,6 +45,8 @@ struct AgentNote {
   std::string agent;  ///< its name
   base::Severity level = base::Severity::Info;
   std::string text;
+  /// fields() omits these, because it also defines the format of recordings.
+  base::LogFields about{};
   base::Severity severity() const { return level; }
   template <typename F>
   void fields(F&& f) const {
@@ -103,11 +106,14 @@ struct NodeFigures {
   std::uint64_t unreachable = 0;   ///< messages of its agents for nodes that were not up: dropped
   /// When the first TLS certificate of its gateways expires, in Unix seconds; 0 without TLS.
   std::int64_t certificate_expires = 0;
+  /// From this time on, the box warns that a certificate expires. The unit is the same.
+  std::int64_t certificate_warning = 0;
   template <typename F>
   void fields(F&& f) const {
     f("incarnation", incarnation), f("nodes", nodes), f("up_ms", up_since), f("cpu_ms", cpu);
     f("memory_bytes", memory_bytes), f("clients", clients), f("dropped", dropped);
     f("unreachable", unreachable), f("certificate_expires", certificate_expires);
+    f("certificate_warning", certificate_warning);
   }
   bool operator==(const NodeFigures&) const = default;
 };

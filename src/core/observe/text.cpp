@@ -167,6 +167,7 @@ std::string in_brackets(std::string_view meaning) {
 }
 
 std::string text(const SignalEndsNode& e) {
+  if (e.signal.empty()) return "stopped normally";
   return fmt::format("stopped by a signal: {}{}", e.signal, in_brackets(e.meaning));
 }
 

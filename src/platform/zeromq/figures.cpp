@@ -34,9 +34,9 @@ void Figures::tell(base::Time now, const node::Node& node, std::size_t clients,
   if (now < due()) return;
   due_ = now + 1s;
   if (stream_.wants<observe::NodeFigures>())
-    stream_.tell(observe::NodeFigures{node.incarnation(), nodes_, now - began_, cpu_time(),
-                                      memory_bytes(), clients, dropped + node.dropped(),
-                                      node.unreachable(), certificate_expires_});
+    stream_.tell(observe::NodeFigures{
+        node.incarnation(), nodes_, now - began_, cpu_time(), memory_bytes(), clients,
+        dropped + node.dropped(), node.unreachable(), certificate_expires_, certificate_warning_});
   node.tell_figures();
 }
 

@@ -18,6 +18,7 @@ class Figures {
   void set_nodes(int nodes) { nodes_ = nodes; }
   /// See observe::NodeFigures.
   void set_certificate_expiry(std::int64_t unix_seconds) { certificate_expires_ = unix_seconds; }
+  void set_certificate_warning(std::int64_t unix_seconds) { certificate_warning_ = unix_seconds; }
   /// When tell() has something to do; base::kNever while nobody reads figures.
   base::Time due() const { return wanted() ? due_ : base::kNever; }
   /// Of the node, with so many clients; `dropped`: messages that did not get as far as the node.
@@ -31,6 +32,7 @@ class Figures {
   observe::Stream& stream_;
   int nodes_;
   std::int64_t certificate_expires_ = 0;
+  std::int64_t certificate_warning_ = 0;
   base::Time began_{};  // when the node did
   base::Time due_{};
 };

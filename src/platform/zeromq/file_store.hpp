@@ -19,6 +19,7 @@ class FileStore final : public ReportingStore {
 
   node::Recovery recover(agent::AgentId agent) override;
   std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
+  bool purge(std::uint64_t sync) override { return log_->purge(sync); }
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/letter_case.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::config {
@@ -18,8 +19,7 @@ constexpr const char* kGoProgramAdvice =
 bool take_type_prefix(std::string_view& text, std::initializer_list<std::string_view> words) {
   const std::size_t end = text.find_first_of(": ");
   if (end == std::string_view::npos) return false;
-  std::string word(text.substr(0, end));
-  for (char& each : word) each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  const std::string word = base::lower_case(text.substr(0, end));
   if (std::ranges::count(words, word) == 0) return false;
   text.remove_prefix(std::min(text.find_first_not_of(": ", end), text.size()));
   return true;

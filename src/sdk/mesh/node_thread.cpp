@@ -78,6 +78,11 @@ void NodeThread::run() {
 
 void NodeThread::read(const observe::Event& event) {
   if (std::holds_alternative<observe::NodeFailed>(event)) on_failure_(observe::text_of(event));
+  write(event);
+  if (const auto advice = flaps_.advice_after(event, "`silence`")) write(*advice);
+}
+
+void NodeThread::write(const observe::Event& event) const {
   const base::Severity severity = observe::severity_of(event);
   if (!log_ || severity < base::Severity::Info || !observe::is_worth_a_line(event)) return;
   try {

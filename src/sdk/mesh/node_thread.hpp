@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/observe/chronicle.hpp"
+#include "core/observe/flap_watch.hpp"
 #include "core/observe/stream.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/zeromq/loop.hpp"
@@ -42,6 +43,7 @@ class NodeThread final : private observe::Reader {
   void open_feed(int port);
   void run();
   void read(const observe::Event& event) override;
+  void write(const observe::Event& event) const;
 
   const base::NodeId self_;
   const std::function<void(std::string_view)> log_;
@@ -49,6 +51,7 @@ class NodeThread final : private observe::Reader {
   const disk::Descriptor wake_ = make_eventfd();
   std::atomic<bool> stops_ = false;
   net::SystemRandom random_;
+  observe::FlapWatch flaps_;
   observe::Stream stream_;
   observe::Chronicle chronicle_;
   zmq::context_t context_ = net::make_context();

@@ -230,5 +230,17 @@ TEST(Writers, KeepOrdinaryText) {
   }
 }
 
+TEST(Writers, EscapeBidirectionalControlsThoughKeysMayHaveThem) {
+  for (const char last : std::string_view("\x8e\x8f\xaa\xab\xac\xad\xae")) {
+    const std::string control{'\xe2', '\x80', last};
+    EXPECT_TRUE(base::on_one_line(control).starts_with(R"(\xe2\x80\x)"));
+    EXPECT_TRUE(base::is_printable(control));
+  }
+  EXPECT_EQ(base::printable_lines("\u2066x\u2069\n\u061c"),
+            "\\xe2\\x81\\xa6x\\xe2\\x81\\xa9\n\\xd8\\x9c");
+  // Hebrew, the joiner of emoji and the narrow space are ordinary text.
+  EXPECT_EQ(base::on_one_line("\u05d0\u200d\u202f"), "\u05d0\u200d\u202f");
+}
+
 }  // namespace
 }  // namespace ovid

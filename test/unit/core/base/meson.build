@@ -1,5 +1,6 @@
 unit_core += files(
   'bytes_test.cpp',
+  'error_test.cpp',
   'fields_test.cpp',
   'fifo_test.cpp',
   'node_set_test.cpp',

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/observe/flap_watch.hpp"
 #include "core/observe/text.hpp"
 
 namespace ovid::observe {
@@ -78,6 +79,17 @@ TEST(Event, NamesThePeerThatItIsAbout) {
   EXPECT_EQ(peer_of(Dropped{NodeId{2}, DropReason::Stranger, "", 1}), NodeId{2});
   EXPECT_EQ(peer_of(Dropped{std::nullopt, DropReason::Stranger, "", 1}), std::nullopt);
   EXPECT_EQ(peer_of(Late{}), std::nullopt);
+}
+
+TEST(FlapWatch, AdvisesOnceIfSessionsWithOneProcessKeepTimingOut) {
+  FlapWatch watch;
+  const auto advises = [&watch](std::uint64_t incarnation, base::EndCause cause) {
+    const SessionEnded end{NodeId{2}, {incarnation}, {6}, {7}, cause};
+    return watch.advice_after(end, "--silence-ms").has_value();
+  };
+  for (std::uint64_t i = 1; i <= 5; ++i) EXPECT_FALSE(advises(i, base::EndCause::Silent));
+  for (int i = 1; i <= 5; ++i) EXPECT_FALSE(advises(9, base::EndCause::QueueFull));
+  for (int i = 1; i <= 5; ++i) EXPECT_EQ(advises(9, base::EndCause::Silent), i == 3);
 }
 
 TEST(Event, OfAnEndedSessionHasCauseAndCounts) {
