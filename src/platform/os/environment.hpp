@@ -6,7 +6,6 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace ovid::app {
@@ -20,20 +19,7 @@ void set_service_environment(const std::map<std::string, std::string>& variables
 /// Returns whether set_service_environment() has set this variable.
 bool is_set_by_service(const std::string& name);
 
-/// Hides the values of the service's secrets in text for people.
-class Redactor {
- public:
-  /// Takes the secrets from the environment.
-  Redactor();
-  /// Takes the values by name.
-  explicit Redactor(const std::map<std::string, std::string>& secrets);
-
-  bool has_secrets() const { return !names_.empty(); }
-  /// Replaces each secret, and each line of one, with "[secret NAME]".
-  std::string redacted(std::string_view text) const;
-
- private:
-  std::map<std::string, std::string> names_;  // by a line of the value
-};
+/// Returns the values of the service's secrets by name, without the placeholders.
+std::map<std::string, std::string> inherited_secrets();
 
 }  // namespace ovid::app

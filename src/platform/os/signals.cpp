@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "core/base/cannot_start.hpp"
@@ -54,6 +55,13 @@ sigset_t ours() {
   return set;
 }
 
+/// A thread that a Python module has started during its import blocks no signal, so the kernel
+/// delivers them there. The main thread gets here only after it has unblocked them.
+void forward_to_main_thread(int signal) {
+  if (syscall(SYS_gettid) == getpid()) std::signal(signal, SIG_DFL);
+  syscall(SYS_tgkill, getpid(), getpid(), signal);
+}
+
 /// Of a signal in ours(). sigabbrev_np() would need glibc 2.32.
 std::string name_of(int signal) {
   constexpr std::pair<int, const char*> kNames[] = {
@@ -77,7 +85,7 @@ const char* meaning_of(int signal) {
     case SIGHUP:
       return hangup_ends_node()
                  ? "its terminal was closed; nohup prevents this"
-                 : "nothing is reloaded; only a service can be changed, by `ovid apply`";
+                 : "nothing is reloaded; a service changes only when you apply its file";
     case SIGXCPU:
       return "the soft limit of CPU time is reached; the hard limit kills the process";
     default:
@@ -91,6 +99,9 @@ Signals::Signals() {
   const sigset_t set = ours();
   // Only these; signals that the parent had blocked are unblocked.
   sigprocmask(SIG_SETMASK, &set, nullptr);
+  for (int signal = 1; signal <= SIGRTMAX; ++signal)
+    if (sigismember(&set, signal) == 1 && handler_of(signal) == SIG_DFL)
+      std::signal(signal, forward_to_main_thread);
   std::signal(SIGPIPE, SIG_IGN);  // a node continues if its log is closed,
   std::signal(SIGXFSZ, SIG_IGN);  // or may not grow any more
   for (const int signal : kLeaveACore)
@@ -106,6 +117,11 @@ bool Signals::end_node(observe::Stream& stream) {
   const std::size_t count = bytes > 0 ? static_cast<std::size_t>(bytes) / sizeof come[0] : 0;
   for (std::size_t i = 0; i < count; ++i) {
     const int signal = static_cast<int>(come[i].ssi_signo);
+    if (signal == SIGTERM && come[i].ssi_code == SI_QUEUE &&
+        static_cast<pid_t>(come[i].ssi_pid) == getpid()) {
+      stream.tell(observe::SignalEndsNode{});
+      return true;
+    }
     if (signal == SIGTERM || signal == SIGINT || (signal == SIGHUP && hangup_ends_node())) {
       stream.tell(observe::SignalEndsNode{name_of(signal), meaning_of(signal)});
       return true;
@@ -113,6 +129,11 @@ bool Signals::end_node(observe::Stream& stream) {
     stream.tell(observe::SignalIgnored{name_of(signal), meaning_of(signal), ++ignored_[signal]});
   }
   return false;
+}
+
+void Signals::request_end() {
+  // If the queue is full, the kernel still delivers the signal, though without its sender.
+  sigqueue(getpid(), SIGTERM, sigval{});
 }
 
 void Signals::give_back() {

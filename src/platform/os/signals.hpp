@@ -24,6 +24,8 @@ class Signals {
   /// Reads the signals that have arrived. True if one of them ends the node; the others are
   /// ignored. Reports all of them to the stream.
   bool end_node(observe::Stream& stream);
+  /// Ends this process's node as SIGTERM does, but the log names no signal. Any thread may call it.
+  static void request_end();
 
   /// Unblocks all signals: for a process that only has to write why it could not start, to a
   /// standard error that may never be read.

@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "platform/os/redactor.hpp"
+
 namespace ovid::app {
 namespace {
 
@@ -35,18 +37,6 @@ TEST_F(ServiceEnvironment, APlaceholderNeverPassesForASecret) {
   }
   EXPECT_EQ(Redactor().redacted("placeholder from the operator"),
             "placeholder [secret TEST_INHERITED]");
-}
-
-TEST(Redactor, HidesEveryOccurrenceAndLeavesNoPartOfOverlappingSecrets) {
-  const Redactor redactor({{"A", "abcdef12"}, {"B", "ef123456"}, {"C", "secret"}});
-  EXPECT_EQ(redactor.redacted("abcdef12, ef123456abcdef12"), "[secret A], [secret B][secret A]");
-  EXPECT_EQ(redactor.redacted("<abcdef123456>"), "<[secret A]>");
-}
-
-TEST(Redactor, HidesEachLineOfASecretButNoShortValue) {
-  const Redactor redactor({{"PEM", "first line\r\n\n  second line\n"}, {"PIN", "1"}});
-  EXPECT_EQ(redactor.redacted(R"(1: 'first line\r\n\n  second line')"),
-            R"(1: '[secret PEM]\r\n\n  [secret PEM]')");
 }
 
 }  // namespace
