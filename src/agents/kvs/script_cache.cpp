@@ -1,6 +1,7 @@
 #include "agents/kvs/script_cache.hpp"
 
 #include "agents/kvs/sha1.hpp"
+#include "core/base/letter_case.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -22,10 +23,7 @@ std::string ScriptCache::add(std::string_view body) {
 }
 
 const std::string* ScriptCache::find(std::string_view sha) const {
-  std::string lowercase(sha);
-  for (char& digit : lowercase)
-    if (digit >= 'A' && digit <= 'F') digit = static_cast<char>(digit - 'A' + 'a');
-  const auto found = scripts_.find(lowercase);
+  const auto found = scripts_.find(base::lower_case(sha));
   return found == scripts_.end() ? nullptr : &found->second;
 }
 

@@ -24,12 +24,14 @@ constexpr int kQuietTicks = 5;
 
 }  // namespace
 
-Box::Box(Settings given)
+Box::Box(Settings given, ReadFreeSpace free_space)
     : Context(std::move(given)),
       fingerprint_(fingerprint_of(settings.spec)),
-      peers_(*this, up_, [this](BoxNumber to, std::string_view text) {
-        effects_->send(agent::Address{{to}, place_}, text);
-      }) {
+      peers_(*this, up_,
+             [this](BoxNumber to, std::string_view text) {
+               effects_->send(agent::Address{{to}, place_}, text);
+             }),
+      purger_(*this, replicas_, router_, std::move(free_space)) {
   latest_.spec = settings.spec;
 }
 
@@ -221,6 +223,7 @@ void Box::receive_for_group(BoxNumber from, Message message, std::string_view te
                    if (Term* term = replicas_.term(listen.group)) term->receive(from, listen);
                  },
                  [&](Notices& notices) { router_.receive(notices); },
+                 [&](ReleaseResults& release) { purger_.receive(release); },
                  [&](Piece& piece) { router_.receive(piece); },
                  [&](auto& other) {
                    if constexpr (requires { other.results; }) {
@@ -280,6 +283,7 @@ void Box::end_turn() {
     return;
   }
   if (now() >= tick_at_) tick();
+  purger_.work();
   turn_cost = {};
   bool has_work = true;
   for (int round = 0; has_work && round < kRoundsPerTurn && turn_cost < kStepsCostMax; ++round)
@@ -402,6 +406,7 @@ void Box::tick() {
   transfers.expire(now());
   parked.expire(now());
   watch_disk();
+  purger_.tick();
   read_peer_clocks();
   for (auto& [group, replica] : replicas_.all()) replica.tick();
   needs_report_ = true;

@@ -17,6 +17,7 @@
 #include "replication/cluster/box/disk_monitor.hpp"
 #include "replication/cluster/box/generations.hpp"
 #include "replication/cluster/box/peers.hpp"
+#include "replication/cluster/box/purger.hpp"
 #include "replication/cluster/box/relays.hpp"
 #include "replication/cluster/box/replicas.hpp"
 #include "replication/cluster/box/router.hpp"
@@ -26,7 +27,7 @@ namespace ovid::cluster {
 
 class Box final : public Supervisor, private Context {
  public:
-  explicit Box(Settings given);
+  Box(Settings given, ReadFreeSpace free_space);
 
   void step(const agent::Event& event, agent::Effects& effects) override;
   void attach(agent::Platform& node) override { platform = &node; }
@@ -42,6 +43,7 @@ class Box final : public Supervisor, private Context {
   bool may_exit() const override { return may_exit_; }
   void backup(GroupId group, std::function<void(std::optional<Capture>)> done) override;
   void release(base::PieceStream values) override;
+  PurgeStatus purge(std::uint64_t token) override { return purger_.request(token); }
   Refusal apply(const Spec& target, Version seen, bool delete_data, std::uint64_t token,
                 bool rebalance) override;
   Refusal abort() override;
@@ -97,6 +99,7 @@ class Box final : public Supervisor, private Context {
   Replicas replicas_{*this};
   Router router_{*this};
   Relays relays_{*this, replicas_, router_};
+  Purger purger_;
   DiskMonitor disk_;
   std::optional<Generations> generations_;
   std::deque<std::variant<std::string, Message>> local_;  // messages to this box

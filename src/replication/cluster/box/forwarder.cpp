@@ -137,7 +137,7 @@ void Forwarder::flush() {
   if (!withdrawn_.empty()) flush_withdrawals();
   wants_session_ &= !is_open_ && box_.latest.move.has_value();
   // A write that a stopping box may never answer would end with an unknown outcome.
-  if ((!writes_.empty() || wants_session_) &&
+  if ((!writes_.empty() || wants_session_ || owes_acknowledgement_) &&
       (leader_->box == box_.self || !is_stopping(box_.up, leader_->box)))
     flush_writes();
   if (!reads_.empty() && (read_batch_ == 0 || reads_.begin()->first > last_read_)) flush_reads();
@@ -151,6 +151,7 @@ void Forwarder::flush_withdrawals() {
 }
 
 void Forwarder::flush_writes() {
+  owes_acknowledgement_ = false;
   const auto unexecuted = writes_.upper_bound(executed_);
   while (!in_flight_.empty() &&
          (unexecuted == writes_.end() || in_flight_.front().first < unexecuted->first))

@@ -36,6 +36,13 @@ class Forwarder {
   Pacer& pacer() { return pacer_; }
   /// Makes flush() open the session without a write, as long as slots are moving.
   void open_session() { wants_session_ = true; }
+  /// Makes flush() acknowledge the results so far, which otherwise the next write does.
+  void acknowledge() { owes_acknowledgement_ = probes_ = true; }
+  /// Returns a number that CallSession::attempt can reach only by an entry that is yet to be sent.
+  std::uint64_t begin_attempt() {
+    start_over();
+    return attempt_;
+  }
   /// Whether the call may take effect all the same.
   bool withdraw(std::uint64_t number);
   bool is_executed(std::uint64_t number) const {
@@ -96,6 +103,7 @@ class Forwarder {
   std::uint64_t session_ = 0;          // the latest one that the group has had for this box
   bool is_open_ = false;               // it belongs to this incarnation
   bool wants_session_ = false;
+  bool owes_acknowledgement_ = false;
   std::uint64_t attempt_ = 1;
   std::uint64_t sent_ = 0;                                       // the last call of this attempt
   std::uint64_t executed_ = 0;                                   // never decreases within a session

@@ -10,6 +10,7 @@ cluster_box_files = files(
   'operator_requests.cpp',
   'pacer.cpp',
   'peers.cpp',
+  'purger.cpp',
   'relays.cpp',
   'replicas.cpp',
   'reply_downloads.cpp',

@@ -100,8 +100,8 @@ Box::Refusal Box::upgrade(Level level, std::uint64_t token) {
 Box::Refusal Box::stage(const RestoredShards& shards, AgentImages own, std::uint64_t token) {
   if (latest.token == token) return {};
   const Layout layout = latest_with_hosts(*this);
-  if (std::string why = founding_refusal(layout, up, shards, code_known_to(*this)); !why.empty())
-    return {why};
+  if (const base::Error error = founding_refusal(layout, up, shards, code_known_to(*this)))
+    return {error.text()};
   replicas_.stage(token, std::move(own));
   return {};
 }
@@ -112,7 +112,7 @@ Box::Refusal Box::restore_staged(const RestoredShards& shards, bool delete_data,
   Term* term = controller(refusal);
   if (!term || latest.token == token || (latest.change && latest.aborted)) return refusal;
   const Layout layout = latest_with_hosts(*this);
-  if (std::string why = restore_refusal(layout, up, shards); !why.empty()) return {why};
+  if (const base::Error error = restore_refusal(layout, up, shards)) return {error.text()};
   const std::optional<base::Duration> wall = clocks.earliest_wall();
   if (!wall) return {};
   Layout next = begin_restore(layout, up, shards, delete_data, token);

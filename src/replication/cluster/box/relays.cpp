@@ -85,7 +85,8 @@ Relays::Running& Relays::running_for(GroupId group, const Wiring& wiring) {
   const Kind& kind = *box_.settings.find_kind(wiring.agent.type);
   auto relay =
       box_.settings.make_relay({calls_, agent, wiring.agent.type, [this] { return box_.now(); },
-                                log, code_id(kind.version, kind.code_hash)});
+                                log, code_id(kind.version, kind.code_hash),
+                                [this](std::string_view state) { box_.count_state(state); }});
   return relays_.emplace(group, Running{agent, wiring.agent.type, std::move(relay)}).first->second;
 }
 

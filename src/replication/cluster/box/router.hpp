@@ -36,6 +36,10 @@ class Router final : public Calls {
   base::ClientId connect(std::string agent, OnResult on_result, base::Duration timeout) override;
   base::ClientId connect_background(std::string agent, OnResult on_result,
                                     BackgroundQueue queue) override;
+  bool has_forwarded(base::ClientId client) const override {
+    const auto& calls = clients_.at(client).calls;
+    return !calls.empty() && calls.back().forwarded() != nullptr;
+  }
   void call(base::ClientId client, std::string_view request) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void watch(base::ClientId listener, std::uint16_t slot) override {
@@ -55,6 +59,8 @@ class Router final : public Calls {
 
   /// Null if no call has gone to the group.
   Forwarder* forwarder(GroupId group);
+  /// The layout must have the group.
+  Forwarder& ensure_forwarder(GroupId group);
   /// After reports or the layout have changed.
   void review();
   void tick();
@@ -92,7 +98,6 @@ class Router final : public Calls {
   std::pmr::memory_resource* memory_for(std::size_t bytes);
   void mark_changed(base::ClientId id, Client& client);
   Forwarder::OnResult result_handler();
-  Forwarder& ensure_forwarder(GroupId group);
   const Kind* kind_of(const Client& client) const;
 
   /// With `turn`, the first waiting call may go to that group without being held.

@@ -12,7 +12,11 @@
 namespace ovid::cluster {
 
 std::unique_ptr<Supervisor> make_supervisor(Settings settings) {
-  return std::make_unique<Box>(std::move(settings));
+  return make_supervisor(std::move(settings), {});
+}
+
+std::unique_ptr<Supervisor> make_supervisor(Settings settings, ReadFreeSpace free_space) {
+  return std::make_unique<Box>(std::move(settings), std::move(free_space));
 }
 
 Layout stored_layout(const ReadStream& read) {

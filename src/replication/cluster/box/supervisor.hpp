@@ -65,6 +65,9 @@ class Supervisor : public agent::Agent {
   virtual void backup(GroupId group, std::function<void(std::optional<Capture>)> done) = 0;
   /// Frees the values of an abandoned image over several turns.
   virtual void release(base::PieceStream values) = 0;
+  /// Removes from this box's disk all data that was deleted before the first call with this token.
+  /// Repeat the call until the purge has ended.
+  virtual PurgeStatus purge(std::uint64_t token) = 0;
 
   // Requests to the leader of the controller group. Each returns the reasons for a refusal. An
   // empty result promises nothing: repeat the request, at the current leader, until the layout

@@ -84,6 +84,8 @@ class Calls {
                                             BackgroundQueue /*queue*/) {
     return connect(std::move(agent), std::move(on_result), kReplyTimeout);
   }
+  /// Returns whether the client's latest call is known to have left the box, and is still open.
+  virtual bool has_forwarded(base::ClientId /*client*/) const { return false; }
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
   /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
   virtual void call(base::ClientId client, std::string_view request) = 0;

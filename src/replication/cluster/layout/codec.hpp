@@ -6,6 +6,7 @@
 //   `added`. Both lists are written in order, between braces: `{ 7 3:abc { 1 2 } }`.
 // - A reader skips the members that it does not know. Those that the writer did not know keep their
 //   defaults. So members are only ever appended to `added`.
+// - Empty members at the end of `added` are not written if their types have `kIsOmittable`.
 // - If a record has a function `decoded`, that derives what the writer has left out.
 // - Level 1 wrote `fields` alone, without braces.
 // - A pair, or any structure of two members without `fields`, has no braces and cannot grow.
@@ -79,6 +80,25 @@ std::string tag_of(std::size_t index) {
 }
 
 template <typename T>
+void put(base::FieldWriter& to, const T& value);
+
+template <typename T>
+bool is_omittable([[maybe_unused]] const T& member) {
+  if constexpr (requires { T::kIsOmittable; })
+    return member.empty();
+  else
+    return false;
+}
+
+inline void put_added(base::FieldWriter& /*to*/) {}
+
+void put_added(base::FieldWriter& to, const auto& first, const auto&... rest) {
+  if ((is_omittable(first) && ... && is_omittable(rest))) return;
+  put(to, first);
+  put_added(to, rest...);
+}
+
+template <typename T>
 void put(base::FieldWriter& to, const T& value) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     to.number(static_cast<std::uint64_t>(value));
@@ -100,7 +120,7 @@ void put(base::FieldWriter& to, const T& value) {
   } else if constexpr (requires { T::fields(value); }) {
     to.word('{');
     std::apply([&](const auto&... each) { (put(to, each), ...); }, T::fields(value));
-    std::apply([&](const auto&... each) { (put(to, each), ...); }, added_members(value));
+    std::apply([&](const auto&... each) { put_added(to, each...); }, added_members(value));
     to.word('}');
   } else {
     std::apply([&](const auto&... each) { (put(to, each), ...); }, members(value));

@@ -47,6 +47,7 @@ constexpr auto kKeyLevels = [] {
       {agent::kDeploySettingsLevel, Gateway, "password_file", "a list as `password_file`",
        FileKey::Value::List},
       {agent::kMarginLevel, Application, kMarginAttribute},
+      {agent::kHistoryLevel, Application, kHistoryAttribute},
       {agent::kPlacementLevel, Box, "zone"},
       {agent::kPlacementLevel, Agent, "leader_zone"},
   });
@@ -85,9 +86,11 @@ agent::Level level_for(const std::vector<FileKey>& keys) {
   return level;
 }
 
-std::string level_objection(const std::string& subject, agent::Level needed, agent::Level level) {
-  return fmt::format("{} needs level {}, but the grid is at level {}; run `ovid upgrade` first",
-                     subject, needed, level);
+base::Error level_objection(const std::string& subject, agent::Level needed, agent::Level level) {
+  if (level >= needed) return {};
+  return base::Error(
+      fmt::format("{} needs level {}, but the grid is at level {}; run `ovid upgrade` first",
+                  subject, needed, level));
 }
 
 std::vector<std::string> level_objections(const std::vector<FileKey>& keys, agent::Level level) {
@@ -95,7 +98,7 @@ std::vector<std::string> level_objections(const std::vector<FileKey>& keys, agen
   for (const FileKey& key : keys)
     for (const KeyLevel& row : kKeyLevels)
       if (row.covers(key) && level < row.level)
-        found.push_back(level_objection(subject_of(key, row), row.level, level));
+        found.push_back(level_objection(subject_of(key, row), row.level, level).text());
   return found;
 }
 

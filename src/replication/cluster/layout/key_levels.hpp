@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/agent/level.hpp"
+#include "core/base/error.hpp"
 
 namespace ovid::cluster {
 
@@ -30,8 +31,8 @@ std::vector<FileKey> keys_of_agents(const Spec& spec);
 
 /// Returns the lowest level that has all of these keys.
 agent::Level level_for(const std::vector<FileKey>& keys);
-/// Says that a grid at `level` lacks `subject`.
-std::string level_objection(const std::string& subject, agent::Level needed, agent::Level level);
+/// Returns an error if `subject` needs a higher level than the grid's.
+base::Error level_objection(const std::string& subject, agent::Level needed, agent::Level level);
 /// Returns an error for each key that a grid at this level must refuse.
 std::vector<std::string> level_objections(const std::vector<FileKey>& keys, agent::Level level);
 

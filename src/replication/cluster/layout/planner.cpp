@@ -259,8 +259,10 @@ std::vector<std::string> objections(const Layout& layout, const Change& change,
         "the file keeps no box of the grid, so its boxes would found another one; add the new "
         "boxes first, and remove the old ones in a second change"};
   std::vector<std::string> found = level_objections(keys_of_agents(change.target), layout.level);
-  if (change.rebalances && layout.level < agent::kPlacementLevel)
-    found.push_back(level_objection("--rebalance", agent::kPlacementLevel, layout.level));
+  if (const base::Error error =
+          level_objection("--rebalance", agent::kPlacementLevel, layout.level);
+      error && change.rebalances)
+    found.push_back(error.text());
   check_peer_routes(layout.spec, change.target, found);
   check_max_versions(layout, change.target, reports, found);
   if (std::string why = script_objection(layout, change, reports); !why.empty())

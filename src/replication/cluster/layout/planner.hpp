@@ -13,6 +13,7 @@ namespace ovid::cluster {
 
 /// A box knows this attribute of applications from kMarginLevel on.
 inline constexpr const char* kMarginAttribute = "capacity_margin";
+inline constexpr const char* kHistoryAttribute = "history_capacity";
 /// An attribute of applications, which a box knows from kHandlerTimeLevel on.
 inline constexpr const char* kHandlerTimeAttribute = "handler_seconds";
 

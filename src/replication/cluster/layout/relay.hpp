@@ -63,6 +63,7 @@ class Relay {
     std::function<base::Time()> now;
     std::function<void(base::Severity, const std::string&)> log;
     std::uint64_t code = 1;  ///< see code_id()
+    std::function<void(std::string_view)> count_state = [](std::string_view) {};
   };
   /// What the box knows of the shard in one turn.
   struct View {

@@ -78,6 +78,26 @@ struct BacklogShare {
   bool operator==(const BacklogShare&) const = default;
 };
 
+/// The most attempts of one task function that a shard now runs at once.
+struct TaskConcurrency {
+  std::uint32_t new_tasks = 0;
+  std::uint32_t retries = 0;  ///< of the tasks that have timed out
+
+  static auto fields(auto& self) { return std::tie(self.new_tasks, self.retries); }
+  bool operator==(const TaskConcurrency&) const = default;
+};
+
+/// How many workflows have ever ended in the partitions that one shard serves. The counts move with
+/// their partitions, so only their sum over all partitions never decreases.
+struct EndCounts {
+  std::uint32_t partitions = 0;
+  /// Each list is indexed by entities::WorkflowOutcome.
+  std::map<std::string, std::vector<std::uint64_t>> by_type{};
+
+  static auto fields(auto& self) { return std::tie(self.partitions, self.by_type); }
+  bool operator==(const EndCounts&) const = default;
+};
+
 /// What the table of one shard of an application holds, as its leader reports it.
 struct KeyedStatus {
   std::uint64_t entities = 0;
@@ -95,13 +115,19 @@ struct KeyedStatus {
   std::uint64_t parked_tasks = 0;                   ///< These count in both `tasks` and `parked`.
   /// These are the largest parts of a nearly full shard, such as "finished workflows of Trip".
   std::vector<BacklogShare> data_shares{};
+  /// These task functions wait for a limit that timeouts have lowered.
+  std::map<std::string, TaskConcurrency> throttled_tasks{};
+  EndCounts ends{};
+  CapacityUse histories{};  ///< It is not among `capacities`, because it is normally full.
+  std::uint64_t timer_lag_seconds = 0;  ///< The earliest pending timer is so long overdue.
 
   static auto fields(auto& self) {
     return std::tie(self.entities, self.timers, self.messages, self.tasks, self.parked,
                     self.backlog_bytes, self.oldest_task, self.is_backlogged, self.exhausted);
   }
   static auto added(auto& self) {
-    return std::tie(self.capacities, self.backlog_shares, self.parked_tasks, self.data_shares);
+    return std::tie(self.capacities, self.backlog_shares, self.parked_tasks, self.data_shares,
+                    self.throttled_tasks, self.ends, self.histories, self.timer_lag_seconds);
   }
   bool operator==(const KeyedStatus&) const = default;
 };

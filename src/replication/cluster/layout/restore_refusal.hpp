@@ -9,21 +9,22 @@
 #include <set>
 #include <string>
 
+#include "core/base/error.hpp"
 #include "replication/cluster/layout/restore_plan.hpp"
 
 namespace ovid::cluster {
 
-/// Returns why the grid's level is too low for the restore; empty if it suffices.
-std::string restore_refusal(const Layout& layout, const RestoredShards& shards);
-/// Returns why the restore must not begin now, whatever code the founders have; empty if it may.
-std::string restore_refusal(const Layout& layout, const Reports& reports,
+/// Returns why the grid's level is too low for the restore.
+base::Error restore_refusal(const Layout& layout, const RestoredShards& shards);
+/// Returns why the restore must not begin now, whatever code the founders have.
+base::Error restore_refusal(const Layout& layout, const Reports& reports,
                             const RestoredShards& shards);
 
 /// Returns the code that a box has for an agent, if that is known.
 using FounderCode = std::function<std::optional<Kind>(BoxNumber, const std::string& agent)>;
 
-/// Returns why a founder must not start the agent from its shard; empty if all may.
-std::string founding_refusal(const Layout& layout, const Reports& reports,
+/// Returns why a founder must not start the agent from its shard.
+base::Error founding_refusal(const Layout& layout, const Reports& reports,
                              const RestoredShards& shards, const FounderCode& code_of);
 
 /// Assigns each shard to the first of its own boxes whose code may found it, or else to the first.

@@ -13,8 +13,10 @@
 #include <set>
 #include <span>
 #include <string>
+#include <tuple>
 #include <vector>
 
+#include "core/base/log_fields.hpp"
 #include "core/base/piece_stream.hpp"
 #include "core/observe/agent_event.hpp"
 #include "ovid/agent/agent.hpp"
@@ -86,6 +88,10 @@ struct Tuning {
   std::size_t overload_calls = 8;  ///< Fewer open calls are never an overload.
   /// A box that has been down leads again once it has been fit for this long; see Failback.
   base::Duration settling_time = std::chrono::seconds(10);
+  /// If this is false, an application's calls get a round of clock readings only on demand.
+  bool anticipates_rounds = true;
+  /// A box purges its disk this often; see Purger.
+  base::Duration purge_interval = std::chrono::hours(12);
 };
 
 struct ClockValues {
@@ -96,6 +102,10 @@ struct ClockValues {
 class Observer;
 class TraceSink;
 struct DeathRecord;
+
+/// Logs a line in the name of one of the service's agents.
+using AgentLog = std::function<void(const std::string& agent, base::Severity, const std::string&,
+                                    const base::LogFields&)>;
 
 struct Settings {
   std::string box;
@@ -114,6 +124,8 @@ struct Settings {
   MakeRelay make_relay{};      ///< for the shards of keyed agents
   /// Each change of a leader gets an informational note, which reads like one of the agent.
   bool notes_leaders = true;
+  /// It gets the notes that have fields, which no effect can carry. If it is null, they lose them.
+  AgentLog log_with_fields{};
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.
@@ -143,6 +155,14 @@ struct Image {
 using AgentImages = std::map<std::string, std::vector<Image>>;
 /// Returns the image with its values, which a large source keeps on disk until they are needed.
 using LoadImage = std::function<Image(const Image&)>;
+
+/// Says how far a box has got with a purge that an operator has requested.
+struct PurgeStatus {
+  bool has_ended = false;
+  std::string obstacle{};  ///< If it is not empty, deleted data may be left for this reason.
+
+  static auto fields(auto& self) { return std::tie(self.has_ended, self.obstacle); }
+};
 
 /// Of one replica, since its process started.
 struct GroupMetrics {

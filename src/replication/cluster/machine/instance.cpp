@@ -54,7 +54,17 @@ agent::Effect effect_of(const Operation& operation) {
     case Op::Note:
       break;
   }
-  return agent::Note{static_cast<base::Severity>(operation.id), operation.text};
+  return agent::Note{static_cast<base::Severity>(operation.id), operation.note_text()};
+}
+
+base::LogFields Operation::note_fields() const {
+  if (min == 0 || counts_discards()) return {};
+  return decode_stored<base::LogFields>(
+      std::string_view(text).substr(0, static_cast<std::size_t>(min)));
+}
+
+std::string Operation::note_text() const {
+  return counts_discards() ? text : text.substr(static_cast<std::size_t>(min));
 }
 
 void Operation::write_to(table::Table& table) const {
@@ -188,6 +198,13 @@ class Instance::Recording final : public agent::Effects,
     check_writable(prefix);
     add({Op::Erase, Operation::kRange, std::string(prefix)});
   }
+  void note_with_fields(base::Severity severity, std::string_view text,
+                        const base::LogFields& fields) override {
+    base::check(level() >= agent::kTracingLevel, "every box can read the fields of a note");
+    const std::string prefix = encode(fields);
+    add({Op::Note, static_cast<std::uint64_t>(severity), prefix + std::string(text),
+         std::ssize(prefix)});
+  }
   bool serves(std::uint16_t slot) const override {
     return covers(instance_.served_slots_, {slot, static_cast<std::uint16_t>(slot + 1)});
   }
@@ -202,12 +219,15 @@ class Instance::Recording final : public agent::Effects,
     return instance_.view_.upcoming_requests;
   }
   agent::StepTime peek_time() const override { return time_; }
+  bool has_fresh_time() const override { return instance_.view_.has_fresh_time; }
+  bool can_await_round() const override { return instance_.view_.can_await_round; }
   void discard_effects() override { step_.operations.clear(); }
   void postpone() override {
     const auto* event = std::get_if<agent::Event>(&input_);
     base::check(std::get_if<agent::Delivery>(event) || std::get_if<agent::Timer>(event),
                 "only a call or a timer is postponed");
     if (!ended()) step_ = {{}, Step::End::Postponed};
+    if (instance_.awaits_round()) asked_time_ = false;
   }
 
  private:

@@ -59,6 +59,9 @@ struct Operation {
   /// Such a note says that agent::DiscardCounter has counted `max` messages for the route `min`.
   /// No state depends on it, and releases up to 0.7.0 take it for an empty line of severity Trace.
   bool counts_discards() const { return kind == Kind::Note && max > 0; }
+  /// From level 7 on, the text of any other note begins with `min` bytes of encoded fields.
+  base::LogFields note_fields() const;
+  std::string note_text() const;
   /// Performs a Put or an Erase.
   void write_to(table::Table& table) const;
 };
@@ -123,6 +126,8 @@ struct TableView {
   bool is_read = false;
   bool is_observed = false;
   bool is_backlogged = false;
+  bool has_fresh_time = false;
+  bool can_await_round = false;
   std::function<bool()> is_overdue{};
   std::span<const std::string_view> upcoming_requests{};
 };
@@ -145,6 +150,7 @@ class Instance {
   void discard() { agent_.reset(); }
   /// See table::Keyed::is_waiting.
   bool is_waiting() const { return warm() && keyed_ && keyed_->is_waiting(); }
+  bool awaits_round() const { return warm() && keyed_ && keyed_->awaits_round(); }
   bool is_unavailable() const { return warm() && keyed_ && keyed_->is_unavailable(); }
   /// For this agent and later ones; see agent::SlotOwner.
   void set_served_slots(const SlotSet& slots);

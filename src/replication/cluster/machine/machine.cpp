@@ -429,7 +429,7 @@ void Machine::restart(const std::string& why) {
 /// That is how such an agent ends its box at the end of the input.
 void Machine::exit_if_interactive() {
   if (out_ && wiring_->find_kind(wiring_->agent.type)->interactive)
-    out_->local.emplace_back(agent::CrashNode{agent::Crash::WhenSent});
+    out_->local.push_back({agent::CrashNode{agent::Crash::WhenSent}});
 }
 
 void Machine::perform(Operation operation) {
@@ -457,13 +457,14 @@ void Machine::perform(Operation operation) {
     case Operation::Kind::Reply:
       if (operation.is_notice()) ++state_.notices;
       if (out_ && operation.id == agent::kTerminal.value)
-        out_->local.push_back(effect_of(operation));
+        out_->local.push_back({effect_of(operation)});
       return;
     case Operation::Kind::Note:
       if (operation.counts_discards())
         return count_discards(Discard::Limit::Held, static_cast<std::uint16_t>(operation.min),
                               static_cast<std::uint64_t>(operation.max));
-      return note(static_cast<base::Severity>(operation.id), std::move(operation.text));
+      return note(static_cast<base::Severity>(operation.id), operation.note_text(),
+                  operation.note_fields());
   }
 }
 
@@ -526,9 +527,9 @@ std::vector<const RouteTarget*> Machine::targets_of(const Operation& send) const
   return {targets[static_cast<std::size_t>(send.min) % targets.size()]};
 }
 
-void Machine::note(base::Severity severity, std::string text) {
+void Machine::note(base::Severity severity, std::string text, base::LogFields fields) {
   if (tracer_) tracer_->noted(text);
-  if (out_) out_->local.emplace_back(agent::Note{severity, std::move(text)});
+  if (out_) out_->local.push_back({agent::Note{severity, std::move(text)}, std::move(fields)});
 }
 
 }  // namespace ovid::cluster

@@ -77,12 +77,17 @@ struct MachineState {
   void decoded() { cause = decoded_cause(cause, problem); }
 };
 
+struct LocalEffect {
+  agent::Effect effect;
+  base::LogFields fields{};  ///< Only a note has them.
+};
+
 /// What committed entries ask the leader to do.
 struct Outputs {
   std::map<std::uint64_t, Results> results;
-  std::set<GroupId> packets;         ///< peers that need one now
-  std::vector<agent::Effect> local;  ///< for the log and the terminal of the box
-  bool asked_time = false;           ///< in a step other than a timer's or the start
+  std::set<GroupId> packets;       ///< peers that need one now
+  std::vector<LocalEffect> local;  ///< for the log and the terminal of the box
+  bool asked_time = false;         ///< in a step other than a timer's or the start
   std::uint64_t failed_steps = 0;
   Discards discards;
 };
@@ -171,7 +176,7 @@ class Machine {
   void drop_obsolete();
   bool has_room();
   bool is_costly() const;
-  void note(base::Severity severity, std::string text);
+  void note(base::Severity severity, std::string text, base::LogFields fields = {});
   CallTable::Outbox results() const { return out_ ? &out_->results : nullptr; }
 
   std::shared_ptr<const Wiring> wiring_;

@@ -108,8 +108,9 @@ class Applier {
   Image streamed_image() const;
   base::PieceStream snapshot() const;
   std::size_t state_bytes() const { return executor_->state_bytes(); }
-  void note(base::Severity severity, const std::string& text) const {
-    executor_->note(severity, text);
+  void note(base::Severity severity, const std::string& text,
+            const base::LogFields& fields = {}) const {
+    executor_->note(severity, text, fields);
   }
   std::string divergence() const { return executor_->divergence(); }
   void record_move_failure(std::string failure);

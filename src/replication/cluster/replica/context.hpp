@@ -26,6 +26,8 @@ namespace ovid::cluster {
 
 /// The interval of reports, heartbeats between groups, and timeouts.
 inline constexpr base::Duration kTick = std::chrono::milliseconds(200);
+/// However costly its steps are, a keyed group has no more slots that await their commit.
+inline constexpr std::size_t kKeyedPipelineSlotsMax = 64;
 
 /// Lets the simulator check what happens inside groups.
 class Observer {

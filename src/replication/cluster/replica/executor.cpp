@@ -134,9 +134,15 @@ const Execution& Executor::execution() const {
   return kNone;
 }
 
-void Executor::note(base::Severity severity, const std::string& text) const {
+void Executor::note(base::Severity severity, const std::string& text,
+                    const base::LogFields& fields) const {
   const Wiring& wiring = machine_.wiring();
-  box_.perform(agent::Note{severity, wiring.layout.group_name(wiring.group) + ": " + text});
+  std::string line = wiring.layout.group_name(wiring.group) + ": " + text;
+  if (box_.settings.log_with_fields && !fields.empty())
+    box_.settings.log_with_fields(wiring.layout.groups.at(wiring.group).agent, severity, line,
+                                  fields);
+  else
+    box_.perform(agent::Note{severity, std::move(line)});
 }
 
 DirectExecutor::DirectExecutor(Context& box, SavedState saved)

@@ -136,7 +136,8 @@ class Executor {
   const Instance& instance() const { return instance_; }
   /// Null unless the box is traced.
   Tracer* tracer() { return tracer_ ? &*tracer_ : nullptr; }
-  void note(base::Severity severity, const std::string& text) const;
+  void note(base::Severity severity, const std::string& text,
+            const base::LogFields& fields = {}) const;
 
  protected:
   Executor(Context& box, std::shared_ptr<const Wiring> wiring, MachineState state, Image disk);

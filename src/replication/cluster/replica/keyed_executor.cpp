@@ -33,12 +33,16 @@ void KeyedExecutor::prepare_step(const Input& input, const Machine& machine, boo
   }
   const Settings& settings = box().settings;
   const base::Duration overdue_at = box().clocks.own().monotonic + kKeyedStepTimeMax;
+  const bool is_fresh = !is_read && follows_round(machine.state().timestamp);
   instance().show_table(
       {.table = &machine.table(),
        .level = machine.state().level,
        .is_read = is_read,
        .is_observed = settings.observer || (settings.trace && settings.trace->wants_steps()),
        .is_backlogged = box().backlogged.contains(machine.wiring().plan.agent),
+       .has_fresh_time = is_fresh,
+       // The time of a group stands still while it is being restored.
+       .can_await_round = !is_fresh && !is_read && !machine.wiring().plan.restored,
        .is_overdue = [this, overdue_at] { return box().clocks.own().monotonic >= overdue_at; },
        .upcoming_requests = upcoming_});
 }

@@ -239,10 +239,20 @@ struct ProgressRequest {
   static auto fields(auto&) { return std::tie(); }
 };
 
+/// Asks that a group drop the results which it keeps for `caller`. That box then acknowledges them.
+/// If it has been removed, the message goes to the group's leader, which ends its session.
+struct ReleaseResults {
+  static constexpr std::string_view kName = "release";
+  GroupId group = 0;
+  BoxNumber caller = 0;
+
+  static auto fields(auto& self) { return std::tie(self.group, self.caller); }
+};
+
 using Message =
     std::variant<Consensus, Requests, Results, Reads, ReadResults, Confirm, Packet, Report,
                  Configure, Fetch, Chunk, Sightings, Fragment, Listen, Notices, Pull, Piece,
-                 ClockProbe, Chosen, Withdrawal, LayoutDelta, ProgressRequest>;
+                 ClockProbe, Chosen, Withdrawal, LayoutDelta, ProgressRequest, ReleaseResults>;
 
 /// Encodes an alternative of Message or Entry, without copying it into the variant.
 template <typename Alternative>

@@ -132,7 +132,7 @@ std::optional<Result> ReadQueue::read(BoxNumber from, const Request& call) {
   // A failed query of an application is a normal step, so its traceback is in these notes alone.
   for (const Operation& each : step.operations)
     if (each.kind == Operation::Kind::Note && machine.is_keyed())
-      applier_.note(static_cast<base::Severity>(each.id), each.text);
+      applier_.note(static_cast<base::Severity>(each.id), each.note_text(), each.note_fields());
   std::erase_if(step.operations,
                 [](const Operation& each) { return each.kind == Operation::Kind::Note; });
   const bool replies = step.operations.size() == 1 &&

@@ -119,6 +119,7 @@ void Replica::replay(Running& run, const std::vector<std::string_view>& journal)
 }
 
 void Replica::unload() {
+  purge_ = is_purging() ? Purge::Due : Purge::None;
   end_term();
   log_.resign();
   Loading loading{{box_, group_}};
@@ -277,8 +278,22 @@ void Replica::catch_up() {
   }
 }
 
+/// The size of the journal does not count the backlog that a snapshot has carried over.
+bool Replica::needs_purge() const {
+  const Running* run = running();
+  if (!run) return std::holds_alternative<Loading>(state_);
+  return purge_ != Purge::Written || store_.journal_bytes() > 0 ||
+         run->position().next > run->snapshot_end;
+}
+
+paxos::Slot Replica::accepted_end() const {
+  const auto& accepted = log_.acceptor().accepted();
+  return accepted.empty() ? 0 : accepted.rbegin()->first + 1;
+}
+
 bool Replica::is_snapshot_due(const Running& run) const {
   if (store_.is_writing() || catch_up_.is_fetching_snapshot() || shutdown_) return false;
+  if (is_purging()) return log_.can_rotate(run.position().next);
   const std::size_t bytes = run.applier.state_bytes();
   const std::size_t limit = log_limit(run.applier.plan(), box_.settings.tuning.snapshot_bytes);
   const bool is_long = store_.journal_bytes() > std::max(limit, bytes);
@@ -286,8 +301,14 @@ bool Replica::is_snapshot_due(const Running& run) const {
 }
 
 void Replica::begin_snapshot(Running& run) {
+  // After an interrupted snapshot the present journal stays, so a purge needs a second one.
+  if (is_purging())
+    purge_ = store_.manifest().older_journal ? Purge::Due : Purge::Writing;
+  else
+    purge_ = Purge::None;
   log_.rotate(run.position().next);
   run.cost.begin_snapshot();
+  run.snapshot_end = run.position().next;
   store_snapshot(run.applier.snapshot());
   box_.count_state("log replaced by a snapshot");
 }
@@ -302,6 +323,7 @@ void Replica::write_snapshot(std::size_t bytes) {
   if (!store_.write_chunk(bytes)) return;
   store_.commit_snapshot();
   if (catch_up_.is_installing()) unload();
+  if (purge_ == Purge::Writing) purge_ = Purge::Written;
 }
 
 void Replica::receive(BoxNumber from, const Consensus& message) {

@@ -66,6 +66,16 @@ class Replica {
   /// The last phase of a shutdown. Called in every turn; the box exits once all return true.
   bool prepare_exit();
 
+  /// Returns false if it is empty or dormant, or has not changed since the snapshot of a purge.
+  bool needs_purge() const;
+  /// Replaces its journals and its snapshot by a new snapshot.
+  void begin_purge() { purge_ = Purge::Due; }
+  bool is_purging() const { return purge_ == Purge::Due || purge_ == Purge::Writing; }
+  /// Returns null while it has no state.
+  const Applier* applier() const { return running() ? &running()->applier : nullptr; }
+  /// Returns the slot after the last one for which it keeps an accepted command, or 0.
+  paxos::Slot accepted_end() const;
+
   const ReplicaStatus& report();
   const GroupMetrics& metrics() const { return metrics_; }
   agent::StreamId first_stream() const { return store_.first(); }
@@ -101,6 +111,7 @@ class Replica {
     std::optional<Term> term;  ///< only while its ballot is active, and in one epoch
     ReplayCost cost;
     paxos::Slot recovered_end = 0;    ///< the slots before it come from its own journal
+    paxos::Slot snapshot_end = 0;     ///< Its latest snapshot has the slots before this one.
     bool is_reading_journal = false;  ///< during replay()
   };
 
@@ -111,6 +122,9 @@ class Replica {
     base::Time resign_at = base::kNever;  ///< then, even with uncommitted batches
     Barrier snapshot{};
   };
+
+  /// The snapshot of a purge goes through these states in order.
+  enum class Purge : std::uint8_t { None, Due, Writing, Written };
 
   Running* running() { return std::get_if<Running>(&state_); }
   const Running* running() const { return std::get_if<Running>(&state_); }
@@ -168,6 +182,7 @@ class Replica {
   CatchUp catch_up_{box_, store_};
   LagWatch lag_;
   std::optional<Shutdown> shutdown_;
+  Purge purge_ = Purge::None;
   Election election_{box_, group_};
   StallWatch stalls_;
   VersionGate gate_{box_, group_};

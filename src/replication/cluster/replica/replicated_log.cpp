@@ -20,6 +20,7 @@ constexpr std::size_t kNoCheckpoint = std::size_t{1} << 60;
 constexpr base::Duration kResendDelay = std::chrono::seconds(1);
 /// So much may be undecided, or else about as much as has been decided in the last tick.
 constexpr std::size_t kUndecidedBytesMin = std::size_t{512} << 10;
+constexpr std::size_t kUndecidedWindowMax = std::size_t{2} << 20;
 
 }  // namespace
 
@@ -33,7 +34,10 @@ ReplicatedLog::ReplicatedLog(Context& box, ReplicaStore& store,
       member_({{box.self}, {{box.self}}}, paxos::Propose::Leader,
               {.page_bytes = box.settings.tuning.chunk_bytes,
                .batch_bytes = 0,
-               .checkpoint_bytes = kNoCheckpoint}) {}
+               .checkpoint_bytes = kNoCheckpoint,
+               .pipeline_slots = box.latest.groups.at(group_).logging == Logging::Keyed
+                                     ? kKeyedPipelineSlotsMax
+                                     : paxos::Thresholds().pipeline_slots}) {}
 
 bool ReplicatedLog::can_rotate(paxos::Slot first) const {
   const auto& decided = learner().decided();
@@ -81,7 +85,8 @@ void ReplicatedLog::apply(paxos::Slot slot, const paxos::Command& command) {
 void ReplicatedLog::propose(std::vector<std::string> commands, bool is_gradual) {
   for (std::string& each : commands) unproposed_.push_back(std::move(each));
   if (leader().phase() != paxos::Leader::Phase::Active) unproposed_.clear();
-  const std::size_t window = std::max(kUndecidedBytesMin, decided_bytes_ / 2);
+  const std::size_t window =
+      std::clamp(decided_bytes_ / 2, kUndecidedBytesMin, kUndecidedWindowMax);
   for (; !unproposed_.empty() && (!is_gradual || leader().undecided_bytes() < window);
        unproposed_.pop_front())
     member_.propose(std::move(unproposed_.front()), *this);

@@ -25,6 +25,8 @@ constexpr base::Duration kConnectWaitInterval = std::chrono::seconds(10);
 /// For so long after its last internal call, a box shares the time for background work.
 constexpr base::Duration kSenderTimeout = std::chrono::milliseconds(500);
 constexpr base::Duration kDiscardWarningInterval = std::chrono::seconds(10);
+/// Steps of this cost make a commit cheap by comparison, and so earn a further pipeline slot.
+constexpr base::Duration kCostPerPipelineSlot = std::chrono::milliseconds(2);
 /// In the pending entries: stands for the timers that are due when the entry before it is added.
 constexpr std::string_view kDueTimers = "due timers";
 
@@ -62,6 +64,7 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
 
 void Term::propose(std::string entry) {
   timekeeper_.expect_step();
+  if (burst_.is_under_way(latest().state())) timekeeper_.expect_timer();
   enqueue(std::move(entry));
 }
 
@@ -109,7 +112,8 @@ const Machine& Term::committed() const {
 }
 
 base::Time Term::next_timer() const {
-  return std::min(timekeeper_.deadline(), pauses_timers() ? base::kNever : applier_.next_timer());
+  return std::min({timekeeper_.deadline(), burst_.deadline(box_.now()),
+                   pauses_timers() ? base::kNever : applier_.next_timer()});
 }
 
 bool Term::takes_part_in_move() const {
@@ -154,7 +158,7 @@ void Term::receive(BoxNumber from, const Withdrawal& withdrawal) {
     if (const auto dropped = predecessors.find(requests.after); dropped != predecessors.end())
       requests.after = dropped->second;
     // The call of a postponed step stays, because no other may get the time of that step.
-    const bool is_postponed = postponed_at_ && &entry == &pending_.front();
+    const bool is_postponed = postponed_at_ && !continues_timer_ && &entry == &pending_.front();
     std::uint64_t previous = requests.after;
     for (const Request& call : std::exchange(requests.calls, {})) {
       if (withdrawal.numbers.contains(call.number) && !(is_postponed && previous <= executed)) {
@@ -215,6 +219,8 @@ void Term::commit(std::string_view command) {
   has_outputs_ = true;
   if (proposed_.empty() || proposed_.front().part != applier_.position().part) return;
   if (auto& table = proposed_.front().table) applier_.executor().share_table(*std::move(table));
+  // A continuation has computed the timer's delay from an old time, so it would fire late.
+  if (proposed_.front().continues_timer) applier_.make_timers_due();
   const base::Duration took = box_.now() - proposed_.front().at;
   proposed_.pop_front();
   ++metrics_.commits;
@@ -245,10 +251,10 @@ void Term::release_all() {
     box_.post_results(caller, std::move(results));
   }
   transmitter_.send(outputs.packets);
-  for (agent::Effect& effect : outputs.local) {
+  for (auto& [effect, fields] : outputs.local) {
     if (std::holds_alternative<agent::CrashNode>(effect)) log_discards();
     if (const auto* note = std::get_if<agent::Note>(&effect))
-      applier_.note(note->severity, note->text);
+      applier_.note(note->severity, note->text, fields);
     else
       box_.perform(std::move(effect));
   }
@@ -347,7 +353,9 @@ bool Term::add(Batch& batch, std::string_view entry) {
   const auto [steps, cost, is_complete, is_postponed] =
       ahead_ ? ahead_->run(decode_stored<Entry>(entry), box_.now() - began)
              : RunAhead::Transcript();
-  postponed_at_ = is_postponed ? std::optional(began) : std::nullopt;
+  const bool awaits_round = is_postponed && applier_.executor().instance().awaits_round();
+  if (awaits_round) timekeeper_.require_fresh();
+  postponed_at_ = is_postponed && !awaits_round ? std::optional(began) : std::nullopt;
   batch.cost += cost;
   batch.entries.string(entry).string(steps);
   batch.bytes += entry.size() + steps.size();
@@ -355,6 +363,9 @@ bool Term::add(Batch& batch, std::string_view entry) {
     label_.level = std::get<RaiseLevel>(decode_stored<Entry>(entry)).level;
   if (entry.starts_with(Configure::kName))
     label_.configured = std::get<Configure>(decode_stored<Entry>(entry)).layout.version;
+  if (entry.starts_with(Fire::kName) && is_complete && !steps.empty() && latest().is_keyed())
+    burst_.note_fire(latest().state(), began,
+                     box_.now() + std::min<base::Duration>(box_.turn_cost, kStepsCostMax));
   if (!is_complete) box_.count_state("entry continued in the next batch");
   return is_complete;
 }
@@ -389,7 +400,7 @@ bool Term::add_due_timers(Batch& batch, std::string& entry) {
   return true;
 }
 
-std::string Term::next_batch(const Timekeeper::Admission& admitted) {
+Term::Batch Term::next_batch(const Timekeeper::Admission& admitted) {
   const std::size_t batch_bytes = box_.settings.tuning.batch_bytes;
   const Version configured = label_.configured;
   Batch batch;
@@ -419,7 +430,7 @@ std::string Term::next_batch(const Timekeeper::Admission& admitted) {
               "pending bytes add up");
   if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
   closed_ = next_voters_.has_value();
-  return batch.entries.take();
+  return batch;
 }
 
 void Term::propose_due_timers() {
@@ -434,6 +445,7 @@ void Term::propose_due_timers() {
     timekeeper_.expect_timer();
     if (expires_by_timer()) reads_.expect_expiry(*fire);
   }
+  if (const auto fire = burst_.take_entry(latest().state(), box_.now())) propose(tagged(*fire));
 }
 
 void Term::add_own_entries() {
@@ -457,35 +469,82 @@ void Term::add_own_entries() {
   }
 }
 
-std::vector<std::string> Term::take_proposals() {
+/// Few slots make cheap steps share their commits. But a batch also ends at a limit of its cost, or
+/// at a postponed step, and the worker would then be idle for most of a round trip.
+bool Term::pipeline_has_room() const {
   const Tuning& tuning = box_.settings.tuning;
-  if (!pauses_timers()) propose_due_timers();
-  const bool has_room =
-      reads_.serve() && !closed_ && !is_waiting() &&
-      proposed_.size() < (applier_.plan().is_durable() ? tuning.pipeline_slots : 1);
-  if (has_room) add_own_entries();
-  if (reads_.take_asked_time()) timekeeper_.expect_use();
-  timekeeper_.poll(pending_.size(), has_room, proposed_.empty());
-  if (box_.settings.observer)
-    box_.settings.observer->queued(pending_, reads_.batches(), tuning.queue_bytes);
-  if (!has_room) return {};
-  if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
-      !timekeeper_.wants_batch())
-    return {};
+  if (proposed_.size() < (applier_.plan().is_durable() ? tuning.pipeline_slots : 1)) return true;
+  if (!latest().is_keyed() || proposed_.size() >= kKeyedPipelineSlotsMax) return false;
+  std::size_t bytes = 0;
+  base::Duration cost = box_.now() - postponed_at_.value_or(box_.now());
+  for (const Proposed& each : proposed_) {
+    bytes += each.bytes;
+    cost += each.cost;
+  }
+  const auto earned = static_cast<std::size_t>(cost / kCostPerPipelineSlot);
+  return proposed_.size() < tuning.pipeline_slots + earned &&
+         bytes < tuning.pipeline_slots * tuning.batch_bytes;
+}
+
+std::optional<Timekeeper::Admission> Term::admit() {
   // A postponed step is repeated at the time that its handler has seen. Later entries may have
   // arrived after that time was read.
-  const auto admitted = postponed_at_ ? std::optional(Timekeeper::Admission{1})
-                                      : timekeeper_.admit(pending_.size(), proposed_.empty());
-  if (!admitted) return {};
+  if (postponed_at_)
+    return continues_timer_ ? std::nullopt : std::optional(Timekeeper::Admission{1});
+  if (pending_.empty() && !next_voters_ && (applier_.settled() || !proposed_.empty()) &&
+      !timekeeper_.wants_batch())
+    return std::nullopt;
+  return timekeeper_.admit(pending_.size(), proposed_.empty());
+}
+
+std::vector<std::string> Term::continue_timer() {
+  if (!applier_.warm()) {  // The agent has to restart first, which sets its timer anew.
+    postponed_at_.reset();
+    return {};
+  }
+  // The layout that ends a pause may still be pending.
+  const bool is_paused = pauses_timers() || label_.configured != configured_.version;
+  if (!postponed_at_ && (is_paused || !burst_.may_continue(latest().state(), box_.now())))
+    return {};
+  base::check(latest().state().timestamp.is_fresh, "a continuation drops no anchors");
+  box_.count_state("timer continued without a round");
+  continues_timer_ = true;
+  Batch batch;
+  add(batch, tagged(burst_.next()));
+  return seal(std::move(batch), label_);
+}
+
+std::vector<std::string> Term::take_proposals() {
+  if (!pauses_timers()) propose_due_timers();
+  const bool has_room = reads_.serve() && !closed_ && !is_waiting() && pipeline_has_room();
+  if (has_room) add_own_entries();
+  if (reads_.take_asked_time()) timekeeper_.expect_use();
+  // A batch without a round would interrupt the burst.
+  if (burst_.is_under_way(latest().state()) && !pending_.empty() && !timekeeper_.wants_batch())
+    timekeeper_.expect_timer();
+  timekeeper_.poll(pending_.size(), has_room, proposed_.empty());
+  if (box_.settings.observer)
+    box_.settings.observer->queued(pending_, reads_.batches(), box_.settings.tuning.queue_bytes);
+  if (!has_room) return {};
+  const auto admitted = admit();
+  if (!admitted) return continue_timer();
 
   const std::size_t waiting = pending_.size();
   BatchLabel label = label_;
   if (admitted->timestamp) {
     label_.time = admitted->timestamp->time;
     label.time.reset();
+    burst_.note_timestamp(box_.now());
   }
-  const std::string bytes = next_batch(*admitted);
+  continues_timer_ = false;
+  Batch batch = next_batch(*admitted);
   timekeeper_.taken(waiting - pending_.size());
+  return seal(std::move(batch), label);
+}
+
+std::vector<std::string> Term::seal(Batch batch, const BatchLabel& label) {
+  const Tuning& tuning = box_.settings.tuning;
+  const std::string bytes = batch.entries.take();
   if (box_.settings.observer) box_.settings.observer->batched(bytes, tuning.batch_bytes);
   std::vector<std::string> commands;
   for (std::size_t at = 0; at == 0 || at < bytes.size(); at += tuning.chunk_bytes) {
@@ -495,7 +554,9 @@ std::vector<std::string> Term::take_proposals() {
         std::string_view(bytes).substr(at, tuning.chunk_bytes), ahead_ ? applier_.code().hash : 0,
         at == 0 && box_.labels_records() ? std::optional(label) : std::nullopt}));
   }
-  proposed_.push_back({last_part_, box_.now()});
+  proposed_.push_back({last_part_, box_.now(), bytes.size(), batch.cost, continues_timer_});
+  if (proposed_.size() > tuning.pipeline_slots)
+    box_.count_state("pipeline deepened by costly steps");
   if (latest().is_keyed() && (unshared_bytes_ += bytes.size()) >= tuning.chunk_bytes) {
     proposed_.back().table = latest().table();
     unshared_bytes_ = 0;

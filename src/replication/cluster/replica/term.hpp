@@ -17,6 +17,7 @@
 #include "replication/cluster/replica/read_queue.hpp"
 #include "replication/cluster/replica/slot_move.hpp"
 #include "replication/cluster/replica/timekeeper.hpp"
+#include "replication/cluster/replica/timer_burst.hpp"
 #include "replication/cluster/replica/transmitter.hpp"
 
 namespace ovid::cluster {
@@ -74,6 +75,9 @@ class Term {
   struct Proposed {
     std::uint64_t part;
     base::Time at;
+    std::size_t bytes;
+    base::Duration cost;
+    bool continues_timer;
     /// Some batches have the table as they leave it. The committed table then takes over its pages,
     /// because each of the two would otherwise keep a copy of all that the term has written.
     std::optional<table::Table> table{};
@@ -92,7 +96,15 @@ class Term {
   bool add(Batch& batch, std::string_view entry);
   /// Adds the entries that wait until there is room for a batch.
   void add_own_entries();
-  std::string next_batch(const Timekeeper::Admission& admitted);
+  /// Returns whether a further batch may await its commit.
+  bool pipeline_has_room() const;
+  /// Returns nullopt if there is nothing to propose, or it has to wait for the clocks.
+  std::optional<Timekeeper::Admission> admit();
+  Batch next_batch(const Timekeeper::Admission& admitted);
+  /// Returns the commands of a batch with the next step of a TimerBurst, if that may run now.
+  std::vector<std::string> continue_timer();
+  /// Records the batch as proposed, and returns its commands.
+  std::vector<std::string> seal(Batch batch, const BatchLabel& label);
   /// Returns false if the step of a timer is postponed; then `entry` becomes that timer's.
   bool add_due_timers(Batch& batch, std::string& entry);
   bool is_waiting() const { return applier_.executor().instance().is_waiting(); }
@@ -118,6 +130,7 @@ class Term {
   Transmitter transmitter_;
   Importer importer_;
   Timekeeper timekeeper_;
+  TimerBurst burst_;
   std::map<BoxNumber, Listen> listening_;
   std::map<BoxNumber, base::Time> senders_;  // when each last had an internal call executed
   Outputs outputs_;
@@ -129,8 +142,10 @@ class Term {
   std::deque<Proposed> proposed_;     // batches that are not applied
   std::size_t unshared_bytes_ = 0;    // of the batches since the last one with a table
   std::vector<std::string> delayed_;  // calls that wait for the agent's routes
-  /// Set if the last step was postponed: since when the first pending entry has kept its time.
+  /// Set if the last step was postponed: since when its entry has kept its time.
   std::optional<base::Time> postponed_at_;
+  /// The last batch has continued the burst. Otherwise a postponed entry is the first pending one.
+  bool continues_timer_ = false;
   base::Incarnation incarnation_;  // of the agent
   base::Time connect_deadline_{};
   base::Time next_connect_wait_{};  // calls that have waited in vain exempt the others until then

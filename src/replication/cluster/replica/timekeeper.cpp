@@ -71,6 +71,7 @@ void Timekeeper::expect_use() {
 }
 
 void Timekeeper::expect_step() {
+  if (!box_.settings.tuning.anticipates_rounds && applier_.machine().is_keyed()) return;
   demand_.is_wanted = demand_.is_wanted || box_.now() < demand_.in_use_until ||
                       (state().uses_time && box_.now() >= demand_.last_round + kTimestampReuse &&
                        box_.clocks.replies_within(voters(), kTimestampReuse));

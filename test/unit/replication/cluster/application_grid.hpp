@@ -15,7 +15,7 @@
 #include "probe.hpp"
 
 #include "agents/entities/kind.hpp"
-#include "agents/entities/relay.hpp"
+#include "agents/entities/relay/relay.hpp"
 
 namespace ovid::test::background {
 

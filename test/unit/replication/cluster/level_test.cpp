@@ -199,8 +199,11 @@ TEST(Levels, ALeaderRaisesTheLevelBeforeItServes) {
 
 TEST(Levels, AnApplicationAndItsAttributesAreRefusedBelowTheirLevels) {
   const cluster::Spec empty{.name = "s", .boxes = {{"a", 0}}};
-  const std::map<std::string, int> levels{
-      {"capacity", 4}, {"handler_seconds", 5}, {"drain_seconds", 5}, {"capacity_margin", 7}};
+  const std::map<std::string, int> levels{{"capacity", 4},
+                                          {"handler_seconds", 5},
+                                          {"drain_seconds", 5},
+                                          {"capacity_margin", 7},
+                                          {"history_capacity", 7}};
   for (const auto& [attribute, needed] : levels) {
     cluster::Spec target = empty;
     cluster::AgentSpec& added = target.agents["it"];

@@ -1,6 +1,6 @@
 program = executable('unit_cluster', 'background_test.cpp', 'draining_test.cpp', 'level_test.cpp',
   'listeners_test.cpp', 'operator_test.cpp', 'restore_test.cpp', 'overload_test.cpp', 'pacer_test.cpp',
-  'pacing_test.cpp', 'placement_test.cpp',
+  'pacing_test.cpp', 'placement_test.cpp', 'purge_test.cpp', 'distance_test.cpp', 'rounds_test.cpp',
   'priority_test.cpp', 'salvage_test.cpp', 'scaling_test.cpp', 'scenarios_test.cpp',
   'catch_up_test.cpp', 'scripts_test.cpp', 'traffic_test.cpp', 'upgrade_test.cpp',
   override_options: test_options, link_args: test_linker, dependencies: [app_dep, gtest])

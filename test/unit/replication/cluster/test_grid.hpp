@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "ovid/agent/effect.hpp"
-#include "replication/cluster/box/supervisor.hpp"
+#include "replication/cluster/box/free_space.hpp"
 #include "replication/cluster/machine/instance.hpp"
 #include "replication/cluster/machine/quarantine.hpp"
 
@@ -95,6 +95,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   Disk disk;
   std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
   std::uint64_t syncs = 0;
+  std::uint64_t free_bytes = UINT64_MAX;
   bool disk_hangs = false;
   std::size_t readable_parts = SIZE_MAX;  // Reading back any later part of a stream hangs.
   int sync_rounds = 1;
@@ -143,7 +144,8 @@ class TestGrid {
            .open_death_record = [this, name] { return deaths[name]; },
            .read_clocks = [this, name] { return read_clocks(name); },
            .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels,
-           .make_relay = make_relay});
+           .make_relay = make_relay},
+          [&box] { return box.free_bytes; });
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
