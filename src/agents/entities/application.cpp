@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/signature.hpp"
 #include "agents/entities/table_messages.hpp"
-#include "agents/entities/workflow_record.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 #include "replication/cluster/layout/level.hpp"
@@ -150,8 +150,10 @@ std::string reply_of(const TaskResult& end) {
 Outcome with_reply(Outcome outcome, const Event& event, const Schema& schema) {
   using End = Outcome::End;
   const Schema::Method* const method = schema.stored_method(event.entity.type, event.method);
+  const bool is_query = method != nullptr && method->access == Schema::Access::Query;
+  if (outcome.keeps_state && outcome.state.empty() && !is_query)
+    return {End::Failed, "the worker's reply has no state"};
   if (!method) return outcome;
-  const bool is_query = method->access == Schema::Access::Query;
   TaskResult end{TaskResult::End::Returned, outcome.text};
   if (outcome.end == End::Refused || (outcome.end == End::NotYet && is_query)) {
     const bool has_no_reason = outcome.end == End::NotYet && outcome.text.empty();
@@ -192,9 +194,7 @@ std::string text_of(const EntityId& entity) {
 std::string key_objection(std::string_view key) {
   if (key.empty()) return "the key is empty";
   if (key.size() > kKeyBytesMax) return oversized("the key", key.size(), kKeyBytesMax);
-  for (std::size_t size = 0; !key.empty(); key.remove_prefix(size))
-    if (size = base::printable_bytes(key); size == 0)
-      return "the key has a control character, or is not UTF-8";
+  if (!base::is_printable(key)) return "the key has a control character, or is not UTF-8";
   return {};
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "agents/entities/tables.hpp"
+#include "agents/entities/traceparent.hpp"
 #include "ovid/agent/effects.hpp"
 #include "ovid/base/severity.hpp"
 #include "ovid/base/time.hpp"
@@ -98,6 +99,8 @@ struct Schema {
     std::optional<base::Duration> give_up_after{};
     /// Tests run its own body against fakes of outside services, and not a fake of the task.
     bool uses_fakes = false;
+    /// The code states no concurrency, so timeouts may lower it; see adaptive_concurrency.hpp.
+    bool is_adaptive = false;
 
     bool may_give_up() const { return attempts || give_up_after; }
   };
@@ -135,9 +138,23 @@ struct Wait {
   /// These name its run, and the one that has started it (workflow_runs.hpp). 0 is no name.
   std::uint64_t run = 0;
   std::uint64_t parent_run = 0;
+  TraceParent trace{};  ///< It comes from the start, and outlasts restarts.
 
   static auto fields(auto& self) { return std::tie(self.text, self.unix_time); }
-  static auto added(auto& self) { return std::tie(self.run, self.parent_run); }
+  static auto added(auto& self) { return std::tie(self.run, self.parent_run, self.trace); }
+};
+
+/// Counts are indexed by it, so values are only appended.
+enum class WorkflowOutcome : std::uint8_t { Returned, Refused, Cancelled, TimedOut, Terminated };
+
+/// What a shard keeps of a finished workflow beside its state, from level 7 on. No handler sees it.
+struct WorkflowEnd {
+  static constexpr bool kIsOmittable = true;
+  WorkflowOutcome outcome = WorkflowOutcome::Returned;
+  base::Duration unix_time{};
+
+  bool empty() const { return unix_time == base::Duration(); }
+  static auto fields(auto& self) { return std::tie(self.outcome, self.unix_time); }
 };
 
 struct StoredState {
@@ -151,9 +168,10 @@ struct StoredState {
   /// These events have reached a workflow, and have yet to run. They are sorted, and named like the
   /// members of a `first`. A host derives them for each handler (event_order.hpp).
   std::vector<std::string> pending{};
+  WorkflowEnd end{};
 
   static auto fields(auto& self) { return std::tie(self.version, self.json); }
-  static auto added(auto& self) { return std::tie(self.revision, self.wait); }
+  static auto added(auto& self) { return std::tie(self.revision, self.wait, self.end); }
   bool operator==(const StoredState& other) const {
     return revision == other.revision && pending == other.pending && fields(*this) == fields(other);
   }
@@ -307,6 +325,8 @@ struct Outcome {
   std::optional<std::uint32_t> sends_before_restart{};
   std::string refusal_class{};  ///< as in TaskResult
   bool is_replied = false;      ///< checked_outcome() has dealt with the event's `reply_to`.
+  /// If a workflow has ended, this is its record from just before. Older libraries leave it empty.
+  std::string final_record{};
 
   /// Returns whether `text` is the application's answer, which is a result or a refusal.
   bool is_answer() const { return end == End::Returned || end == End::Refused; }
@@ -318,7 +338,8 @@ struct Outcome {
   }
   static auto added(auto& self) {
     return std::tie(self.cancellations, self.table_changes, self.awaited, self.keeps_state,
-                    self.obstacle, self.sends_before_restart, self.refusal_class);
+                    self.obstacle, self.sends_before_restart, self.refusal_class,
+                    self.final_record);
   }
   bool operator==(const Outcome&) const = default;
 };
@@ -357,6 +378,7 @@ struct TaskAttempt {
   bool has_crashed = false;  ///< An earlier attempt has ended a worker that ran nothing else.
   agent::Level level = 1;    ///< The result must have nothing that a later level has added.
   std::vector<Resumption> resumptions{};
+  TraceParent trace{};
 };
 
 /// How an attempt has ended. A box of 0.5.0 takes each `end` after Failed for Failed.

@@ -12,8 +12,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "agents/entities/json_errors.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/json/errors.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "core/base/words.hpp"
@@ -39,6 +39,10 @@ std::string percent_encoded(std::string_view text, std::string_view also = {}) {
       encoded += each;
   }
   return encoded;
+}
+
+std::string called_path(const EntityId& entity) {
+  return percent_encoded(entity.type, "@") + "/" + percent_encoded(entity.key);
 }
 
 /// Writes each value as the parser reports it. A tree would round numbers.
@@ -161,7 +165,7 @@ std::string time_notice_of(std::string_view call) {
 }
 
 std::string shown_handler(const Schema& schema, const Event& event) {
-  const std::string entity = text_of(schema.shown(event.entity));
+  const std::string entity = path_of(schema.shown(event.entity));
   if (is_hidden(event.method)) return entity + " (" + hidden_invocation_text(event.method) + ")";
   return entity + "/" + base::shown(schema.shown_method(event.entity.type, event.method));
 }
@@ -173,28 +177,53 @@ std::string type_and_method(const Schema& schema, const std::string& type,
   return name + "." + schema.shown_method(type, method);
 }
 
+base::LogFields log_fields(const Schema& schema, const EntityId& entity, const TraceParent& trace,
+                           std::string_view task, std::uint32_t attempt) {
+  return {trace.trace_id(), path_of(schema.shown(entity)), schema.shown_task(task), attempt};
+}
+
 std::string path_of(const EntityId& entity) {
-  return percent_encoded(entity.type, "@") + "/" + percent_encoded(entity.key);
+  const std::string path = called_path(entity);
+  std::string shown;
+  for (std::string_view rest = path; !rest.empty();) {
+    const std::size_t size = base::displayable_bytes(rest);
+    shown += rest.substr(0, size);
+    if (size == 0) shown += fmt::format("%{:02X}", static_cast<unsigned char>(rest.front()));
+    rest.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return shown;
 }
 
 std::string text_of(const Call& call) {
-  std::string text = path_of(call.entity) + "/" + percent_encoded(call.method);
+  std::string text = called_path(call.entity) + "/" + percent_encoded(call.method);
+  const std::size_t path_size = text.size();
   if (call.is_query)
     text += fmt::format("?{}", kQueryOption);
   else if (!call.idempotency_key.empty())
     text += fmt::format("?{}{}", kIdempotencyOption, percent_encoded(call.idempotency_key));
-  return call.arguments == "{}" ? text : text + " " + call.arguments;
+  const bool has_option = text.size() > path_size;
+  if (call.arguments != "{}") (text += ' ') += call.arguments;
+  if (call.trace.empty()) return text;
+  const std::string trace = fmt::format("?{}{}", kTraceOption, call.trace.value);
+  if (text.size() + trace.size() > agent::kContentsBytesMax) return text;
+  if (has_option) text[path_size] = '&';
+  text.insert(path_size, trace);
+  return text;
 }
 
 std::variant<Call, std::string> parse_call(std::string_view text) {
   const auto [target, arguments] = base::halves_of(text, ' ');
-  const auto [path, option] = base::halves_of(target, '?');
+  const auto [path, options] = base::halves_of(target, '?');
   if (std::ranges::count(path, '/') != 2)
     return fmt::format("\"{}\" is not of the form TYPE/KEY/METHOD", base::shown(path));
   const auto [type, rest] = base::halves_of(path, '/');
   const auto [key, method] = base::halves_of(rest, '/');
+  const auto [trace, option] = options.starts_with(kTraceOption)
+                                   ? base::halves_of(options.substr(kTraceOption.size()), '&')
+                                   : std::pair(std::string_view(), options);
   const bool has_key = option.starts_with(kIdempotencyOption);
   Call call{.is_query = option == kQueryOption};
+  if (!trace.empty()) call.trace = TraceParent::parse(trace);
   if (!option.empty() && !has_key && !call.is_query)
     return fmt::format("unknown option \"{}\"; write %3F for a question mark", base::shown(option));
   if (!percent_decode(type, call.entity.type) || !percent_decode(key, call.entity.key) ||

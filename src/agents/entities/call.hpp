@@ -2,8 +2,10 @@
 
 // The calls that clients make to an application, and its replies:
 //
-//   call  = type "/" key "/" method ["?idempotency_key=" key / "?query"] [" " arguments]
-//   reply = status " " text
+//   call    = type "/" key "/" method ["?" options] [" " arguments]
+//   options = option / "traceparent=" header ["&" option]
+//   option  = "idempotency_key=" key / "query"
+//   reply   = status " " text
 //
 // Names and keys are percent-encoded. The arguments are a JSON object or array.
 
@@ -15,10 +17,12 @@
 #include <variant>
 
 #include "agents/entities/application.hpp"
+#include "core/base/log_fields.hpp"
 
 namespace ovid::entities {
 
 inline constexpr std::size_t kIdempotencyKeyBytesMax = 255;
+inline constexpr std::string_view kTraceOption = "traceparent=";
 /// Every workflow has this query and this public method.
 inline constexpr std::string_view kWorkflowResultQuery = "result";
 inline constexpr std::string_view kWorkflowCancelMethod = "cancel";
@@ -32,11 +36,13 @@ struct Call {
   std::string idempotency_key{};  ///< empty: none
   /// Whether the call must not be executed by code in which the method is not a query.
   bool is_query = false;
+  TraceParent trace{};  ///< A box below kTracingLevel rejects a call that has one.
 
   bool operator==(const Call&) const = default;
 };
+/// Leaves out a trace that would make the request too large.
 std::string text_of(const Call& call);
-/// Returns TYPE/KEY, as a call spells them.
+/// Returns TYPE/KEY for logs and listings, escaped so that a call or `ovid entities` accepts it.
 std::string path_of(const EntityId& entity);
 /// Accepts any bytes. Returns the call, or why the text is none.
 std::variant<Call, std::string> parse_call(std::string_view text);
@@ -59,6 +65,9 @@ std::string time_notice_of(std::string_view call);
 /// names, and put the hidden handlers of workflows into words.
 std::string shown_handler(const Schema& schema, const Event& event);
 std::string type_and_method(const Schema& schema, const std::string& type, std::string_view method);
+/// Returns the fields of a log line about an entity, or about an attempt of its task.
+base::LogFields log_fields(const Schema& schema, const EntityId& entity, const TraceParent& trace,
+                           std::string_view task = {}, std::uint32_t attempt = 0);
 
 /// Only a call that is answered with Ok has changed anything.
 enum class Status : std::uint8_t {

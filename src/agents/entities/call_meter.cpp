@@ -81,14 +81,10 @@ void CallMeter::record_failure(Method& method, std::uint16_t entity, std::string
   method.error = base::truncated(error, kMeteredErrorBytesMax);
 }
 
-void CallMeter::record_timeout(const Event& event, std::string_view error,
-                               base::Duration suspension) {
-  const bool is_suspended = suspension > base::Duration();
+void CallMeter::record_timeout(const Event& event, std::string_view error, bool is_suspended) {
   if (!event.has_caller() && !is_suspended) return;  // It is parked, which the status shows.
   Method& method = method_named(event.entity.type, event.method, true);
   method.is_called = true;
-  // The next timeout, if the bug has further entities, comes a deadline after the suspension.
-  if (is_suspended) method.hangs_until = settings_.now() + suspension + suspension / 2;
   if (!event.has_caller()) {
     method.failed_at = settings_.now();
     method.error = base::truncated(error, kMeteredErrorBytesMax);
@@ -97,25 +93,25 @@ void CallMeter::record_timeout(const Event& event, std::string_view error,
   record_failure(method, static_cast<std::uint16_t>(base::text_hash(event.entity.key)), error);
 }
 
-void CallMeter::end_suspensions() {
-  for (std::vector<Method>& methods : methods_)
-    for (Method& method : methods) method.hangs_until = {};
-  unknown_.hangs_until = {};
-}
-
-ApplicationFigures CallMeter::figures() const {
+ApplicationFigures CallMeter::figures(
+    const std::vector<std::pair<std::string, std::string>>& hanging) const {
   const base::Time now = settings_.now();
   ApplicationFigures all{settings_.version};
   const auto add = [&](const Method& method) {
     if (!method.is_called) return;
     MethodFigures& figures = all.methods[method.name];
-    figures = {method.counts,           {}, method.streak, method.error, now - method.failed_at,
-               now < method.hangs_until};
+    figures = {method.counts, {}, method.streak, method.error, now - method.failed_at};
     for (const Run& each : method.runs) figures.runs.emplace_back(each.run).age = now - each.at;
   };
   for (const Schema::Type& type : settings_.schema.types) all.types.push_back(type.name);
   for (const std::vector<Method>& methods : methods_) std::ranges::for_each(methods, add);
   add(unknown_);
+  for (const auto& [type, method] : hanging) {
+    const Schema::Type* owner = settings_.schema.type_named(type);
+    const bool is_known = owner && owner->method_named(method);
+    all.methods[is_known ? type_and_method(settings_.schema, type, method) : unknown_.name]
+        .is_hanging = true;
+  }
   return all;
 }
 

@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "agents/entities/call_figures.hpp"
@@ -32,12 +33,13 @@ class CallMeter {
 
   explicit CallMeter(Settings settings);
 
-  ApplicationFigures figures() const;
+  /// `hanging` has the stored type and name of each method that the breakers report as hanging.
+  ApplicationFigures figures(
+      const std::vector<std::pair<std::string, std::string>>& hanging = {}) const;
   /// Records a handler on this box that has exceeded its deadline, because its caller has probably
-  /// given up by then. This counts as a failed run, but not as a call. For the time
-  /// `suspension`, the method fails for all entities.
-  void record_timeout(const Event& event, std::string_view error, base::Duration suspension = {});
-  void end_suspensions();
+  /// given up by then. This counts as a failed run, but not as a call. An event without a caller is
+  /// recorded only if its method `is_suspended` for all entities.
+  void record_timeout(const Event& event, std::string_view error, bool is_suspended = false);
 
  private:
   friend class MeteredCall;
@@ -55,7 +57,6 @@ class CallMeter {
     std::uint64_t streak = 0;
     std::string error{};
     base::Time failed_at{};
-    base::Time hangs_until{};  // Until then, it counts as hanging.
 
     void add(const Run& latest);
   };

@@ -39,6 +39,16 @@ struct Unavailable {
 /// The run has ended so long ago that its end no longer says anything. Start another.
 struct Expired {};
 
+/// What the application's failure hook is told. A run that no step uses is no failure.
+struct FailureReport {
+  EntityId entity;
+  std::string name;  ///< of the handler or the task, as its author knows it
+  std::string error;
+  std::string method{};  ///< A handler has this stored name, and a task has the next two.
+  std::string task_id{};
+  std::uint32_t attempt = 0;
+};
+
 /// Used on the box's thread, and shared by the application's shards there.
 class HandlerRunner {
  public:
@@ -66,6 +76,8 @@ class HandlerRunner {
   }
   /// Lets all Suspended handlers run again.
   virtual void reset_breakers() = 0;
+  /// Passes the report to the application's hook at most once, and does not wait for that.
+  virtual void report(const FailureReport& /*failure*/) {}
 };
 
 }  // namespace ovid::entities

@@ -9,11 +9,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "agents/entities/expected_events.hpp"
-#include "agents/entities/lost_replies.hpp"
-#include "agents/entities/replies.hpp"
+#include "agents/entities/call.hpp"
+#include "agents/entities/host/replies.hpp"
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/expected_events.hpp"
+#include "agents/entities/workflows/history_store.hpp"
+#include "agents/entities/workflows/lost_replies.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -42,13 +44,14 @@ class PartitionRepair {
     const auto stored = read_record<PartitionHeader>(before_, key);
     header_ = stored.value_or(PartitionHeader{});
     repair_timers(!stored);
-    repair_outbox();
+    repair_outbox(!stored);
     repair_replies();
     has_records_ |=
         repair_generations(table_, partition_, time_.elapsed + header_.clock_offset, !stored);
     for (const Space space : {Space::Parked, Space::Dropped, Space::WaitingSignal})
       for_each(space, [this](Record record) { note_sequence(sequence_in(record.key)); });
     repair_revisions(warnings);
+    repair_histories(table_, partition_);
     if (stored || has_records_) table_.put(key, cluster::encode(header_));
   }
 
@@ -82,18 +85,25 @@ class PartitionRepair {
     });
   }
 
-  void repair_outbox() {
+  void repair_outbox(bool lacks_clock) {
     for_each(Space::TaskIndex, [this](Record index) {
       if (!before_.find(outbox_key(partition_, sequence_in(index.key))))
         table_.put(index.key, std::nullopt);
     });
-    for_each(Space::Outbox, [this](Record record) {
+    for_each(Space::Outbox, [&](Record record) {
       note_sequence(sequence_in(record.key));
       const auto outgoing = cluster::decode_stored<Outgoing>(record.value);
       const auto* open = std::get_if<OpenTask>(&outgoing);
       if (!open) return;
       const std::string index = task_key(open->entity, sequence_in(record.key));
-      if (!before_.find(index)) table_.put(index, cluster::encode(TaskProgress{}));
+      const auto stored = read_record<TaskProgress>(before_, index);
+      if (stored && !lacks_clock) return;
+      // The task's date may be stale, and its times may be those of a lost clock, so its deadline
+      // begins again.
+      TaskProgress progress = stored.value_or(TaskProgress{});
+      progress.since = time_.elapsed + header_.clock_offset;
+      progress.retry_at.reset();
+      table_.put(index, cluster::encode(progress));
     });
   }
 
@@ -130,7 +140,7 @@ class PartitionRepair {
       StoredState state = state_around(tables_of(before_, entity));
       state.revision = ++header_.sequence;
       table_.put(key, cluster::encode(state));
-      warnings.push_back(text_of(entity) + " has lost its fields, but keeps entries of its tables");
+      warnings.push_back(path_of(entity) + " has lost its fields, but keeps entries of its tables");
     }
     has_records_ |= header_.sequence != 0;
   }
@@ -214,7 +224,7 @@ class ImageDecoder {
       auto state = cluster::decode_stored<StoredState>(record.value);
       state.tables = tables_of(table, entity);
       const std::string error = decoding_error_in_parts(application_, entity, std::move(state));
-      if (!error.empty()) pending_.add(entity.type, text_of(schema_.shown(entity)) + ": " + error);
+      if (!error.empty()) pending_.add(entity.type, path_of(schema_.shown(entity)) + ": " + error);
     } else if (space == Space::Timer) {
       if (const Event timer = timer_in(record.key);
           timer.method != kAdmitMethod && timer.method != kExpectMethod)
@@ -272,7 +282,7 @@ class ImageDecoder {
         arguments.use == Use::Task ? task_error(arguments) : method_error(arguments);
     if (!error.empty())
       failures.add(arguments.type + "/" + arguments.name,
-                   text_of(schema_.shown(entity)) + ": " + error);
+                   path_of(schema_.shown(entity)) + ": " + error);
     return error.empty();
   }
 

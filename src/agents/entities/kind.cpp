@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "agents/entities/host.hpp"
+#include "agents/entities/host/host.hpp"
 #include "agents/entities/requests.hpp"
 #include "agents/entities/workload.hpp"
 

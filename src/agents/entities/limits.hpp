@@ -21,6 +21,7 @@ struct Limits {
   static constexpr const char* kBacklog = "backlog_capacity";
   static constexpr const char* kParked = "parked_capacity";
   static constexpr const char* kReplies = "idempotency_capacity";
+  static constexpr const char* kHistories = cluster::kHistoryAttribute;
   static constexpr const char* kReplyLifetime = "idempotency_seconds";
   static constexpr const char* kHandlerTime = cluster::kHandlerTimeAttribute;
 
@@ -39,6 +40,9 @@ struct Limits {
     all.push_back(all.back());
     all.back().name = cluster::kDrainTimeAttribute;
     all.back().min = 0;
+    all.push_back(all.front());
+    all.back().name = kHistories;
+    all.back().min = 0;
     return all;
   }
 
@@ -51,6 +55,7 @@ struct Limits {
     read(kBacklog, backlog);
     read(kParked, parked);
     read(kReplies, replies);
+    read(kHistories, histories);
     if (attributes.has(kReplyLifetime))
       reply_lifetime = std::chrono::seconds(attributes.number(kReplyLifetime));
     if (attributes.has(kHandlerTime))
@@ -64,6 +69,7 @@ struct Limits {
   std::size_t backlog = std::size_t{64} << 20;
   std::size_t parked = std::size_t{16} << 20;
   std::size_t replies = std::size_t{256} << 20;
+  std::size_t histories = std::size_t{64} << 20;  ///< see history_store.hpp
   base::Duration reply_lifetime = std::chrono::hours(1);
   std::optional<base::Duration> handler_deadline;  ///< The default depends on the language.
 };

@@ -10,8 +10,8 @@
 namespace ovid::entities {
 namespace {
 
-static_assert(static_cast<table::Space>(Space::WaitingSignal) + 1 == table::kSpaces,
-              "WaitingSignal is the last space of a table; a further one needs a higher kSpaces");
+static_assert(static_cast<table::Space>(Space::Provisional) + 1 == table::kSpaces,
+              "Provisional is the last space of a table; a further one needs a higher kSpaces");
 
 constexpr std::size_t kNumberBytes = 8;
 /// With this bit flipped, negative times sort before positive ones.

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <tuple>
 #include <variant>
+#include <vector>
 
 #include "agents/entities/call.hpp"
 #include "core/table/table.hpp"
@@ -56,6 +57,12 @@ enum class Space : table::Space {
   OpenWorkflow,     ///< an entity whose state has a Wait: nothing
   // Level 6 adds this one.
   WaitingSignal,  ///< entity, method, NUL, sequence: Parked
+  // Level 7 adds the following ones.
+  Timeline,      ///< entity: Timeline; entity, the number of a chunk: a list of TimelineMark
+  History,       ///< entity: WorkflowHistory (history.hpp)
+  HistoryIndex,  ///< HistoryRank, Unix time, entity: nothing
+  EndCount,      ///< the type of a workflow: OutcomeCounts
+  Provisional,   ///< entity: ProvisionalDeadlines
 };
 
 /// A partition has none until it needs a sequence number or the time.
@@ -71,8 +78,10 @@ struct PartitionHeader {
 struct StoredTimer {
   base::Duration deadline{};   ///< in the time of the partition
   base::Duration unix_time{};  ///< of the deadline, only for operators
+  TraceParent trace{};
 
   static auto fields(auto& self) { return std::tie(self.deadline, self.unix_time); }
+  static auto added(auto& self) { return std::tie(self.trace); }
 };
 
 /// An event, with its origin.
@@ -85,11 +94,12 @@ struct Message {
   std::uint32_t version = 0;   ///< of the sender's code; older code must not receive it
   /// For a call, a reply or a forwarded cancellation, this names the run of the calling workflow.
   std::uint64_t run = 0;
+  TraceParent trace{};
 
   static auto fields(auto& self) {
     return std::tie(self.event, self.from, self.sequence, self.number, self.version);
   }
-  static auto added(auto& self) { return std::tie(self.run); }
+  static auto added(auto& self) { return std::tie(self.run, self.trace); }
 };
 
 struct OpenTask {
@@ -98,10 +108,12 @@ struct OpenTask {
   Task task{};
   std::string id{};
   base::Duration unix_time{};  ///< of the step that has started it
+  TraceParent trace{};
 
   static auto fields(auto& self) {
     return std::tie(self.entity, self.task, self.id, self.unix_time);
   }
+  static auto added(auto& self) { return std::tie(self.trace); }
 };
 
 using Outgoing = std::variant<Message, OpenTask>;
@@ -142,6 +154,15 @@ struct TaskProgress {
   }
 };
 
+/// The deadlines of one entity that have yet to be stamped (provisional_deadlines.hpp).
+struct ProvisionalDeadlines {
+  std::optional<std::uint64_t> first_task{};  ///< This sequence and all later ones are meant.
+  std::optional<base::Duration> retention{};  ///< This is the delay of its `#forget` timer.
+
+  bool has_task(std::uint64_t sequence) const { return first_task && sequence >= *first_task; }
+  static auto fields(auto& self) { return std::tie(self.first_task, self.retention); }
+};
+
 /// An event whose handler has failed, a send that waits behind such a one, or a waiting signal.
 struct Parked {
   /// No code has this number, so every search for parked events tries such an event again.
@@ -162,6 +183,41 @@ struct Parked {
   }
   static auto added(auto& self) { return std::tie(self.task, self.is_refused); }
 };
+
+struct TimelineMark {
+  enum class Kind : std::uint8_t {
+    Advance,  ///< The function has come to a new await, and its journal has `position` entries.
+    End,      ///< The task, call or child at `position` has ended. A later mark overrides this.
+  };
+  Kind kind = Kind::Advance;
+  std::uint64_t position = 0;
+  base::Duration unix_time{};
+  std::uint32_t attempts = 0;
+  std::string error{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.position, self.unix_time, self.attempts, self.error);
+  }
+};
+
+/// The times and attempts of an open workflow's run. Its times are Unix times, and 0 if unknown.
+struct Timeline {
+  base::Duration created{};  ///< This is its time in Space::HistoryIndex.
+  base::Duration started{};
+  base::Duration restarted{};
+  std::uint64_t entries = 0;  ///< of the journal
+  std::uint64_t chunks = 0;   ///< So many records of their own have the earlier marks.
+  std::vector<TimelineMark> marks{};
+
+  static auto fields(auto& self) {
+    return std::tie(self.created, self.started, self.restarted, self.entries, self.chunks,
+                    self.marks);
+  }
+};
+
+enum class HistoryRank : std::uint8_t { Successful, Open, Unsuccessful };
+/// The numbers of ends, indexed by WorkflowOutcome.
+using OutcomeCounts = std::vector<std::uint64_t>;
 
 struct RecordedReply {
   std::uint64_t request = 0;  ///< a hash of the method and the arguments

@@ -14,7 +14,8 @@
 
 #include "agents/entities/records.hpp"
 #include "agents/entities/tables.hpp"
-#include "agents/entities/workflow_record.hpp"
+#include "agents/entities/workflows/history.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
 namespace ovid::entities {
@@ -109,6 +110,10 @@ struct Visit {
   std::optional<EntrySelection> entries{};
   bool only_open = false;      ///< Selects open workflows. A box of 0.5.0 ignores it, and has none.
   bool only_finished = false;  ///< Selects finished workflows. A box of 0.6.0 ignores it.
+  // These three select among the finished workflows. A box of 0.7.0 ignores them.
+  std::vector<WorkflowOutcome> outcomes{};  ///< empty: all
+  base::Duration ended_from{};
+  std::optional<base::Duration> ended_before{};
 
   static auto fields(auto& self) {
     return std::tie(self.partition, self.from, self.subject, self.action, self.type, self.key,
@@ -116,7 +121,7 @@ struct Visit {
   }
   static auto added(auto& self) {
     return std::tie(self.method, self.only_parked, self.reason, self.entries, self.only_open,
-                    self.only_finished);
+                    self.only_finished, self.outcomes, self.ended_from, self.ended_before);
   }
 };
 
@@ -147,6 +152,11 @@ struct Item {
   std::optional<Wait> wait{};
   std::optional<WorkflowRecord> workflow{};  ///< if the visit names its key; `json` has the fields
   std::uint64_t waiting_signals = 0;  ///< the sends that wait for room in that workflow's queue
+  /// A finished workflow has this, with a time of 0 if it has ended below level 7. In a list of
+  /// finished workflows, `error` is the shortened reason of one without a result.
+  std::optional<WorkflowEnd> end{};
+  /// This comes with `workflow`, unless that has not started, or has finished and has no history.
+  std::optional<WorkflowHistory> history{};
 
   static auto fields(auto& self) {
     return std::tie(self.entity, self.sequence, self.cause, self.peer, self.method, self.json,
@@ -155,7 +165,7 @@ struct Item {
   }
   static auto added(auto& self) {
     return std::tie(self.is_parked, self.then, self.otherwise, self.is_awaited, self.is_hidden,
-                    self.wait, self.workflow, self.waiting_signals);
+                    self.wait, self.workflow, self.waiting_signals, self.end, self.history);
   }
 };
 

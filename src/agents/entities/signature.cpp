@@ -10,8 +10,8 @@
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/json_parts.hpp"
-#include "agents/entities/schema_check.hpp"
+#include "agents/entities/json/parts.hpp"
+#include "agents/entities/json/schema_check.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::entities {

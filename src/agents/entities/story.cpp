@@ -7,9 +7,10 @@
 #include <fmt/format.h>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "core/base/check.hpp"
 #include "core/base/replaced.hpp"
+#include "core/base/shown.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -123,8 +124,63 @@ Story::Progress Story::continued(const Story& previous, const Progress& progress
   return own;
 }
 
+Story Story::excerpt(const std::vector<SavedCall>& saved) const {
+  Story part;
+  Progress progress;
+  std::map<std::size_t, std::size_t> new_positions;
+  for (const auto& [request, reply] : saved) {
+    const auto parsed = parse_reply(reply);
+    std::optional<std::size_t> first;
+    // Shrinking may have kept any one of several equal calls.
+    for (std::size_t position = progress.position; position < calls.size(); ++position) {
+      if (filled_request(*this, calls[position], progress) != request) continue;
+      first = first.value_or(position);
+      new_positions[position] = part.calls.size();
+      if (parsed && parsed->status == Status::Ok) progress.results[position] = parsed->text;
+    }
+    part.calls.push_back(first ? calls[*first] : request);
+    if (first) progress.position = *first + 1;
+  }
+  for (const Placeholder& each : placeholders)
+    if (new_positions.contains(each.call))
+      part.placeholders.emplace_back(each).call = new_positions.at(each.call);
+  return part;
+}
+
 std::string Story::name_of(std::size_t position) const {
   return fmt::format("call {} ({})", position + 1, called_method(calls.at(position)));
+}
+
+std::string StoryCoverage::Outcome::text(std::string_view source) const {
+  if (!is_made)
+    return fmt::format("never called: {} of {}, because a placeholder had no value", name, source);
+  return fmt::format("never accepted: {} of {}{}{}", name, source, reason.empty() ? "" : ": ",
+                     reason);
+}
+
+void StoryCoverage::note_reply(const Story& story, std::size_t position, std::string_view reply) {
+  const auto parsed = parse_reply(reply);
+  const bool is_ok = parsed && parsed->status == Status::Ok;
+  StoryCoverage one;
+  one.calls[position] = {story.name_of(position), true, is_ok,
+                         parsed && !is_ok ? base::shown(parsed->text) : ""};
+  add(one);
+}
+
+void StoryCoverage::note_skipped(const Story& story, const Story::Progress& progress) {
+  const auto next = story.next(progress);
+  const std::size_t end = next ? next->position : story.calls.size();
+  for (std::size_t skipped = progress.position; skipped < end; ++skipped)
+    calls[skipped].name = story.name_of(skipped);
+}
+
+void StoryCoverage::add(const StoryCoverage& other) {
+  for (const auto& [position, outcome] : other.calls) {
+    Outcome& own = calls.try_emplace(position, outcome).first->second;
+    own.is_made |= outcome.is_made;
+    own.has_succeeded |= outcome.has_succeeded;
+    if (own.reason.empty()) own.reason = outcome.reason;
+  }
 }
 
 }  // namespace ovid::entities

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -41,6 +42,10 @@ struct Story {
     std::size_t position = 0;
     std::string request{};
   };
+  struct SavedCall {
+    std::string request{};
+    std::string reply{};  ///< empty if it is unknown
+  };
 
   /// Returns the next call whose placeholders all have a value, or nullopt at the end.
   std::optional<Next> next(const Progress& progress) const;
@@ -51,11 +56,36 @@ struct Story {
   std::optional<std::size_t> position_of(const std::string& request, Progress progress) const;
   /// Translates the progress in another version of this story, by matching the calls' methods.
   Progress continued(const Story& previous, const Progress& progress) const;
+  /// Returns a story of just these calls. Those that came from this one regain their placeholders.
+  Story excerpt(const std::vector<SavedCall>& saved) const;
   /// Names a call for people, as in "call 3 (Order.pay)".
   std::string name_of(std::size_t position) const;
 
   std::vector<std::string> calls{};  ///< as in call.hpp, but with markers
   std::vector<Placeholder> placeholders{};
+};
+
+/// Records the best outcome that each call of a story has had in any run.
+struct StoryCoverage {
+  struct Outcome {
+    std::string name{};  ///< from Story::name_of()
+    bool is_made = false;
+    bool has_succeeded = false;
+    std::string reason{};  ///< of the first refusal or rejection
+
+    static auto fields(auto& self) {
+      return std::tie(self.name, self.is_made, self.has_succeeded, self.reason);
+    }
+    /// Returns a line, without its end, for a call that has not succeeded. `source` has the call.
+    std::string text(std::string_view source) const;
+  };
+  std::map<std::uint64_t, Outcome> calls{};  ///< by position; only those that a run has reached
+
+  static auto fields(auto& self) { return std::tie(self.calls); }
+  void note_reply(const Story& story, std::size_t position, std::string_view reply);
+  /// Notes the calls that Story::next() passes over.
+  void note_skipped(const Story& story, const Story::Progress& progress);
+  void add(const StoryCoverage& other);
 };
 
 /// The app::TerminalWorkload::next of a story. That interface cannot pass replies, so this yields

@@ -67,7 +67,7 @@ nlohmann::json take_key_part(std::string_view& key) {
 const std::string& table_name_in(const nlohmann::json& name) {
   const auto* const text = name.get_ptr<const std::string*>();
   if (text == nullptr || text->empty() || text->size() > kNameBytesMax ||
-      base::on_one_line(*text) != *text)
+      !base::is_printable(*text))
     throw TableError(fmt::format("{} is not the name of a table", shown_json(name)));
   return *text;
 }

@@ -2,6 +2,7 @@
 
 // Executes the tasks of one application on one box: in worker processes, or as fakes.
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -24,6 +25,9 @@ class TaskRunner {
   /// call this for each task that has left the outbox, for whatever reason, after they have offered
   /// it.
   virtual void cancel(const std::string& /*task_id*/) {}
+  /// Says that an attempt has timed out. A relay counts from the start of the box's turn, so that
+  /// may be earlier than the runner expects.
+  virtual void time_out(const std::string& /*task_id*/, std::uint32_t /*attempt*/) {}
 };
 
 }  // namespace ovid::entities

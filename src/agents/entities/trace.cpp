@@ -10,7 +10,7 @@
 #include "agents/entities/requests.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
@@ -175,9 +175,11 @@ std::vector<JsonPart> fields_in(std::string_view state) {
 }
 
 std::string invocation_text(std::string_view name, std::string_view arguments) {
-  if (is_hidden(name)) return hidden_invocation_text(name, arguments);
+  // Schedules name their steps by this text, so it must be the same at each level.
+  const std::string shown = without_unset_marks(arguments);
+  if (is_hidden(name)) return hidden_invocation_text(name, shown);
   std::string text = std::string(name) + "(";
-  for (const auto& [parameter, value] : json_parts(arguments))
+  for (const auto& [parameter, value] : json_parts(shown))
     text += fmt::format("{}{}{}{}", text.size() > name.size() + 1 ? ", " : "", parameter,
                         parameter.empty() ? "" : "=", value);
   return text + ")";

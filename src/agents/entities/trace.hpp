@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/observation.hpp"
 #include "core/observe/agent_event.hpp"
 #include "replication/cluster/layout/settings.hpp"

@@ -26,10 +26,13 @@ std::optional<std::string_view> Transaction::find(std::string_view key) const {
   return access_->table().find(key);
 }
 
-std::optional<table::Table::Entry> Transaction::first(std::string_view prefix) const {
+bool Transaction::has_written(std::string_view prefix) const {
   const auto written = writes_.lower_bound(prefix);
-  const bool is_unchanged =
-      erased_ranges_.empty() && (written == writes_.end() || !written->first.starts_with(prefix));
+  return written != writes_.end() && written->first.starts_with(prefix);
+}
+
+std::optional<table::Table::Entry> Transaction::first(std::string_view prefix) const {
+  const bool is_unchanged = erased_ranges_.empty() && !has_written(prefix);
   return (is_unchanged ? access_->table() : table()).first(prefix);
 }
 
@@ -51,8 +54,13 @@ void Transaction::erase_range(std::string prefix) {
   if (std::ranges::count(erased_ranges_, prefix) == 0) erased_ranges_.push_back(std::move(prefix));
 }
 
+agent::StepTime Transaction::ask_time() {
+  has_asked_time_ = true;
+  return effects_->step_time();
+}
+
 base::Duration Transaction::now(Partition partition) {
-  effects_->step_time();
+  ask_time();
   return stale_now(partition);
 }
 

@@ -37,6 +37,9 @@ class Transaction {
     const auto value = find(key);
     return value ? std::optional(cluster::decode_stored<Record>(*value)) : std::nullopt;
   }
+  bool has(std::string_view key) const { return find(key).has_value(); }
+  /// Returns whether the step has put or erased a single key with this prefix.
+  bool has_written(std::string_view prefix) const;
   /// Like table().first(), but makes no copy unless the step has changed a key with this prefix.
   std::optional<table::Table::Entry> first(std::string_view prefix) const;
   template <typename Record>
@@ -52,11 +55,15 @@ class Transaction {
   /// Erases them with one operation, which needs level 5.
   void erase_range(std::string prefix);
 
+  /// Asks the group for its time.
+  agent::StepTime ask_time();
+  bool has_asked_time() const { return has_asked_time_; }
   /// Returns the time of the partition, and asks the group for its own.
   base::Duration now(Partition partition);
-  /// Returns the same without asking. It may be late by any amount, so no deadline counts from it.
+  /// Returns the same without asking. A deadline may count from it only if the time is fresh.
   base::Duration stale_now(Partition partition);
-  base::Duration unix_time() { return effects_->step_time().unix_time; }
+  /// Returns a date for operators, without asking.
+  base::Duration unix_time() const { return access_->peek_time().unix_time; }
   /// Returns the first of `count` new sequence numbers.
   std::uint64_t take_sequences(Partition partition, std::uint64_t count);
 
@@ -74,6 +81,7 @@ class Transaction {
   std::map<std::string, std::optional<std::string>, std::less<>> writes_;
   mutable std::optional<table::Table> changed_;  // has all changes, once table() has made it
   std::size_t written_bytes_ = 0;
+  bool has_asked_time_ = false;
 };
 
 }  // namespace ovid::entities

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/workflow_record.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/text_hash.hpp"
 #include "replication/cluster/layout/codec.hpp"
 

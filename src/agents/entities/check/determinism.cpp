@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"

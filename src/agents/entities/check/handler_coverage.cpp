@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 
@@ -74,6 +74,8 @@ void HandlerCoverage::add(const HandlerCoverage& other) {
     note_end(tasks[name], ends.has_succeeded, ends.objection);
   rejections.insert(other.rejections.begin(), other.rejections.end());
   awaits.insert(other.awaits.begin(), other.awaits.end());
+  story.add(other.story);
+  has_long_timer |= other.has_long_timer;
 }
 
 std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
@@ -100,6 +102,26 @@ std::vector<std::string> HandlerCoverage::gaps(const Schema& schema) const {
         std::pair("never returned", failed)})
     if (!names.empty()) lines.push_back(fmt::format("{}: {}", heading, fmt::join(names, ", ")));
   return lines;
+}
+
+std::vector<std::string> HandlerCoverage::excuse_long_timers(const Schema& schema) {
+  std::vector<std::string> names;
+  if (!has_long_timer) return names;
+  const auto excuse = [&](Ends& ends, std::string name) {
+    if (!std::exchange(ends.has_succeeded, true)) names.push_back(std::move(name));
+  };
+  for (const Schema::Type& type : schema.types)
+    for (const Schema::Method& method : type.methods) {
+      if (is_built_in(type, method) || is_private(method)) continue;
+      const std::string stored = type.stored_name + "." + method.stored_name;
+      // A story cannot wait for the timer, so its call may be refused for coming too early.
+      if (handlers.contains(stored) ? !story.calls.empty()
+                                    : method.access == Schema::Access::Internal)
+        excuse(handlers[stored], type.name + "." + method.name);
+    }
+  for (const Schema::Task& task : schema.tasks)
+    if (!tasks.contains(task.stored_name)) excuse(tasks[task.stored_name], "task " + task.name);
+  return names;
 }
 
 std::string HandlerCoverage::unreached_awaits(const Schema& schema) const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "agents/entities/application.hpp"
+#include "agents/entities/story.hpp"
 
 namespace ovid::entities {
 
@@ -36,9 +37,12 @@ struct HandlerCoverage {
   /// For each method whose parameters have rejected an invented call, this has one reason.
   std::map<std::string, std::string> rejections{};
   std::set<std::string> awaits{};  ///< those of Schema::awaits that a run has reached
+  StoryCoverage story{};
+  bool has_long_timer = false;  ///< A timer or a timeout was too long to fire in a simulation.
 
   static auto fields(auto& self) {
-    return std::tie(self.handlers, self.tasks, self.rejections, self.awaits);
+    return std::tie(self.handlers, self.tasks, self.rejections, self.awaits, self.story,
+                    self.has_long_timer);
   }
   void note(const Schema& schema, const Event& event, const Outcome& outcome);
   void note_rejection(const Event& invented, const std::string& reason);
@@ -49,6 +53,8 @@ struct HandlerCoverage {
   /// Returns one line for each kind of gap, without its end: what never ran, the methods that were
   /// always refused, and the tasks that never returned. `--strict` fails unless there is none.
   std::vector<std::string> gaps(const Schema& schema) const;
+  /// After a long timer, treats the code that may depend on it as covered, and returns its names.
+  std::vector<std::string> excuse_long_timers(const Schema& schema);
   /// Returns such a line for the awaits that no run has reached, or nothing.
   std::string unreached_awaits(const Schema& schema) const;
   /// Returns the failure of a test in which a public method has rejected all invented arguments, or

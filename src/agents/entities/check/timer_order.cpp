@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::entities {

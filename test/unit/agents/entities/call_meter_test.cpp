@@ -62,6 +62,14 @@ TEST_F(CallMetering, ATimeoutIsAFailedRunEvenIfItsCallerHasGivenUp) {
   EXPECT_EQ(counted("Order.place", "failed"), 0U);
 }
 
+TEST_F(CallMetering, AMethodHangsOnlyWhileTheBreakersSaySo) {
+  meter.record_timeout({Event::Cause::Timer, {"Purchase", "1"}, "buy", "[]"}, "too slow", true);
+  const MethodFigures hung = meter.figures({{"Purchase", "buy"}}).methods.at("Order.place");
+  EXPECT_TRUE(hung.is_hanging);
+  EXPECT_EQ(hung.error, "too slow");
+  EXPECT_FALSE(figures("Order.place").is_hanging);
+}
+
 TEST_F(CallMetering, NamesComeFromTheCodeAndNeverFromClients) {
   for (const char* text : {"Purchase/1/buy", "Order/a%2Fb/place?idempotency_key=k {\"a\":\"/\"}",
                            "%4Frder/1/place", "Order/1/gr%C3%B6%C3%9Fe?query"})

@@ -15,6 +15,15 @@ TEST(EntityCall, KeysKeepEveryPrintableCharacter) {
   EXPECT_EQ(text_of(Call{{"Order", "17"}, "result"}), "Order/17/result");
 }
 
+TEST(EntityCall, LogLinesSpellAnEntitySoThatACallAcceptsIt) {
+  const std::string padding(200, 'k');
+  const EntityId entity{"Order", "a/b%c d\u061c" + padding};
+  const std::string path = "Order/a%2Fb%25c%20d%D8%9C" + padding;
+  EXPECT_EQ(log_fields(Schema(), entity, {}).entity, path);
+  EXPECT_EQ(shown_handler(Schema(), Event{.entity = entity, .method = "place"}), path + "/place");
+  EXPECT_EQ(std::get<Call>(parse_call(path + "/place")).entity, entity);
+}
+
 TEST(EntityCall, MalformedTextIsRejectedWithItsCause) {
   const auto error = [](const std::string& text) {
     return std::get<std::string>(parse_call(text));

@@ -14,7 +14,7 @@
 #include "test_shard.hpp"
 #include <gtest/gtest.h>
 
-#include "agents/entities/relay.hpp"
+#include "agents/entities/relay/relay.hpp"
 
 namespace ovid::entities {
 

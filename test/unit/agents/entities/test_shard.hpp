@@ -7,13 +7,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "agents/entities/admission.hpp"
-#include "agents/entities/host.hpp"
+#include "agents/entities/host/admission.hpp"
+#include "agents/entities/host/host.hpp"
 #include "agents/entities/requests.hpp"
 #include "core/agent/callers.hpp"
 #include "ovid/agent/effect.hpp"
@@ -55,6 +56,10 @@ class ScriptedApplication final : public Application {
   }
   Schema::Type& type() { return schema_.types.front(); }
   Schema::Task& task() { return schema_.tasks.front(); }
+  void copy_task(const std::string& name) {
+    Schema::Task& copy = schema_.tasks.emplace_back(Schema::Task(task()));
+    copy.name = copy.stored_name = name;
+  }
   void set_concurrency(std::uint32_t count) { schema_.tasks.front().concurrency = count; }
   void throws_in(const std::string& method) {
     behaviors[method] = [](const Event&, Environment&, Outcome&) {
@@ -108,13 +113,16 @@ class TestShard final : public agent::AsValues, public table::Access {
   }
   void advance(base::Duration duration) {
     const base::Duration end = elapsed + duration;
-    while (wakes_at && *wakes_at <= end) {
-      elapsed = std::max(elapsed, *std::exchange(wakes_at, std::nullopt));
+    for (;;) {
+      auto& next = stamps_at && (!wakes_at || stamps_at < wakes_at) ? stamps_at : wakes_at;
+      if (!next || *next > end) break;
+      elapsed = std::max(elapsed, *std::exchange(next, std::nullopt));
       wake();
     }
     elapsed = end;
   }
   void wake() {
+    staleness.reset();
     run([&] { host->step(agent::Timer{{1}}, *this); });
   }
   /// Imports all slots of another shard, without serving them yet.
@@ -132,6 +140,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   const table::Table& table() const override { return stored; }
   void put(std::string_view key, std::optional<std::string_view> value) override {
     written_bytes += key.size() + value.value_or("").size();
+    written_keys.emplace(key);
     writes_.emplace_back(
         [this, own_key = std::string(key), own_value = std::optional<std::string>(value)] {
           stored.put(own_key, own_value);
@@ -140,6 +149,11 @@ class TestShard final : public agent::AsValues, public table::Access {
   void erase_range(std::string_view prefix) override {
     written_bytes += prefix.size();
     writes_.emplace_back([this, own = std::string(prefix)] { stored.erase_range(own); });
+  }
+  void note_with_fields(base::Severity severity, std::string_view text,
+                        const base::LogFields& fields) override {
+    note(severity, text);
+    logged_fields.push_back(fields);
   }
   bool serves(std::uint16_t slot) const override {
     return cluster::covers(served, {slot, static_cast<std::uint16_t>(slot + 1)});
@@ -151,8 +165,11 @@ class TestShard final : public agent::AsValues, public table::Access {
   bool is_overdue() const override { return false; }
   std::span<const std::string_view> upcoming_requests() const override { return upcoming; }
   agent::StepTime peek_time() const override {
-    return {std::chrono::hours(1000) + elapsed, elapsed};
+    const base::Duration seen = elapsed - staleness.value_or(base::Duration());
+    return {std::chrono::hours(1000) + seen, seen};
   }
+  bool has_fresh_time() const override { return !staleness; }
+  bool can_await_round() const override { return staleness.has_value(); }
   void discard_effects() override {
     writes_.clear();
     wakes_at = earlier_wake_;
@@ -169,9 +186,13 @@ class TestShard final : public agent::AsValues, public table::Access {
   cluster::SlotSet served{agent::SlotRange{}};
   base::Duration elapsed{};
   std::optional<base::Duration> wakes_at;
+  std::optional<base::Duration> stamps_at;
+  std::optional<base::Duration> staleness;  ///< Calls get so old a time, until a timer fires.
   std::size_t written_bytes = 0;
+  std::set<std::string> written_keys;
   std::span<const std::string_view> upcoming;
   std::vector<std::string> notices;
+  std::vector<base::LogFields> logged_fields;
   int time_requests = 0;
   bool hears_of_backlog = false;
   agent::Level log_level = cluster::kLevels.max;
@@ -187,7 +208,8 @@ class TestShard final : public agent::AsValues, public table::Access {
     if (const auto* notice = std::get_if<agent::Reply>(&effect);
         notice && notice->client == agent::kListeners)
       notices.push_back(notice->text);
-    if (const auto* timer = std::get_if<agent::SetTimer>(&effect)) wakes_at = elapsed + timer->min;
+    if (const auto* timer = std::get_if<agent::SetTimer>(&effect))
+      (timer->id.value == 1 ? wakes_at : stamps_at) = elapsed + timer->min;
   }
 
   std::vector<std::function<void()>> writes_;

@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 
 namespace ovid::entities {
 

@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "agents/entities/table_messages.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 
 namespace ovid::entities {
 namespace {
