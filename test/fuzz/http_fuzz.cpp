@@ -11,6 +11,7 @@
 #include "input.hpp"
 #include <nlohmann/json.hpp>
 
+#include "core/base/letter_case.hpp"
 #include "runtime/gateways/http/server.hpp"
 
 namespace ovid::fuzz {
@@ -88,7 +89,7 @@ struct Exchange {
 
 /// A waiting query is woken once, and then its time is up. A stream ends when it is idle.
 Exchange exchange_of(std::string_view stream, std::size_t chunk, http::Access access = {}) {
-  const std::string lower = http::lower_case(stream);
+  const std::string lower = ovid::base::lower_case(stream);
   const bool has_body = contains(lower, "content-length") || contains(lower, "chunked");
   // The spare capacity of the input counts too.
   const std::size_t buffered_max = 8 * http::kHeadBytesMax + (has_body ? http::kBodyBytesMax : 0);
@@ -174,7 +175,7 @@ void check_access(const std::string& stream) {
     return exchange_of(foreign, foreign.size() + 1).calls;
   };
   check(calls_with("Sec-Fetch-Site: cross-site").empty(), "no other site makes a call");
-  if (const std::string lower = http::lower_case(stream);
+  if (const std::string lower = ovid::base::lower_case(stream);
       !contains(lower, "sec-fetch-site") && !contains(lower, "elsewhere"))
     check(calls_with("Origin: http://elsewhere").empty(), "no other origin makes a call");
 }

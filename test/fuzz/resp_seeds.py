@@ -4,7 +4,7 @@ import random
 import runpy
 from typing import Dict
 
-SESSIONS = pathlib.Path(__file__).resolve().parents[1] / "system/service/redis_sessions.py"
+SESSIONS = pathlib.Path(__file__).resolve().parents[1] / "system/gateways/redis/redis_sessions.py"
 
 
 def arrays(*commands: bytes) -> bytes:

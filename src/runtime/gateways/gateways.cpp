@@ -52,12 +52,21 @@ std::vector<std::string> Gateways::certificate_warnings() const {
   return warnings;
 }
 
-std::optional<Validity::Time> Gateways::certificate_expiry() const {
+std::int64_t Gateways::earliest(Validity::Time Validity::*time) const {
   std::optional<Validity::Time> first;
   for (const auto& [name, running] : running_)
     for (const Validity& file : running.certificates)
-      first = std::min(first.value_or(file.not_after), file.not_after);
-  return first;
+      first = std::min(first.value_or(file.*time), file.*time);
+  return first ? first->time_since_epoch().count() : 0;
+}
+
+std::map<std::string, std::string> Gateways::unusable() const {
+  std::map<std::string, std::string> names = closed_;
+  const Validity::Time now = Validity::now();
+  for (const auto& [name, running] : running_)
+    for (const Validity& file : running.certificates)
+      if (!file.includes(now)) names[fmt::format("gateway {}: {}", name, file.warning(now))] = name;
+  return names;
 }
 
 std::map<std::string, entities::ReplyCounts> Gateways::http_replies() const {
@@ -128,6 +137,7 @@ std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>&
   });
   resolved_ = resolver_.take();
   std::vector<std::string> errors;
+  closed_.clear();
   for (const auto& [name, gateway] : wanted_) {
     try {
       update(gateway);
@@ -135,6 +145,7 @@ std::vector<std::string> Gateways::configure(const std::vector<config::Gateway>&
       errors.push_back(
           fmt::format("gateway {}: {}{}", name, error.what(),
                       running_.contains(name) ? "; its previous settings remain in force" : ""));
+      if (!running_.contains(name)) closed_[errors.back()] = name;
     }
   }
   starting_ = false;
@@ -149,7 +160,7 @@ void Gateways::update(const config::Gateway& gateway) {
   const net::Address address = address_of(gateway);
   const std::string stamp = settings_.stamp(gateway);
   const Secrets secrets = read_secrets(gateway);
-  Running opened{gateway, open(gateway, address, secrets), secrets.tls.files, stamp};
+  Running opened{gateway, open(gateway, address, secrets), secrets.tls.periods, stamp};
   replace_if([&](const config::Gateway& old) { return old.name == gateway.name; });
   settings_.loop.add(*opened.source);
   running_.emplace(gateway.name, std::move(opened));
@@ -166,7 +177,7 @@ void Gateways::renew(Running& running, const config::Gateway& gateway) {
     const Secrets secrets = read_secrets(gateway);
     if (is_rewritten && settings_.stamp(gateway) != stamp) return;
     running.source->renew(secrets.passwords, secrets.tls.context, now);
-    running.certificates = secrets.tls.files;
+    running.certificates = secrets.tls.periods;
     running.stamp = stamp;
     if (is_rewritten)
       settings_.log(fmt::format("gateway {}: reloaded its changed files", gateway.name));
@@ -186,9 +197,9 @@ Secrets Gateways::read_secrets(const config::Gateway& gateway) const {
 /// with such a certificate, because its clients may not verify it, or the clock may be wrong.
 void Gateways::refuse_invalid_replacement(const std::string& name, const Tls& tls) const {
   const Validity::Time now = Validity::now();
-  const auto is_valid = [now](const Validity& file) { return file.includes(now); };
-  const auto invalid = std::ranges::find_if_not(tls.files, is_valid);
-  if (invalid != tls.files.end() && running_.contains(name) &&
+  const auto is_valid = [now](const Validity& period) { return period.includes(now); };
+  const auto invalid = std::ranges::find_if_not(tls.periods, is_valid);
+  if (invalid != tls.periods.end() && running_.contains(name) &&
       std::ranges::all_of(running_.at(name).certificates, is_valid))
     throw base::CannotStart(invalid->warning(now));
 }

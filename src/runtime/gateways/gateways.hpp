@@ -3,6 +3,7 @@
 // The gateways of one box, opened and closed as its service file changes. Passwords and TLS
 // settings change in place, also when their files get new contents.
 
+#include <cstdint>
 #include <functional>
 #include <list>
 #include <map>
@@ -62,8 +63,11 @@ class Gateways {
   void show_members(const std::function<Sentinel::View(const config::Gateway&)>& view_of);
   /// About the certificates in use, each with the name of its gateway.
   std::vector<std::string> certificate_warnings() const;
-  /// When the first of those certificates expires; nullopt without TLS.
-  std::optional<Validity::Time> certificate_expiry() const;
+  /// Returns the earliest such time among those certificates in Unix seconds, or 0 without TLS.
+  std::int64_t earliest(Validity::Time Validity::*time) const;
+  /// Returns the errors and warnings that mean that no client can use a gateway, each with the name
+  /// of that gateway. It is closed, or its certificates are not valid now.
+  std::map<std::string, std::string> unusable() const;
   /// Returns the replies of the open HTTP gateways, by name.
   std::map<std::string, entities::ReplyCounts> http_replies() const;
   /// Whether every gateway listens, if only with its previous settings.
@@ -106,6 +110,7 @@ class Gateways {
   std::map<std::string, config::Gateway> wanted_;              // by name
   std::map<std::string, entities::ReplyCounts> http_replies_;  // These outlast a reopening.
   std::map<std::string, Running> running_;                     // by name
+  std::map<std::string, std::string> closed_;  // names by error, from the latest configure()
   std::list<Running> replaced_;  // These still answer the requests that they have accepted.
 };
 

@@ -4,5 +4,6 @@ gateways_files = files(
   'routing_ids.cpp',
   'tcp_gateway.cpp',
   'tls.cpp',
+  'x509.cpp',
   'zmq_gateway.cpp',
 )

@@ -4,7 +4,6 @@
 // discards the replies which the kernel has yet to send. So a socket stays open until they arrive.
 
 #include <cerrno>
-#include <chrono>
 #include <cstddef>
 #include <optional>
 
@@ -13,19 +12,9 @@
 #include <sys/socket.h>
 
 #include "ovid/base/time.hpp"
+#include "runtime/gateways/protocol/delivery_limits.hpp"
 
 namespace ovid::gateways {
-
-/// The kernel does not signal that a send queue is empty, so it is polled.
-inline constexpr std::chrono::milliseconds kDeliveryPollInterval{10};
-/// A client that takes no byte for this long is not reading. A slow reader's window reopens only
-/// in large steps.
-inline constexpr std::chrono::seconds kDeliveryStallMax{3};
-/// No client can keep a closing socket or a stopping box for longer.
-inline constexpr std::chrono::seconds kDeliveryTimeMax{10};
-
-inline constexpr const char* kUndeliveredWarning =
-    "a client reads too slowly for the shutdown, and may miss the replies to executed requests";
 
 /// Returns the number of bytes, or nullopt if no more input can come.
 inline std::optional<ssize_t> discard_input(int socket) {

@@ -26,20 +26,12 @@ constexpr std::size_t kBufferedBytesMax = std::size_t{256} << 20;
 constexpr int kLossyUnsentBytesMax = 16 << 10;
 constexpr int kAcceptsPerTurn = 256;
 constexpr std::chrono::milliseconds kAcceptRetry{100};
-/// A blocked client that reads nothing for this long is taken to be waiting for its write to end.
-constexpr std::chrono::seconds kBlockedTimeMax{2};
-constexpr std::chrono::seconds kQuietTime{1};
-constexpr std::chrono::seconds kHandshakeTimeMax{10};
 /// Each may take a millisecond, for which the whole box waits.
 constexpr int kHandshakesPerTurn = 8;
 /// Parsing one large request can take this long, and the box sends no heartbeat meanwhile.
 constexpr std::chrono::milliseconds kSessionsTimePerTurn{10};
 /// Ending a stream takes a session no time, but then its socket is written and closed.
 constexpr std::size_t kSessionsPerTurn = 1024;
-/// A retired session has this time to end its request, or to wait for a result.
-constexpr std::chrono::seconds kRetirementGrace{10};
-/// By then its calls have ended, and a client that reads has its replies.
-constexpr std::chrono::seconds kRetirementTimeMax{30};
 
 std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
@@ -54,12 +46,11 @@ std::string peer_text(const sockaddr_storage& peer, socklen_t size) {
 TcpGateway::Connection::Connection(TcpGateway& gateway, disk::Descriptor accepted,
                                    std::string address, base::Time now)
     : socket(std::move(accepted)),
+      lifecycle(gateway.tls_ != nullptr, now),
       session(gateway.server_->open(
           ++gateway.accepted_, [this, &gateway] { gateway.activate(*this); }, std::move(address))) {
-  if (!gateway.tls_) return;
-  tls.emplace(gateway.tls_);
-  handshake_by = now + kHandshakeTimeMax;
-  gateway.enforce_at_ = std::min(gateway.enforce_at_, handshake_by);
+  if (gateway.tls_) tls.emplace(gateway.tls_);
+  gateway.enforce_at_ = std::min(gateway.enforce_at_, lifecycle.deadline());
 }
 
 TcpGateway::TcpGateway(disk::Descriptor listener, std::unique_ptr<StreamServer> server,
@@ -109,14 +100,12 @@ void TcpGateway::run_sessions() {
   // A session may activate others.
   while (next < std::min(active_.size(), kSessionsPerTurn) && (next == 0 || net::now() < end)) {
     Connection& connection = *active_[next++];
-    if (connection.handshake_by == base::kNever || ++handshakes <= kHandshakesPerTurn)
+    if (!connection.lifecycle.is_handshaking() || ++handshakes <= kHandshakesPerTurn)
       receive(connection);
-    if (connection.hung_up) connection.session->hang_up();
-    if (connection.reset) connection.session->lose_client();
-    connection.session->run(connection.readable);
+    connection.lifecycle.run(*connection.session);
   }
   // Those that are left go first in the next turn.
-  for (std::size_t i = 0; i < active_.size(); ++i) active_[i]->is_postponed = i >= next;
+  for (std::size_t i = 0; i < active_.size(); ++i) active_[i]->lifecycle.set_postponed(i >= next);
   std::rotate(active_.begin(), active_.begin() + static_cast<std::ptrdiff_t>(next), active_.end());
 }
 
@@ -145,11 +134,8 @@ void TcpGateway::review_certificates(base::Time now) {
 }
 
 void TcpGateway::retire_session(Connection& connection, base::Time now) {
-  if (connection.close_by != base::kNever) return;
-  connection.session->retire();
-  connection.retire_by = now + kRetirementGrace;
-  connection.close_by = now + kRetirementTimeMax;
-  enforce_at_ = std::min(enforce_at_, connection.retire_by);
+  if (!connection.lifecycle.retire(*connection.session, now)) return;
+  enforce_at_ = std::min(enforce_at_, connection.lifecycle.deadline());
   activate(connection);
 }
 
@@ -183,16 +169,17 @@ bool TcpGateway::is_delivering(base::Time now) {
 void TcpGateway::close_connections(base::Time now) {
   std::vector<int> closing;
   std::erase_if(active_, [&](const Connection* connection) {
-    if (connection->closing) closing.push_back(connection->socket.number());
-    return connection->closing;
+    if (connection->lifecycle.state() != ConnectionLifecycle::State::Closing) return false;
+    closing.push_back(connection->socket.number());
+    return true;
   });
   for (const int descriptor : closing) {
     // Closing is not enough if a child process shares the socket.
     epoll_ctl(epoll_.number(), EPOLL_CTL_DEL, descriptor, nullptr);
     Connection& connection = connections_.at(descriptor);
     if (connection.session->finished() && shutdown(descriptor, SHUT_WR) == 0 &&
-        discard_input(descriptor) && !connection.is_lossy) {
-      lingering_.push_back({std::move(connection.socket), now + kDeliveryTimeMax});
+        discard_input(descriptor) && connection.lifecycle.linger(now + kDeliveryTimeMax)) {
+      lingering_.push_back({std::move(connection.socket), connection.lifecycle});
       poll_at_ = std::min(poll_at_, now + kDeliveryPollInterval);
     }
     connections_.erase(descriptor);
@@ -204,10 +191,8 @@ void TcpGateway::poll_lingering(base::Time now) {
     const int socket = each.socket.number();
     const auto discarded = discard_input(socket);
     if (!discarded) return true;
-    // A reset would fail the write of a rejected request, before its client has read the reason.
-    if (*discarded > 0 && listener_ && limit_.has_room()) each.quiet_at = now + kQuietTime;
-    if ((each.progress.is_delivering(socket, now) || now < each.quiet_at) && now < each.close_at)
-      return false;
+    if (*discarded > 0 && listener_ && limit_.has_room()) each.lifecycle.on_discarded_input(now);
+    if (each.lifecycle.keeps_lingering(each.progress.is_delivering(socket, now), now)) return false;
     if (!listener_ && each.progress.has_undelivered()) warn_(kUndeliveredWarning);
     return true;
   });
@@ -224,10 +209,10 @@ void TcpGateway::take_events() {
       accept_at_ = {};
       continue;
     }
-    connection->hung_up |= (event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
-    connection->reset |= (event.events & EPOLLERR) != 0;
-    connection->readable |= connection->hung_up || (event.events & EPOLLIN) != 0;
-    connection->writable |= connection->hung_up || (event.events & EPOLLOUT) != 0;
+    connection->lifecycle.on_events({.readable = (event.events & EPOLLIN) != 0,
+                                     .writable = (event.events & EPOLLOUT) != 0,
+                                     .hung_up = (event.events & (EPOLLRDHUP | EPOLLHUP)) != 0,
+                                     .reset = (event.events & EPOLLERR) != 0});
     activate(*connection);
   }
 }
@@ -278,20 +263,16 @@ void TcpGateway::refuse_client(disk::Descriptor socket, base::Time now) {
 }
 
 void TcpGateway::activate(Connection& connection) {
-  if (!std::exchange(connection.active, true)) active_.push_back(&connection);
-}
-
-/// The socket signals the end of plain input, but TLS announces it among the data.
-bool TcpGateway::can_receive(const Connection& connection) {
-  return connection.readable && (connection.session->wants_input() ||
-                                 (connection.tls && connection.session->can_read_ahead()));
+  if (connection.lifecycle.activate()) active_.push_back(&connection);
 }
 
 void TcpGateway::receive(Connection& connection) {
-  if (!can_receive(connection)) return;
+  using Read = ConnectionLifecycle::Read;
+  if (!connection.lifecycle.can_read(*connection.session)) return;
   const ssize_t count = recv(connection.socket.number(), scratch_.data(), scratch_.size(), 0);
-  // A short read has emptied the socket, which saves the call that would fail with EAGAIN.
-  connection.readable = count == std::ssize(scratch_) || (count > 0 && connection.hung_up);
+  connection.lifecycle.on_read(count == std::ssize(scratch_) ? Read::Full
+                               : count > 0                   ? Read::Short
+                                                             : Read::Nothing);
   if (count < 0 && errno == EAGAIN) return;
   const std::string_view bytes(scratch_.data(),
                                static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
@@ -301,10 +282,10 @@ void TcpGateway::receive(Connection& connection) {
 void TcpGateway::decrypt(Connection& connection, std::string_view bytes) {
   TlsStream& tls = *connection.tls;
   const std::string plaintext = tls.receive(bytes);
-  if (tls.is_established && std::exchange(connection.handshake_by, base::kNever) != base::kNever &&
-      !tls.is_admitted_by(tls_)) {
-    connection.closing = true;  // Its authority was removed during the handshake.
-    return;
+  if (tls.is_established && connection.lifecycle.is_handshaking()) {
+    const bool is_admitted = tls.is_admitted_by(tls_);
+    connection.lifecycle.end_handshake(is_admitted);
+    if (!is_admitted) return;
   }
   if (!plaintext.empty()) connection.session->receive(plaintext);
   if (tls.has_ended) connection.session->receive({});
@@ -313,23 +294,24 @@ void TcpGateway::decrypt(Connection& connection, std::string_view bytes) {
 }
 
 std::size_t TcpGateway::write(Connection& connection, std::string_view bytes) {
-  if (connection.writable && !connection.reset && !bytes.empty()) {
+  using Write = ConnectionLifecycle::Write;
+  if (connection.lifecycle.can_write() && !bytes.empty()) {
     const ssize_t count =
         ::send(connection.socket.number(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    connection.writable = count >= 0;
     if (count >= 0) {
       connection.progress.touch();
-      connection.unblock_at = base::kNever;
+      connection.lifecycle.on_write(Write::Accepted);
       return static_cast<std::size_t>(count);
     }
-    if (errno != EAGAIN) connection.reset = connection.hung_up = connection.readable = true;
+    connection.lifecycle.on_write(errno == EAGAIN ? Write::WouldBlock : Write::Failed);
   }
-  return connection.reset ? bytes.size() : 0;
+  return connection.lifecycle.discards_output() ? bytes.size() : 0;
 }
 
 void TcpGateway::send_encrypted(Connection& connection) {
   TlsStream& tls = *connection.tls;
-  const std::size_t size = connection.is_lossy ? std::size_t{kLossyUnsentBytesMax} : kReceiveBytes;
+  const std::size_t size =
+      connection.lifecycle.is_lossy() ? std::size_t{kLossyUnsentBytesMax} : kReceiveBytes;
   if (const auto part = connection.session->output().substr(0, size);
       connection.encrypted == 0 && !part.empty()) {
     tls.send(part);
@@ -345,22 +327,20 @@ void TcpGateway::send_encrypted(Connection& connection) {
 }
 
 void TcpGateway::send(Connection& connection) {
-  if (!connection.is_lossy && connection.session->is_lossy()) {
-    connection.is_lossy = true;
+  if (connection.lifecycle.becomes_lossy(*connection.session))
     setsockopt(connection.socket.number(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kLossyUnsentBytesMax,
                sizeof kLossyUnsentBytesMax);
-  }
   if (connection.tls)
     send_encrypted(connection);
   else if (const std::size_t count = write(connection, connection.session->output()))
     connection.session->sent(count);
-  connection.closing |= connection.session->finished();
+  if (connection.session->finished()) connection.lifecycle.close();
   count_buffers(connection);
 }
 
 void TcpGateway::count_buffers(Connection& connection) {
   buffered_ -= connection.buffered;
-  connection.buffered = connection.closing
+  connection.buffered = connection.lifecycle.state() == ConnectionLifecycle::State::Closing
                             ? 0
                             : connection.session->buffered_bytes() +
                                   (connection.tls ? memory_of(connection.tls->output) : 0);
@@ -370,41 +350,23 @@ void TcpGateway::count_buffers(Connection& connection) {
 void TcpGateway::flush(base::Time now) {
   std::erase_if(active_, [this, now](Connection* connection) {
     send(*connection);
-    const StreamSession& session = *connection->session;
-    if (connection->readable && session.is_blocked()) {
-      connection->unblock_at = std::min(connection->unblock_at, now + kBlockedTimeMax);
-      enforce_at_ = std::min(enforce_at_, connection->unblock_at);
-    }
-    connection->active =
-        connection->closing || connection->is_postponed || session.can_run() ||
-        can_receive(*connection) ||
-        (connection->writable &&
-         (!session.output().empty() || (connection->tls && !connection->tls->output.empty())));
-    return !connection->active;
+    const bool has_ciphertext = connection->tls && !connection->tls->output.empty();
+    const bool is_active =
+        connection->lifecycle.end_turn(*connection->session, has_ciphertext, now);
+    enforce_at_ = std::min(enforce_at_, connection->lifecycle.deadline());
+    return !is_active;
   });
   while (buffered_ > kBufferedBytesMax) evict_largest();
 }
 
-/// The input of an unblocked client grows until it reads, or until evict_largest() disconnects it.
 void TcpGateway::enforce_deadlines(base::Time now) {
   enforce_at_ = base::kNever;
   for (auto& [descriptor, connection] : connections_) {
-    if (connection.unblock_at <= now) {
-      connection.unblock_at = base::kNever;
-      connection.closing |= !connection.session->unblock();
+    if (connection.lifecycle.deadline() <= now) {
       activate(connection);
+      connection.lifecycle.enforce_deadlines(*connection.session, now);
     }
-    if (connection.retire_by <= now) {
-      connection.retire_by = base::kNever;
-      connection.session->shut_down();
-      activate(connection);
-    }
-    if (std::min(connection.handshake_by, connection.close_by) <= now) {
-      connection.closing = true;
-      activate(connection);
-    }
-    enforce_at_ = std::min({enforce_at_, connection.unblock_at, connection.handshake_by,
-                            connection.retire_by, connection.close_by});
+    enforce_at_ = std::min(enforce_at_, connection.lifecycle.deadline());
   }
 }
 
@@ -415,9 +377,10 @@ void TcpGateway::evict_largest() {
                           const bool is_spared = each.second.session->awaits_result();
                           return std::pair(!is_spared && bytes > kRetainedBufferBytes, bytes);
                         })->second;
-  largest.closing = !largest.session->shed_request();
-  count_buffers(largest);
+  const bool is_shed = largest.session->shed_request();
   activate(largest);
+  if (!is_shed) largest.lifecycle.close();
+  count_buffers(largest);
   warn_(
       "client buffers exceed 256 MiB; disconnecting the clients that hold the most; look for "
       "clients that send large requests or do not read their replies");

@@ -2,7 +2,7 @@
 
 // The TCP listener for Redis and HTTP clients. A turn reads and writes each active connection at
 // most once, and leaves the rest of them for the next turn if it takes long. Idle connections cost
-// nothing.
+// nothing. A ConnectionLifecycle makes the decisions for each connection.
 
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +17,7 @@
 #include "platform/disk/descriptor.hpp"
 #include "platform/zeromq/descriptors.hpp"
 #include "runtime/gateways/gateway.hpp"
+#include "runtime/gateways/protocol/connection_lifecycle.hpp"
 #include "runtime/gateways/protocol/stream_session.hpp"
 #include "runtime/gateways/refusals.hpp"
 #include "runtime/gateways/send_progress.hpp"
@@ -49,31 +50,19 @@ class TcpGateway final : public Gateway {
     Connection(TcpGateway& gateway, disk::Descriptor accepted, std::string address, base::Time now);
 
     disk::Descriptor socket;
+    ConnectionLifecycle lifecycle;  // It outlives the session, which may activate it.
     const std::unique_ptr<StreamSession> session;
     std::optional<TlsStream> tls;
     std::size_t encrypted = 0;  // of the session's output, which keeps it until it is written
-    base::Time handshake_by = base::kNever;
-    base::Time retire_by = base::kNever;  // Then a retired session is shut down.
-    base::Time close_by = base::kNever;   // Then it is closed, whatever is unanswered.
-    std::size_t buffered = 0;             // its share of buffered_
-    bool active = false;                  // it is in active_
-    bool is_postponed = false;            // The latest turn has had no time for it.
-    bool readable = false;
-    bool writable = true;
-    bool hung_up = false;  // the end of its input is waiting to be read
-    bool reset = false;    // replies are discarded, but what has arrived is still executed
-    bool closing = false;
-    bool is_lossy = false;                 // The socket has been told that its session is.
-    base::Time unblock_at = base::kNever;  // unless the client reads before
+    std::size_t buffered = 0;   // its share of buffered_
     SendProgress progress;
   };
 
   /// The socket of a finished session, until its replies have arrived. Its input is discarded.
   struct Lingering {
     disk::Descriptor socket;
-    base::Time close_at;
+    ConnectionLifecycle lifecycle;
     SendProgress progress{};
-    base::Time quiet_at{};  // Until then the client counts as still sending.
   };
 
   bool watch(int descriptor, Connection* connection);
@@ -86,7 +75,6 @@ class TcpGateway final : public Gateway {
   void retire_session(Connection& connection, base::Time now);
   void run_sessions();
   void activate(Connection& connection);
-  static bool can_receive(const Connection& connection);
   void receive(Connection& connection);
   void decrypt(Connection& connection, std::string_view bytes);
   void send(Connection& connection);

@@ -1,32 +1,13 @@
 #include "runtime/gateways/tls.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "core/base/cannot_start.hpp"
 
-namespace ovid::gateways {
-
-std::string Validity::warning(Time time) const {
-  // Automatic renewal usually happens 30 days ahead, and should not cause a warning.
-  constexpr std::chrono::days kNotice{21};
-  const auto describe = [this](const char* what, Time when) {
-    return fmt::format("the certificate in {} {} {:%Y-%m-%d %H:%M} UTC", path, what,
-                       fmt::gmtime(static_cast<std::time_t>(when.time_since_epoch().count())));
-  };
-  if (time > not_after) return describe("expired on", not_after);
-  if (time < not_before) return describe("is not valid before", not_before);
-  return time + kNotice > not_after ? describe("expires on", not_after) : "";
-}
-
-}  // namespace ovid::gateways
-
 #ifdef OVID_HAS_OPENSSL
 
-#include <algorithm>
 #include <array>
 #include <cstring>
-#include <ctime>
 #include <filesystem>
 
 #include <openssl/err.h>
@@ -81,43 +62,6 @@ bool trust_certificates(SSL_CTX* context, BIO* pem) {
   return has_any;
 }
 
-Validity::Time time_of(const ASN1_TIME* time) {
-  std::tm fields{};
-  ASN1_TIME_to_tm(time, &fields);
-  return Validity::Time(std::chrono::seconds(timegm(&fields)));
-}
-
-Validity validity_of(const std::string& path, const X509* certificate) {
-  return {path, time_of(X509_get0_notBefore(certificate)),
-          time_of(X509_get0_notAfter(certificate))};
-}
-
-/// Clients need every certificate of the chain.
-Validity chain_validity(SSL_CTX* context, const std::string& path) {
-  Validity all = validity_of(path, SSL_CTX_get0_certificate(context));
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context, &chain);
-  for (int i = 0; i < sk_X509_num(chain); ++i) {
-    const Validity each = validity_of(path, sk_X509_value(chain, i));
-    all.not_before = std::max(all.not_before, each.not_before);
-    all.not_after = std::min(all.not_after, each.not_after);
-  }
-  return all;
-}
-
-/// Clients need one of the authorities, and a bundle often keeps those that have been replaced.
-Validity authority_validity(SSL_CTX* context, const std::string& path) {
-  Validity any{path, Validity::Time::max(), Validity::Time::min()};
-  const auto* const trusted = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
-  for (int i = 0; i < sk_X509_OBJECT_num(trusted); ++i) {
-    const Validity each =
-        validity_of(path, X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i)));
-    any.not_before = std::min(any.not_before, each.not_before);
-    any.not_after = std::max(any.not_after, each.not_after);
-  }
-  return any;
-}
-
 /// OpenSSL's own reasons for the common mistakes are as vague as "unsupported".
 std::string take_pem_error(const std::string& text, const std::string& label) {
   const auto has = [&text](const std::string& part) { return text.find(part) != text.npos; };
@@ -126,6 +70,17 @@ std::string take_pem_error(const std::string& text, const std::string& label) {
   if (!has(label + "-----")) return "it has no " + label;
   if (label == "PRIVATE KEY" && has("ENCRYPTED")) return "it has a passphrase";
   return reason;
+}
+
+/// Each certificate has a period of its own, so that a warning can name the one at fault.
+std::vector<Validity> periods_along(const std::string& path, const Certificates& chain) {
+  std::vector<Validity> periods;
+  for (const Certificate& each : chain)
+    periods.push_back(chain_validity(
+        periods.empty() ? path : fmt::format("{} for the authority {}", path, each.subject),
+        {each}));
+  if (!chain.empty()) periods.front().has_purpose = chain.front().is_for_servers;
+  return periods;
 }
 
 /// A memory BIO never shrinks, so one that has held more than this is replaced.
@@ -137,7 +92,8 @@ bool has_tls() {
   return true;
 }
 
-Tls load_tls(const config::Gateway& gateway, const std::string& directory, const ReadPem& read) {
+Tls load_tls(const config::Gateway& gateway, const std::string& directory, const ReadPem& read,
+             Validity::Time now) {
   if (gateway.tls_cert_file.empty()) return {};
   Tls tls{TlsContext(SSL_CTX_new(TLS_server_method()), SSL_CTX_free)};
   SSL_CTX* const context = tls.context.get();
@@ -147,23 +103,29 @@ Tls load_tls(const config::Gateway& gateway, const std::string& directory, const
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
+  const auto path_of = [&directory](const std::string& file) -> std::string {
+    return std::filesystem::path(directory) / file;
+  };
   const auto load = [&](const std::string& file, const char* label, const char* expected,
                         bool (*use)(SSL_CTX*, BIO*)) {
-    std::string path = std::filesystem::path(directory) / file;
-    const std::string text = read(path);
+    const std::string path = path_of(file);
+    std::string text = read(path);
     const Owned<BIO> pem(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_vfree);
     ERR_clear_error();
     if (!pem || !use(context, pem.get()))
       throw base::CannotStart(fmt::format("cannot use {}: {}; expected {} in PEM", path,
                                           take_pem_error(text, label), expected));
-    return path;
+    return text;
   };
-  tls.files.push_back(chain_validity(context, load(gateway.tls_cert_file, "CERTIFICATE",
-                                                   "a certificate chain", use_certificate_chain)));
+  const std::string chain =
+      load(gateway.tls_cert_file, "CERTIFICATE", "a certificate chain", use_certificate_chain);
+  tls.periods = periods_along(path_of(gateway.tls_cert_file), certificates_in(chain));
   load(gateway.tls_key_file, "PRIVATE KEY", "the certificate's unencrypted key", use_private_key);
   if (gateway.tls_client_ca_file.empty()) return tls;
-  tls.files.push_back(authority_validity(context, load(gateway.tls_client_ca_file, "CERTIFICATE",
-                                                       "certificates", trust_certificates)));
+  const std::string authorities =
+      load(gateway.tls_client_ca_file, "CERTIFICATE", "certificates", trust_certificates);
+  tls.periods.push_back(
+      authority_validity(path_of(gateway.tls_client_ca_file), certificates_in(authorities), now));
   // An intermediate authority is trusted without its root, which would admit its siblings too.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
@@ -241,7 +203,7 @@ bool has_tls() {
 }
 
 Tls load_tls(const config::Gateway& gateway, const std::string& /*directory*/,
-             const ReadPem& /*read*/) {
+             const ReadPem& /*read*/, Validity::Time /*now*/) {
   if (gateway.tls_cert_file.empty()) return {};
   throw base::CannotStart("TLS needs a build with OpenSSL (libssl-dev)");
 }

@@ -2,7 +2,6 @@
 
 // TLS for gateways, by OpenSSL. It works on bytes, so it never waits for a socket.
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "ovid/config/configuration.hpp"
+#include "runtime/gateways/x509.hpp"
 
 struct ssl_st;
 struct ssl_ctx_st;
@@ -18,30 +18,17 @@ namespace ovid::gateways {
 
 bool has_tls();
 
-/// The period in which clients can connect with the certificates of one file.
-struct Validity {
-  using Time = std::chrono::sys_seconds;
-  static Time now() {
-    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  }
-
-  bool includes(Time time) const { return not_before <= time && time <= not_after; }
-  /// Empty unless the period excludes `time`, or ends within three weeks of it.
-  std::string warning(Time time) const;
-
-  std::string path;
-  Time not_before = Time::min();
-  Time not_after = Time::max();
-};
-
 using TlsContext = std::shared_ptr<ssl_ctx_st>;
 struct Tls {
   TlsContext context{};  ///< null without TLS
-  std::vector<Validity> files{};
+  /// Each certificate of the chain has one, and the client authorities share the last.
+  std::vector<Validity> periods{};
 };
 using ReadPem = std::function<std::string(const std::string& path)>;
-/// Loads the gateway's files, if it has a certificate. Throws base::CannotStart.
-Tls load_tls(const config::Gateway& gateway, const std::string& directory, const ReadPem& read);
+/// Loads the gateway's files, if it has a certificate. If the client authorities' periods have a
+/// gap, `now` selects one. Throws base::CannotStart.
+Tls load_tls(const config::Gateway& gateway, const std::string& directory, const ReadPem& read,
+             Validity::Time now);
 
 /// The server's side of one connection.
 class TlsStream {

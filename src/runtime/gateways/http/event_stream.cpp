@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/letter_case.hpp"
 #include "core/base/replaced.hpp"
 #include "core/base/words.hpp"
 #include "runtime/gateways/http/parser.hpp"
@@ -106,7 +107,7 @@ std::string_view EventStream::framed(std::string_view chunk) const {
 }
 
 bool prefers_event_stream(std::string_view accept) {
-  std::string ranges = lower_case(accept);
+  std::string ranges = base::lower_case(accept);
   std::erase_if(ranges, [](char each) { return each == ' ' || each == '\t'; });
   double best = 0;
   bool is_stream = false;

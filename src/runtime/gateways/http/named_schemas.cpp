@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/letter_case.hpp"
+
 namespace ovid::gateways::http {
 namespace {
 
@@ -33,8 +35,7 @@ std::string component_name(const json& title) {
 /// Generators change the case of names and drop underscores, so names must differ in more.
 std::string folded_name(std::string name) {
   std::erase(name, '_');
-  for (char& each : name) each = static_cast<char>(std::tolower(each));
-  return name;
+  return base::lower_case(name);
 }
 
 /// Generators give an enumeration a type of its own only if its schema says what its values are.

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/letter_case.hpp"
 #include "runtime/gateways/protocol/stream_session.hpp"
 
 #ifdef OVID_HAS_BEAST
@@ -20,13 +21,6 @@
 namespace ovid::gateways::http {
 
 using Progress = RequestParser::Progress;
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& each : lower)
-    if (each >= 'A' && each <= 'Z') each = static_cast<char>(each - 'A' + 'a');
-  return lower;
-}
 
 #ifdef OVID_HAS_BEAST
 
@@ -146,6 +140,8 @@ Progress RequestParser::read_headers() {
   for (const auto& field : parser.get()) {
     if (field.name() == beast::http::field::accept)
       request_.accept.append(view_of(field.value())).push_back(',');
+    if (beast::iequals(field.name_string(), "traceparent"))
+      request_.traceparent = request_.traceparent ? "" : view_of(field.value());
     for (const auto& [name, value] : wanted) {
       if (!beast::iequals(field.name_string(), {name.data(), name.size()})) continue;
       if (value->has_value()) return reject(kBadRequest, fmt::format("two {} headers", name));
@@ -157,11 +153,11 @@ Progress RequestParser::read_headers() {
     return reject(kBadRequest, "Content-Length is not one number");
   if (coding && (length || request_.is_http_10 || !parser.chunked()))
     return reject(kBadRequest, "the length of the body is ambiguous");
-  if (coding && lower_case(*coding) != "chunked")
+  if (coding && base::lower_case(*coding) != "chunked")
     return reject(kUnknownCoding, "the only transfer coding is chunked");
   if (!expectation || request_.is_http_10) return Progress::Head;
   request_.expects_continue = request_.has_body;
-  return lower_case(*expectation) == "100-continue"
+  return base::lower_case(*expectation) == "100-continue"
              ? Progress::Head
              : reject(kUnmetExpectation, "the only expectation is 100-continue");
 }

@@ -38,10 +38,8 @@ struct Request {
   std::optional<std::string> fetch_site{};  ///< Sec-Fetch-Site
   std::string accept{};                     ///< all Accept headers, joined by commas
   std::string body{};
+  std::optional<std::string> traceparent{};  ///< It is empty, and so invalid, if there are several.
 };
-
-/// Returns the text with its ASCII letters in lower case.
-std::string lower_case(std::string_view text);
 
 /// Its results do not depend on how the input is split.
 class RequestParser {

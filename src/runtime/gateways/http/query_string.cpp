@@ -12,8 +12,8 @@
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/json_errors.hpp"
-#include "agents/entities/schema_check.hpp"
+#include "agents/entities/json/errors.hpp"
+#include "agents/entities/json/schema_check.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "runtime/gateways/http/openapi.hpp"

@@ -5,8 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "agents/entities/json_errors.hpp"
-#include "agents/entities/json_numbers.hpp"
+#include "agents/entities/json/errors.hpp"
+#include "agents/entities/json/numbers.hpp"
+#include "core/base/letter_case.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "ovid/agent/effects.hpp"
@@ -26,11 +27,11 @@ std::string_view without_spaces(std::string_view text) {
 /// no name under localhost, and no name without a dot, such as that of a proxy's upstream.
 bool is_safe_host(std::string_view authority, const Access& access) {
   if (authority.starts_with('[')) return true;
-  const std::string name = lower_case(base::halves_of(authority, ':').first);
+  const std::string name = base::lower_case(base::halves_of(authority, ':').first);
   return name.find('.') == std::string::npos || name.ends_with(".localhost") ||
          name.find_first_not_of("0123456789.") == std::string::npos ||
          std::ranges::any_of(access.host_names,
-                             [&](const std::string& own) { return lower_case(own) == name; });
+                             [&](const std::string& own) { return base::lower_case(own) == name; });
 }
 
 /// Browsers send Sec-Fetch-Site where they can, and otherwise an Origin with every POST.
@@ -38,9 +39,9 @@ bool is_cross_origin(const Request& request, std::string_view authority) {
   if (request.fetch_site)
     return *request.fetch_site != "same-origin" && *request.fetch_site != "none";
   if (!request.origin) return false;
-  const std::string origin = lower_case(*request.origin);
-  return origin != "http://" + lower_case(authority) &&
-         origin != "https://" + lower_case(authority);
+  const std::string origin = base::lower_case(*request.origin);
+  return origin != "http://" + base::lower_case(authority) &&
+         origin != "https://" + base::lower_case(authority);
 }
 
 Response wrong_method(std::string_view allow, std::string_view detail) {
@@ -60,7 +61,7 @@ std::optional<Response> deferral_to_other_box(const Code& code) {
 
 /// A body is read as UTF-8 whatever it declares, since some clients call ASCII ISO-8859-1.
 std::optional<Response> rejection_of_media_type(std::string_view declared, std::string_view body) {
-  const std::string lower = lower_case(declared);
+  const std::string lower = base::lower_case(declared);
   const auto [type, parameters] = base::halves_of(lower, ';');
   if (without_spaces(type) != "application/json")
     return response_for(kNotJson, fmt::format("the Content-Type is \"{}\"; send JSON with "
@@ -119,7 +120,7 @@ std::optional<Response> read_body(const Request& request, const Code& code, enti
     call.idempotency_key = key;
   }
   if (request.body.empty()) return std::nullopt;
-  if (request.content_encoding && lower_case(*request.content_encoding) != "identity")
+  if (request.content_encoding && base::lower_case(*request.content_encoding) != "identity")
     return response_for(
         kNotJson, fmt::format("the Content-Encoding is \"{}\"; the body must not be compressed",
                               base::shown(*request.content_encoding)));
@@ -172,8 +173,8 @@ bool is_call_path(std::string_view path) {
 
 bool is_authorized(std::string_view credentials, const Access& access) {
   const auto [scheme, token] = base::first_word(credentials);
-  return access.tokens.empty() ||
-         (lower_case(scheme) == "bearer" && is_password(without_spaces(token), access.tokens));
+  return access.tokens.empty() || (base::lower_case(scheme) == "bearer" &&
+                                   is_password(without_spaces(token), access.tokens));
 }
 
 std::optional<Response> denial_of(const Request& request, const Access& access) {
@@ -239,6 +240,11 @@ std::variant<Invocation, Response> invocation_of(const Request& request, const C
     call.arguments = entities::with_rounded_numbers(call.arguments);
   // The leader may run other code than this box, in which the method changes the entity.
   call.is_query = invocation.is_query;
+  // Equal queries that wait or stream share their reads, which therefore belong to no trace.
+  const bool is_shared =
+      call.is_query && (invocation.is_stream || invocation.wait > base::Duration());
+  if (request.traceparent && !is_shared && level >= agent::kTracingLevel)
+    call.trace = entities::TraceParent::parse(*request.traceparent);
   invocation.text = text_of(call);
   if (call.arguments.size() > kBodyBytesMax || invocation.text.size() > agent::kContentsBytesMax)
     return response_for(kBodyTooLarge, fmt::format("the call exceeds {} bytes", kBodyBytesMax));

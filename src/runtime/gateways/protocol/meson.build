@@ -1,6 +1,7 @@
 gateways_protocol_files = files(
   'blocked_pop.cpp',
   'connection_commands.cpp',
+  'connection_lifecycle.cpp',
   'gateway_commands.cpp',
   'resp_dispatch.cpp',
   'resp_parser.cpp',

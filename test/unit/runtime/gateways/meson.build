@@ -1,4 +1,5 @@
 unit_services += files(
+  'connection_lifecycle_test.cpp',
   'http_query_string_test.cpp',
   'http_session_test.cpp',
   'http_stream_test.cpp',
