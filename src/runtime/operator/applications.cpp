@@ -6,21 +6,25 @@
 #include <fmt/format.h>
 
 #include "agents/entities/requests.hpp"
+#include "core/agent/level.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/error.hpp"
 
 namespace ovid::app {
 namespace {
 
 constexpr std::int64_t kOldTaskSeconds = 60;
+constexpr std::uint64_t kLateTimerSeconds = 30;
 constexpr std::uint32_t kFreezeTimeoutMs = 3000;
 
-/// Returns an empty string if the shard has executed the request.
-std::string freeze_error(const rpc::Response<rpc::Call>& response) {
-  if (!response.reply) return response.error;
+/// Returns an error unless the shard has executed the request.
+base::Error freeze_error(const rpc::Response<rpc::Call>& response) {
+  if (!response.reply) return base::Error(response.error);
   const auto reply = response.reply->outcome == cluster::Outcome::Replied
                          ? entities::parse_reply(response.reply->text)
                          : std::nullopt;
-  return reply && cluster::decode<entities::Page>(reply->text) ? "" : response.reply->text;
+  if (reply && cluster::decode<entities::Page>(reply->text)) return {};
+  return base::Error(response.reply->text);
 }
 
 /// Returns the partition that the shard is likely to have for the longest time.
@@ -53,12 +57,22 @@ bool awaits_resumption(const cluster::Layout& layout, const std::string& agent) 
 
 std::optional<cluster::KeyedStatus> keyed_status(const GridHealth& health, cluster::GroupId group) {
   const auto leader = cluster::leader_of(health.reports, group);
-  return leader ? cluster::status_of(health.reports, *leader, group)->keyed : std::nullopt;
+  auto status = leader ? cluster::status_of(health.reports, *leader, group)->keyed : std::nullopt;
+  // Below that level nothing is counted, and zeros would say that no workflow has failed.
+  if (status && health.layout.level < agent::kHistoryLevel) status->ends = {};
+  return status;
 }
 
 std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Duration unix_now) {
   if (status.oldest_task == base::Duration() || status.oldest_task > unix_now) return 0;
   return std::chrono::floor<std::chrono::seconds>(unix_now - status.oldest_task).count();
+}
+
+std::map<std::string, std::uint64_t> by_workflow_outcome(const std::vector<std::uint64_t>& counts) {
+  std::map<std::string, std::uint64_t> named;
+  for (std::size_t i = 0; i < std::min(counts.size(), entities::kWorkflowOutcomeNames.size()); ++i)
+    named.emplace(entities::kWorkflowOutcomeNames[i], counts[i]);
+  return named;
 }
 
 std::string parked_work(std::uint64_t events, std::uint64_t tasks) {
@@ -85,6 +99,14 @@ void review_applications(const GridHealth& health, base::Duration unix_now, Prob
       events += status->parked - std::min(status->parked, status->parked_tasks);
       tasks += status->parked_tasks;
       task_age = std::max(task_age, oldest_task_seconds(*status, unix_now));
+      if (status->timer_lag_seconds >= kLateTimerSeconds)
+        warnings.push_back(fmt::format(
+            "a timer of {} is {} s overdue; see `ovid entities FILE {} timers --until 0s`",
+            health.layout.group_name(group), status->timer_lag_seconds, agent));
+      for (const auto& [task, limit] : status->throttled_tasks)
+        warnings.push_back(fmt::format(
+            "{} throttles task {} after timeouts, to {} new tasks and {} retries at a time",
+            health.layout.group_name(group), task, limit.new_tasks, limit.retries));
     }
     // These are warnings, because their remedy may be a rollout that waits for a healthy grid.
     if (events + tasks > 0)
@@ -125,8 +147,8 @@ void freeze_shards(OperatorSession& session, const ShardContacts& shards, const 
   }
   const auto on_responses = [calls, done](const std::vector<rpc::Response<rpc::Call>>& responses) {
     for (std::size_t i = 0; i < responses.size(); ++i)
-      if (const std::string error = freeze_error(responses[i]); !error.empty())
-        return done(fmt::format("box {}: {}", calls[i].first, error));
+      if (const base::Error error = freeze_error(responses[i]))
+        return done(fmt::format("box {}: {}", calls[i].first, error.text()));
     done({});
   };
   session.ask_all(calls, on_responses, std::chrono::milliseconds(2 * kFreezeTimeoutMs));

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "runtime/operator/problems.hpp"
 #include "runtime/operator/session.hpp"
@@ -22,6 +23,8 @@ bool awaits_resumption(const cluster::Layout& layout, const std::string& agent);
 std::optional<cluster::KeyedStatus> keyed_status(const GridHealth& health, cluster::GroupId group);
 /// Returns the age of the oldest open task, in whole seconds.
 std::int64_t oldest_task_seconds(const cluster::KeyedStatus& status, base::Duration unix_now);
+/// Names the counts of one type in cluster::EndCounts.
+std::map<std::string, std::uint64_t> by_workflow_outcome(const std::vector<std::uint64_t>& counts);
 
 /// Returns a phrase such as "2 parked events and 1 parked task".
 std::string parked_work(std::uint64_t events, std::uint64_t tasks);

@@ -28,7 +28,8 @@ BytesByCapacity limits_of(const cluster::AgentSpec& agent) {
     return {{Limits::kCapacity, limits.capacity},
             {Limits::kBacklog, limits.backlog},
             {Limits::kParked, limits.parked},
-            {Limits::kReplies, limits.replies}};
+            {Limits::kReplies, limits.replies},
+            {Limits::kHistories, limits.histories}};
   }
   if (agent.type != config::kStoreProtocol) return {};
   return {{Limits::kCapacity,
@@ -128,7 +129,8 @@ std::map<std::string, std::uint64_t> capacity_by_box(const cluster::Spec& spec) 
     // The backlog is a part of `capacity`.
     BytesByCapacity limits = limits_of(spec.agents.at(plan.agent));
     for (const cluster::BoxNumber box : plan.boxes)
-      bytes.at(layout.box_name(box)) += limits[Limits::kCapacity] + limits[Limits::kReplies];
+      bytes.at(layout.box_name(box)) +=
+          limits[Limits::kCapacity] + limits[Limits::kReplies] + limits[Limits::kHistories];
   }
   return bytes;
 }

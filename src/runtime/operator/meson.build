@@ -8,9 +8,11 @@ operator_files = files(
   'image_chunks.cpp',
   'method_health.cpp',
   'operator_server.cpp',
+  'purge.cpp',
   'requests.cpp',
   'restore.cpp',
   'rollout.cpp',
   'session.cpp',
+  'shutdown.cpp',
   'sizes.cpp',
 )

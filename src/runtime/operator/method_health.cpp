@@ -42,6 +42,23 @@ bool has_new_code(const Survey& survey, const std::string& agent, std::uint32_t 
   return false;
 }
 
+/// Returns the methods that hang on a leader of the application. The breakers of another box
+/// refuse no call, and an operator's reset does not reach them.
+std::set<std::string> methods_hanging_on_leaders(const Survey& survey, const std::string& agent) {
+  std::set<std::string> hanging;
+  for (const auto& [group, plan] : survey.layout.groups) {
+    if (plan.agent != agent) continue;
+    const auto leader = cluster::leader_of(survey.reports, group);
+    if (!leader) continue;
+    const auto reply = survey.replies.find(survey.reports.at(*leader).box);
+    if (reply == survey.replies.end() || !reply->second.traffic.applications.contains(agent))
+      continue;
+    for (const auto& [name, figures] : reply->second.traffic.applications.at(agent).methods)
+      if (figures.is_hanging) hanging.insert(name);
+  }
+  return hanging;
+}
+
 /// `runs` come from all boxes, and `streak` is the sum of their streaks.
 MethodHealth::State judge_runs(std::vector<HandlerRun> runs, std::uint64_t streak,
                                std::uint64_t code) {
@@ -67,15 +84,15 @@ MethodHealth::State judge_runs(std::vector<HandlerRun> runs, std::uint64_t strea
 }
 
 MethodHealth merge_figures(const std::vector<const entities::MethodFigures*>& boxes,
-                           std::uint64_t code) {
+                           std::uint64_t code, bool is_hanging) {
   MethodHealth method;
+  method.is_hanging = is_hanging;
   std::vector<HandlerRun> runs;
   std::uint64_t streak = 0;
   for (const entities::MethodFigures* box : boxes) {
     add_counts(method.counts, box->counts);
     runs.insert(runs.end(), box->runs.begin(), box->runs.end());
     streak += box->streak;
-    method.is_hanging |= box->is_hanging;
     if (!box->error.empty() && (method.error.empty() || box->error_age < method.error_age))
       std::tie(method.error, method.error_age) = std::tie(box->error, box->error_age);
   }
@@ -115,8 +132,10 @@ std::vector<MethodHealth> review_methods(const Survey& survey) {
     if (by_method.empty()) continue;
     const std::uint64_t code = running_code(survey.health(), agent);
     const bool awaits_new_code = has_new_code(survey, agent, latest_version);
+    const std::set<std::string> hanging = methods_hanging_on_leaders(survey, agent);
     for (const auto& [name, boxes] : by_method) {
-      MethodHealth& method = methods.emplace_back(merge_figures(boxes, code));
+      MethodHealth& method =
+          methods.emplace_back(merge_figures(boxes, code, hanging.contains(name)));
       method.agent = agent;
       method.method = name;
       method.awaits_new_code = awaits_new_code;

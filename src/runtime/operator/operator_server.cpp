@@ -140,6 +140,7 @@ std::string OperatorServer::execute(const rpc::Status& status, const Sender&) {
   for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
   if (host_.traffic) reply.traffic = host_.traffic();
   reply.workers = box.workers;
+  reply.unusable_gateways = box.unusable_gateways;
   if (status.is_brief) {
     reply.layout = {.grid = reply.layout.grid, .version = reply.layout.version};
     reply.omitted.emplace();
@@ -283,6 +284,21 @@ std::string OperatorServer::execute(const rpc::Upgrade& upgrade, const Sender&) 
 std::string OperatorServer::execute(const rpc::Resume& resume, const Sender&) {
   const bool applies = is_coordinator() && supervisor_.layout().version == resume.seen;
   return rpc::success<rpc::Resume>(applies ? supervisor_.resume(resume.agent) : rpc::Errors{});
+}
+
+std::string OperatorServer::execute(const rpc::Purge& purge, const Sender&) {
+  const cluster::Version version = supervisor_.layout().version;
+  if (version < purge.seen) return rpc::rejection("it has missed a change of the service");
+  // A change may copy data to a box that has already been purged.
+  if (version > purge.seen) return rpc::success<rpc::Purge>({true, "a change has begun meanwhile"});
+  for (const auto& [number, report] : supervisor_.reports())
+    if (report.box == host_.box && report.disk == cluster::DiskHealth::Blocked)
+      return rpc::rejection("its disk is blocked");
+  cluster::PurgeStatus status = supervisor_.purge(purge.token);
+  if (status.has_ended && status.obstacle.empty() && host_.retired_directory)
+    if (const std::string path = host_.retired_directory(); !path.empty())
+      status.obstacle = "a removed box has left " + path + "; delete that directory";
+  return rpc::success<rpc::Purge>(std::move(status));
 }
 
 bool OperatorServer::is_coordinator() const {

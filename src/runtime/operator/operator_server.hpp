@@ -27,7 +27,8 @@ class OperatorServer {
     rpc::Errors warnings{};
     bool serves = true;    ///< despite the problems
     bool forwards = true;  ///< calls; if not, the first problem is the reason
-    std::map<std::string, std::string> workers{};  ///< see rpc::Status::Reply::workers
+    std::map<std::string, std::string> workers{};            ///< see rpc::Status::Reply::workers
+    std::map<std::string, std::string> unusable_gateways{};  ///< likewise
   };
   struct Host {
     std::string service;
@@ -40,6 +41,8 @@ class OperatorServer {
     /// If these are set, the calls of applications are counted, and the status has the figures.
     std::function<entities::CallMeter*(const std::string& agent)> meter{};
     std::function<entities::Traffic()> traffic{};
+    /// If it is set, it returns a directory that a removed box of this name has left, if any.
+    std::function<std::string()> retired_directory{};
   };
   /// Whose key the sender holds.
   enum class Role : std::uint8_t { Operator, Observer, Box };
@@ -87,6 +90,7 @@ class OperatorServer {
   std::string execute(const rpc::Apply& apply, const Sender& sender);
   std::string execute(const rpc::Abort& abort, const Sender& sender);
   std::string execute(const rpc::Upgrade& upgrade, const Sender& sender);
+  std::string execute(const rpc::Purge& purge, const Sender& sender);
   std::string execute(const rpc::Resume& resume, const Sender& sender);
 
   std::string dispatch(std::string_view request, const Sender& sender);

@@ -41,7 +41,7 @@ struct ProblemId {
   ProblemKind kind = ProblemKind::Unfounded;
   std::string box{};
   std::string agent{};
-  std::string part{};  ///< a shard, a method, a task function, a capacity or a worker
+  std::string part{};  ///< a shard, a method, a task function, a capacity, a worker or a gateway
 
   auto operator<=>(const ProblemId&) const = default;
 };

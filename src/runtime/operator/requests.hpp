@@ -17,6 +17,7 @@
 #include "replication/cluster/layout/codec.hpp"
 #include "replication/cluster/layout/fence.hpp"
 #include "replication/cluster/layout/restore_plan.hpp"
+#include "replication/cluster/layout/settings.hpp"
 
 namespace ovid::app::rpc {
 
@@ -66,11 +67,15 @@ struct Status {
     std::map<std::string, std::string> workers{};
     /// Only a brief reply has this. It lists the peers whose reports it leaves out.
     std::optional<std::vector<cluster::BoxNumber>> omitted{};
+    /// This has the problems and warnings that mean that no client can use a gateway, each with the
+    /// name of that gateway. An invalid certificate is among the warnings, because it keeps neither
+    /// the box from being ready nor a file from being applied.
+    std::map<std::string, std::string> unusable_gateways{};
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
     static auto added(auto& self) {
-      return std::tie(self.reads, self.traffic, self.workers, self.omitted);
+      return std::tie(self.reads, self.traffic, self.workers, self.omitted, self.unusable_gateways);
     }
   };
   /// A brief reply has only the box's own report, and the grid and the version of its layout.
@@ -218,8 +223,17 @@ struct Resume {
   static auto fields(auto& self) { return std::tie(self.agent, self.seen); }
 };
 
+struct Purge {
+  static constexpr std::string_view kName = "purge";
+  using Reply = cluster::PurgeStatus;
+  std::uint64_t token = 0;
+  cluster::Version seen = 0;  ///< A box with an earlier layout may still host a deleted replica.
+
+  static auto fields(auto& self) { return std::tie(self.token, self.seen); }
+};
+
 using Command = std::variant<Join, Probe, Status, Call, BeginBackup, Download, Upload, Restore,
-                             Apply, Abort, Upgrade, Resume, Stage>;
+                             Apply, Abort, Upgrade, Resume, Stage, Purge>;
 
 /// It names its recipient, because another box may have taken over the address.
 struct Request {

@@ -15,6 +15,7 @@
 #include "agents/entities/images.hpp"
 #include "agents/kvs/salvage.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/error.hpp"
 #include "replication/cluster/layout/controller.hpp"
 #include "replication/cluster/layout/restore_refusal.hpp"
 #include "replication/config/topology.hpp"
@@ -63,7 +64,8 @@ std::string early_refusal(const Survey& survey, const RestoreOrder& order) {
   if (survey.layout.change && !health.has_lost_controller()) return kChangeInProgress;
   std::string why = health.restore_objection(request_for(order, 0));
   // The box would refuse only after the upload, and one of an earlier release without the remedy.
-  if (why.empty()) why = cluster::restore_refusal(survey.layout, planned_shards(survey, order));
+  if (why.empty())
+    why = cluster::restore_refusal(survey.layout, planned_shards(survey, order)).text_or_empty();
   for (const RestoredAgent& each : order.agents)
     if (why.empty() && is_application(survey.layout, each.agent)) {
       entities::LaneAudit lanes;
@@ -75,13 +77,13 @@ std::string early_refusal(const Survey& survey, const RestoreOrder& order) {
 }
 
 /// Returns why the coordinator would refuse these shards, apart from early_refusal().
-std::string coordinator_refusal(const Survey& survey, const cluster::RestoredShards& shards) {
+base::Error coordinator_refusal(const Survey& survey, const cluster::RestoredShards& shards) {
   if (survey.health().has_lost_controller())
     if (const rpc::Errors found = cluster::rebuild_objections(survey.layout, survey.reports);
         !found.empty())
-      return found.front();
+      return base::Error(found.front());
   // The layout that the abort of a change will leave is not known.
-  return survey.layout.change ? ""
+  return survey.layout.change ? base::Error()
                               : cluster::restore_refusal(survey.layout, survey.reports, shards);
 }
 
@@ -151,8 +153,9 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
     const auto shards = planned_shards(survey, order_, unreachable_boxes(survey));
     if (spreads()) {
       // Once a request is out, only the coordinator can tell that the restore has not begun.
-      const std::string why = has_requested_ ? "" : coordinator_refusal(survey, shards);
-      if (!why.empty()) return refuse({why});
+      const base::Error error =
+          has_requested_ ? base::Error() : coordinator_refusal(survey, shards);
+      if (error) return refuse({error.text()});
       request_.shards = shards;
       // The request then only rebuilds a lost controller, after which the founders can be chosen.
       if (survey.layout.change) return request(done);
@@ -346,9 +349,10 @@ bool counts_age_of_images(const Survey& survey) {
 std::string foreseen_refusal(const Survey& survey, const RestoreOrder& order) {
   if (std::string why = early_refusal(survey, order); !why.empty()) return why;
   const cluster::RestoredShards shards = planned_shards(survey, order);
-  std::string why = coordinator_refusal(survey, shards);
-  if (!why.empty() || survey.layout.change) return why;
-  return cluster::founding_refusal(survey.layout, survey.reports, shards, reported_code(survey));
+  const base::Error error = coordinator_refusal(survey, shards);
+  if (error || survey.layout.change) return error.text_or_empty();
+  return cluster::founding_refusal(survey.layout, survey.reports, shards, reported_code(survey))
+      .text_or_empty();
 }
 
 void restore(OperatorSession& session, RestoreOrder order,

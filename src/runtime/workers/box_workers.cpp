@@ -10,7 +10,7 @@
 #include "agents/entities/call.hpp"
 #include "agents/entities/call_meter.hpp"
 #include "agents/entities/kind.hpp"
-#include "agents/entities/relay.hpp"
+#include "agents/entities/relay/relay.hpp"
 #include "agents/entities/signature.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/config/registry.hpp"
@@ -28,9 +28,13 @@ std::string program_of(const std::string& type) {
   return type.substr(type.find(':') + 1);
 }
 
-WorkerProcess::Setup setup_of(const app::AgentKind& kind, WorkerProcess::Role role, WorkerLog log) {
-  return {kind.application->worker(), role, WorkerProcess::Code{kind.version, kind.code_hash},
-          std::move(log)};
+WorkerProcess::Setup setup_of(const app::AgentKind& kind, WorkerProcess::Role role, WorkerLog log,
+                              WorkerExits& exits) {
+  return {.program = kind.application->worker(),
+          .role = role,
+          .code = WorkerProcess::Code{kind.version, kind.code_hash},
+          .log = std::move(log),
+          .exits = &exits};
 }
 
 /// Returns what a client is told. The obstacle itself may have paths and the program's output.
@@ -38,7 +42,8 @@ std::string unavailability_text(const Restarts& restarts, const entities::Worker
   const std::filesystem::path file = program.command.back();
   std::error_code error;
   const char* cause = restarts.has_found_other_code() ? "has changed" : "cannot start";
-  if (program.sources.empty() && !exists(file, error) && !error) cause = "is missing";
+  const bool needs_file = program.sources.empty() || file.has_parent_path();  // unlike a module
+  if (needs_file && !exists(file, error) && !error) cause = "is missing";
   return fmt::format(
       "the application's worker is unavailable: the program {} {}; see `ovid status`",
       file.filename().string(), cause);
@@ -49,12 +54,12 @@ std::string unavailability_text(const Restarts& restarts, const entities::Worker
 std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   if (const auto known = handlers_.find(key); known != handlers_.end()) return known->second;
   const app::AgentKind& kind = app::kind_of(kinds_, key.second);
-  const auto log = [this, name = program_of(key.second)](base::Severity severity,
-                                                         std::string_view text) {
-    log_(severity, fmt::format("{}: handler worker: {}", name, text));
+  const auto log = [this, agent = key.first, name = program_of(key.second)](base::Severity severity,
+                                                                            std::string_view text) {
+    log_(agent, severity, fmt::format("{}: handler worker: {}", name, text), {});
   };
   const auto setup = std::make_shared<const WorkerProcess::Setup>(
-      setup_of(kind, WorkerProcess::Role::Handlers, log));
+      setup_of(kind, WorkerProcess::Role::Handlers, log, exits_));
   HandlerWorker::Parts parts{
       net::now,
       [this, setup](base::Time now) {
@@ -65,18 +70,13 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
   if (!setup->program.checks_json)
     parts.bind = std::bind_front(&entities::Signatures::bind,
                                  entities::Signatures(kind.application->schema()));
-  const auto find_meter = [this, agent = key.first] {
-    return find_meter_ ? find_meter_(agent) : nullptr;
-  };
   // The step that would log the failure never comes if the caller has given up.
-  parts.on_timeout = [find_meter, log, &schema = kind.application->schema()](
+  parts.on_timeout = [this, agent = key.first, log, &schema = kind.application->schema()](
                          const entities::Event& event, const std::string& error,
-                         base::Duration suspension) {
+                         bool is_suspended) {
     log(base::Severity::Warning, "hangs in " + entities::shown_handler(schema, event));
-    if (entities::CallMeter* meter = find_meter()) meter->record_timeout(event, error, suspension);
-  };
-  parts.on_reset = [find_meter] {
-    if (entities::CallMeter* meter = find_meter()) meter->end_suspensions();
+    if (entities::CallMeter* meter = find_meter_ ? find_meter_(agent) : nullptr)
+      meter->record_timeout(event, error, is_suspended);
   };
   parts.version = kind.version;
   return handlers_[key] = std::make_shared<HandlerWorker>(std::move(parts));
@@ -85,14 +85,24 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
 std::shared_ptr<TaskWorker> BoxWorkers::task_worker(const Key& key) {
   if (const auto known = tasks_.find(key); known != tasks_.end()) return known->second;
   const app::AgentKind& kind = app::kind_of(kinds_, key.second);
-  const auto log = [this, agent = key.first](base::Severity severity, std::string_view text) {
-    log_(severity, fmt::format("{}: task worker: {}", agent, text));
+  const auto log = [this, agent = key.first](base::Severity severity, std::string_view text,
+                                             const base::LogFields& fields = {}) {
+    log_(agent, severity, fmt::format("{}: task worker: {}", agent, text), fields);
   };
-  const auto launch = [this,
-                       setup = setup_of(kind, WorkerProcess::Role::Tasks, log)](base::Time now) {
+  WorkerProcess::Setup setup = setup_of(kind, WorkerProcess::Role::Tasks, log, exits_);
+  setup.schema = &kind.application->schema();
+  setup.attempt_log = log;
+  const auto launch = [this, setup](base::Time now) {
     return std::make_unique<WorkerProcess>(setup, &epoll_, now);
   };
-  auto worker = std::make_shared<TaskWorker>(TaskWorker::Parts{net::now, launch, log});
+  // The process of such an attempt is gone, so another one calls the application's hook.
+  const auto on_crash = [this, key,
+                         &schema = kind.application->schema()](entities::FailureReport failure) {
+    failure.name = schema.shown_task(failure.name);
+    if (const auto found = handlers_.find(key); found != handlers_.end())
+      found->second->report(failure);
+  };
+  auto worker = std::make_shared<TaskWorker>(TaskWorker::Parts{net::now, launch, log, on_crash});
   // A relay starts only the tasks of the schema, so without any its worker needs no process.
   if (!kind.application->schema().tasks.empty()) tasks_.emplace(key, worker);
   return worker;
@@ -131,6 +141,13 @@ void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
   const auto has_started = [](const auto& each) { return each.second->restarts().has_started(); };
   if (std::ranges::all_of(tasks_, has_started) && std::ranges::all_of(handlers_, has_started))
     is_booting_ = false;
+}
+
+std::vector<std::pair<std::string, std::string>> BoxWorkers::hanging_methods(
+    const std::string& agent, const std::string& type) const {
+  const auto found = handlers_.find({agent, type});
+  if (found == handlers_.end()) return {};
+  return found->second->hanging_methods();
 }
 
 void BoxWorkers::stop() {
@@ -180,11 +197,13 @@ net::Source::Wait BoxWorkers::wait(bool /*accepts_input*/) {
   for_each_worker([&](const auto& worker) {
     wait = {epoll_.descriptor(), std::min(wait.deadline, worker.deadline())};
   });
+  wait.deadline = std::min(wait.deadline, exits_.deadline());
   return wait;
 }
 
 void BoxWorkers::read(const Turn& turn) {
   if (turn.readable) epoll_.ready();
+  if (turn.now >= exits_.deadline()) exits_.work(turn.now);
   for_each_worker([&](auto& worker) {
     if (turn.readable || turn.now >= worker.deadline()) worker.work(turn.now);
   });

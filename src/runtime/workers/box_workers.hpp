@@ -12,11 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/log_fields.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "ovid/base/severity.hpp"
 #include "platform/zeromq/epoll.hpp"
 #include "platform/zeromq/source.hpp"
 #include "replication/cluster/layout/settings.hpp"
+#include "runtime/workers/worker_exits.hpp"
 
 namespace ovid::entities {
 class CallMeter;
@@ -30,11 +32,11 @@ class TaskWorker;
 /// Used on the loop's thread. It borrows the kinds, and outlives the hosts and relays that use it.
 class BoxWorkers final : public net::Source {
  public:
-  using Log = std::function<void(base::Severity, const std::string&)>;
   /// Takes the name of an agent, and returns null if that has no meter.
   using FindMeter = std::function<entities::CallMeter*(const std::string&)>;
 
-  BoxWorkers(const app::AgentKinds& kinds, Log log) : kinds_(kinds), log_(std::move(log)) {}
+  BoxWorkers(const app::AgentKinds& kinds, cluster::AgentLog log)
+      : kinds_(kinds), log_(std::move(log)) {}
 
   /// Returns the same kinds, except that applications run their handlers in these workers.
   cluster::FindKind with_handler_workers(cluster::FindKind find);
@@ -42,8 +44,11 @@ class BoxWorkers final : public net::Source {
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
   /// Starts the workers that this box needs, and ends those that nothing uses any more.
   void follow(const cluster::Spec& spec, const std::string& box);
-  /// The meters learn of handlers that exceed their deadlines, and of suspended methods.
+  /// The meters learn of handlers that exceed their deadlines.
   void report_to(FindMeter find) { find_meter_ = std::move(find); }
+  /// Asks the circuit breakers of an application; see HandlerWorker::hanging_methods().
+  std::vector<std::pair<std::string, std::string>> hanging_methods(const std::string& agent,
+                                                                   const std::string& type) const;
   /// Starts no further attempt of a task. For a box that shuts down.
   void stop();
   /// A worker that has never started is a problem, which halts a rollout. One that cannot start
@@ -67,9 +72,10 @@ class BoxWorkers final : public net::Source {
   void for_each_worker(const Visit& visit);
 
   const app::AgentKinds& kinds_;
-  const Log log_;
+  const cluster::AgentLog log_;
   FindMeter find_meter_;  // may be empty
   net::Epoll epoll_;
+  WorkerExits exits_;  // is destroyed after the workers, so it waits for all of them at once
   std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
   std::map<Key, std::shared_ptr<TaskWorker>> tasks_;
   bool is_booting_ = true;  // until its first workers have started

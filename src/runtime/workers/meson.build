@@ -14,6 +14,7 @@ workers_files = files(
   'supervision/suspects.cpp',
   'supervision/task_worker.cpp',
   'worker_application.cpp',
+  'worker_exits.cpp',
   'worker_messages.cpp',
   'worker_process.cpp',
 )

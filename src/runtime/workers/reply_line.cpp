@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "agents/entities/application.hpp"
-#include "agents/entities/json_errors.hpp"
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/errors.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::workers {
@@ -101,12 +101,13 @@ nlohmann::json reply_in(std::string_view line) {
   return salvaged_reply(line, std::move(excess));
 }
 
-void redact_diagnostics(nlohmann::json& reply, const app::Redactor& redactor) {
+void redact_diagnostics(nlohmann::json& reply, bool is_task, const app::Redactor& redactor) {
   const auto redact = [&redactor](nlohmann::json& object, const char* name) {
     if (const auto text = object.find(name); text != object.end() && text->is_string())
       *text = redactor.redacted(text->get_ref<const std::string&>());
   };
   for (const char* name : {"error", "traceback", "unstorable", "postponed"}) redact(reply, name);
+  if (is_task) redact(reply, "refusal");
   if (const auto log = reply.find("log"); log != reply.end())
     for (nlohmann::json& line : *log) redact(line, "text");
 }

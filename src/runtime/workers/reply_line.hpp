@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "platform/os/environment.hpp"
+#include "platform/os/redactor.hpp"
 
 namespace ovid::workers {
 
@@ -17,9 +17,9 @@ namespace ovid::workers {
 /// becomes `unstorable`, which only a task reads. Returns null unless the line is an object.
 nlohmann::json reply_in(std::string_view line);
 
-/// Hides secrets in the errors and log lines of a reply. Results, refusals, states and arguments
-/// are the application's data, and stay as they are.
-void redact_diagnostics(nlohmann::json& reply, const app::Redactor& redactor);
+/// Hides secrets in the errors and log lines of a reply, and in a task's refusal, which often
+/// quotes a provider's error. Everything else is the application's data, and stays as it is.
+void redact_diagnostics(nlohmann::json& reply, bool is_task, const app::Redactor& redactor);
 
 /// Returns the error for a line whose outcome is certain to exceed the limits; otherwise an empty
 /// string. Parsing such a line could stall a box until it is deposed.

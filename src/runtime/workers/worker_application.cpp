@@ -184,6 +184,8 @@ WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram p
   hello_ = process->hello();
   code_version_ = process->code().version;
   code_hash_ = process->code().hash;
+  if (const auto sources = hello_.find("sources"); sources != hello_.end() && sources->is_string())
+    program_.sources = sources->get<std::string>();
   try {
     schema_ = schema_in(hello_);
   } catch (const std::exception& error) {
@@ -273,7 +275,8 @@ entities::Outcome WorkerApplication::handle_in(Child child, const entities::Even
       std::move(request), [&](std::uint32_t count) { return environment.choose(count); }, child,
       reader_of(input));
   if (has_used_time(reply)) environment.now();
-  entities::Outcome outcome = outcome_in(reply, event.cause, program_.checks_json);
+  entities::Outcome outcome =
+      outcome_in(reply, event.cause, program_.checks_json, awaited_of(event));
   if (!reply.contains("id") && !is_node_script(name_) && program_.sources.empty())
     outcome.text +=
         "; in a test, SIGSYS (signal 31) means that the handler has opened a socket or started a "

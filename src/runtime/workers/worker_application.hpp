@@ -96,7 +96,7 @@ class WorkerApplication final : public entities::Application {
   OwnChild& own_child(Child child);
 
   const std::string name_;
-  const entities::WorkerProgram program_;
+  entities::WorkerProgram program_;
   nlohmann::json hello_;
   std::uint32_t code_version_ = 0;
   std::uint32_t code_hash_ = 0;

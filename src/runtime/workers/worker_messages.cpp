@@ -92,7 +92,7 @@ class DescribedNames {
     Item item{described.at("name").get<std::string>(), reply_text(described, "stored_name")};
     if (item.stored_name.empty()) item.stored_name = item.name;
     for (const std::string& name : std::set{item.name, item.stored_name})
-      if (name.empty() || name.size() > entities::kNameBytesMax || base::on_one_line(name) != name)
+      if (name.empty() || name.size() > entities::kNameBytesMax || !base::is_printable(name))
         throw std::runtime_error(
             fmt::format("one of the {} has the invalid name \"{}\"", what_, base::shown(name)));
     if (!names_.insert(item.name).second || !stored_names_.insert(item.stored_name).second)
@@ -179,6 +179,7 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
   };
   outcome.state = reply_json(reply, "state", "", is_checked);
   outcome.deletes = reply_field_or(reply, "deletes", false);
+  outcome.final_record = reply_json(reply, "final_record", "", is_checked);
   for (const nlohmann::json& each : reply_field(reply, "sends"))
     outcome.sends.push_back({{reply_text(each, "entity_type"), reply_text(each, "entity_key")},
                              reply_text(each, "method"),
@@ -208,11 +209,7 @@ void read_effects(const nlohmann::json& reply, entities::Outcome& outcome, bool 
 std::vector<entities::LogLine> log_in(const nlohmann::json& reply) {
   using base::Severity;
   std::vector<entities::LogLine> log;
-  for (const nlohmann::json& each : reply_field(reply, "log")) {
-    log.push_back({Severity::Info, reply_text(each, "text")});
-    for (const Severity severity : {Severity::Debug, Severity::Warning, Severity::Error})
-      if (reply_field(each, "severity") == base::text_of(severity)) log.back().severity = severity;
-  }
+  for (const nlohmann::json& each : reply_field(reply, "log")) log.push_back(log_line_in(each));
   if (reply_field(reply, "traceback").is_null()) return log;
   std::istringstream lines(reply_text(reply, "traceback"));
   for (std::string line; std::getline(lines, line);)
@@ -285,6 +282,7 @@ entities::Schema schema_in(const nlohmann::json& hello) {
     auto& task = schema.tasks.emplace_back(tasks.next<entities::Schema::Task>(each));
     task.timeout = protocol_duration(reply_field_or(each, "timeout", 0.0));
     task.concurrency = reply_field_or(each, "concurrency", kDefaultConcurrency);
+    task.is_adaptive = reply_field(each, "concurrency").is_null();
     if (task.timeout <= base::Duration() || task.concurrency == 0)
       throw std::runtime_error(
           fmt::format("the timeout and the concurrency of task {} must be positive", task.name));
@@ -336,8 +334,12 @@ entities::TableReader reader_of(const entities::HandlerInput& input) {
   return {input.state ? input.state->tables : entities::Tables(), true};
 }
 
+Awaited awaited_of(const entities::Event& event) {
+  return event.reply_to ? Awaited::ByWorkflow : Awaited::No;
+}
+
 entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
-                             bool is_checked) try {
+                             bool is_checked, Awaited awaited) try {
   using End = entities::Outcome::End;
   constexpr std::array<std::pair<std::string_view, End>, 5> kEnds{{{"result", End::Returned},
                                                                    {"refusal", End::Refused},
@@ -355,7 +357,9 @@ entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause
   if (outcome.end != End::Returned) return outcome;
   read_effects(reply, outcome, is_checked);
   outcome.text = reply_json(reply, "result", "null", is_checked);
-  if (cause != entities::Event::Cause::Query && !outcome.deletes && outcome.state.empty())
+  outcome.keeps_state =
+      cause != entities::Event::Cause::Query && !outcome.deletes && outcome.state.empty();
+  if (outcome.keeps_state && awaited == Awaited::No)
     return {End::Failed, "the worker's reply has no state"};
   return outcome;
 } catch (const nlohmann::json::exception& error) {
@@ -369,16 +373,26 @@ bool has_used_time(const nlohmann::json& reply) {
   return reply_field(reply, "used_time") == true;
 }
 
+entities::LogLine log_line_in(const nlohmann::json& line) {
+  using base::Severity;
+  entities::LogLine logged{Severity::Info, reply_text(line, "text")};
+  for (const Severity severity : {Severity::Debug, Severity::Warning, Severity::Error})
+    if (reply_field(line, "severity") == base::text_of(severity)) logged.severity = severity;
+  return logged;
+}
+
 nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt) {
-  return {{"type", type},
-          {"name", attempt.name},
-          {"arguments", attempt.arguments},
-          {"task_id", attempt.id},
-          {"entity_type", attempt.entity.type},
-          {"entity_key", attempt.entity.key},
-          {"attempt", attempt.number},
-          {"timeout", protocol_seconds(attempt.timeout)},
-          {"level", attempt.level}};
+  nlohmann::json request{{"type", type},
+                         {"name", attempt.name},
+                         {"arguments", attempt.arguments},
+                         {"task_id", attempt.id},
+                         {"entity_type", attempt.entity.type},
+                         {"entity_key", attempt.entity.key},
+                         {"attempt", attempt.number},
+                         {"timeout", protocol_seconds(attempt.timeout)},
+                         {"level", attempt.level}};
+  if (!attempt.trace.empty()) request["traceparent"] = attempt.trace.value;
+  return request;
 }
 
 entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked) {

@@ -22,11 +22,17 @@ entities::Schema schema_in(const nlohmann::json& hello);
 void write_handle_request(std::string& to, const entities::HandlerInput& input);
 /// Returns what answers the handler's reads of tables.
 entities::TableReader reader_of(const entities::HandlerInput& input);
+/// A workflow's call arrives as a send, but may name a query, whose reply has no state.
+/// entities::checked_outcome() knows the method, and so decides whether that reply needs one.
+enum class Awaited : bool { No, ByWorkflow };
+Awaited awaited_of(const entities::Event& event);
 /// A malformed reply is a failure of the handler. Unless `is_checked`, that includes malformed JSON
 /// within its strings.
 entities::Outcome outcome_in(const nlohmann::json& reply, entities::Event::Cause cause,
-                             bool is_checked = false);
+                             bool is_checked = false, Awaited awaited = Awaited::No);
 bool has_used_time(const nlohmann::json& reply);
+/// Throws nlohmann::json::exception if the line is malformed.
+entities::LogLine log_line_in(const nlohmann::json& line);
 
 /// `type` is "task", "fake" or "attempt".
 nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt);

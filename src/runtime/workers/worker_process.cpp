@@ -15,11 +15,13 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "agents/entities/call.hpp"
 #include "core/base/shown.hpp"
 #include "platform/disk/folder.hpp"
 #include "platform/os/parent_death.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/workers/reply_line.hpp"
+#include "runtime/workers/worker_exits.hpp"
 #include "runtime/workers/worker_messages.hpp"
 
 namespace ovid::workers {
@@ -27,8 +29,9 @@ namespace {
 
 constexpr int kWorkerProtocol = 1;
 /// An earlier box ignores the fields of these, so a library uses only those that `hello` lists.
-constexpr std::array kWorkerFeatures{"cancel_tasks",       "task_limits", "retry_after",
-                                     "unstorable_results", "tables",      "workflows"};
+constexpr std::array kWorkerFeatures{
+    "cancel_tasks", "task_limits", "retry_after", "unstorable_results",
+    "tables",       "workflows",   "task_log"};
 constexpr std::size_t kWorkerReplyBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 /// This limits what one turn of the box reads from each descriptor.
@@ -101,7 +104,17 @@ WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time n
                        {"features", kWorkerFeatures},
                        {"wants_constants", setup.wants_constants}};
   if (!setup.program.sources.empty()) hello["sources"] = setup.program.sources;
+  if (setup.exits) hello["exit_seconds"] = kExitHandlersTimeMax.count();
   request(hello, [this](nlohmann::json& reply) { greeted(reply); });
+}
+
+WorkerProcess::~WorkerProcess() {
+  if (!begin_exit()) send_kill();
+}
+
+bool WorkerProcess::declares(const char* flag) const {
+  const auto found = hello_.find(flag);
+  return found != hello_.end() && *found == true;
 }
 
 WorkerProcess::Code WorkerProcess::code() const {
@@ -129,8 +142,7 @@ void WorkerProcess::greeted(nlohmann::json& hello) {
          fmt::format("has found other code (version {}, hash {:08x}) than its box runs (version "
                      "{}, hash {:08x}); restart the box, or put its code back",
                      found.version, found.hash, setup_.code->version, setup_.code->hash)});
-  const auto pipelining = hello_.find("pipelining");
-  is_pipelined_ = pipelining != hello_.end() && *pipelining == true;
+  is_pipelined_ = declares("pipelining");
   state().greet();
 }
 
@@ -143,45 +155,77 @@ void WorkerProcess::request(const nlohmann::json& request, OnReply on_reply, OnR
 void WorkerProcess::handle(const entities::HandlerInput& input, OnFinished on_finished) {
   write_handle_request(unsent_, input);
   end_request(
-      [cause = input.event.cause, is_checked = setup_.program.checks_json,
+      [cause = input.event.cause, awaited = awaited_of(input.event),
+       is_checked = setup_.program.checks_json,
        on_finished = std::move(on_finished)](const nlohmann::json& reply) {
-        on_finished({outcome_in(reply, cause, is_checked), has_used_time(reply)});
+        on_finished({outcome_in(reply, cause, is_checked, awaited), has_used_time(reply)});
       },
       reader_of(input));
   next_write_ = {};
 }
 
 void WorkerProcess::run(const entities::TaskAttempt& attempt, entities::TaskRunner::OnResult done) {
-  const auto on_reply = [this, task = attempt.name, number = attempt.number,
-                         done = std::move(done)](const nlohmann::json& reply) {
+  base::LogFields fields{.task = attempt.name, .attempt = attempt.number};
+  if (setup_.schema)
+    fields =
+        log_fields(*setup_.schema, attempt.entity, attempt.trace, attempt.name, attempt.number);
+  const auto on_reply = [this, fields, done = std::move(done)](const nlohmann::json& reply) {
     if (const auto trace = reply.find("traceback"); trace != reply.end() && trace->is_string())
-      log_traceback(task, number, base::truncated(trace->get<std::string>(), kTracebackBytesMax));
+      log_traceback(fields, base::truncated(trace->get<std::string>(), kTracebackBytesMax));
     done(task_result_in(reply, setup_.program.checks_json));
   };
   request(task_request("task", attempt), on_reply);
+  open_.at(last_id_).attempt = std::move(fields);
 }
 
-void WorkerProcess::log_traceback(const std::string& task, std::uint32_t attempt,
-                                  const std::string& traceback) {
+void WorkerProcess::log(base::Severity severity, const std::string& text,
+                        const base::LogFields& attempt) const {
+  setup_.attempt_log ? setup_.attempt_log(severity, text, attempt) : setup_.log(severity, text);
+}
+
+void WorkerProcess::log_task_line(const base::LogFields& attempt,
+                                  const entities::LogLine& line) const {
+  const std::string origin = attempt.empty()
+                                 ? ""
+                                 : fmt::format("{}: attempt {} of task {}: ", attempt.entity,
+                                               attempt.attempt, attempt.task);
+  log(line.severity, origin + redactor_.redacted(line.text), attempt);
+}
+
+void WorkerProcess::log_traceback(const base::LogFields& attempt, const std::string& traceback) {
   // The host logs the same attempts, with the first line of their error.
-  if (!std::has_single_bit(attempt) && !task_tracebacks_.contains(traceback)) return;
+  if (!std::has_single_bit(attempt.attempt) && !task_tracebacks_.contains(traceback)) return;
   const std::uint64_t count = task_tracebacks_.add(traceback, net::now() - base::Time());
   if (count == 1) {
     std::istringstream lines(traceback);
-    for (std::string line; std::getline(lines, line);) setup_.log(base::Severity::Warning, line);
+    for (std::string line; std::getline(lines, line);) log(base::Severity::Warning, line, attempt);
   } else if (std::has_single_bit(count)) {
-    setup_.log(base::Severity::Warning,
-               fmt::format("task {} failed (same traceback, {} times)", task, count));
+    log(base::Severity::Warning,
+        fmt::format("task {} failed (same traceback, {} times)", attempt.task, count), attempt);
   }
 }
 
-void WorkerProcess::cancel(const std::string& task_id) {
+void WorkerProcess::cancel(const std::string& task_id, bool has_timed_out) {
   // The library of 0.5.0 replies with an error, and lets the attempt go on.
-  request({{"type", "cancel"}, {"task_id", task_id}}, [](const nlohmann::json&) {});
+  request({{"type", "cancel"}, {"task_id", task_id}, {"timed_out", has_timed_out}},
+          [](const nlohmann::json&) {});
 }
 
 void WorkerProcess::ping(std::function<void()> on_reply) {
   request({{"type", "ping"}}, [done = std::move(on_reply)](const nlohmann::json&) { done(); });
+}
+
+void WorkerProcess::report(const entities::FailureReport& failure) {
+  if (!declares("reports_failures")) return;
+  request({{"type", "failure"},
+           {"entity_type", failure.entity.type},
+           {"entity_key", failure.entity.key},
+           {"name", failure.name},
+           {"reason", failure.error},
+           {"method", failure.method},
+           {"task_id", failure.task_id},
+           {"attempt", failure.attempt}},
+          [](const nlohmann::json&) {});
 }
 
 void WorkerProcess::end_request(OnReply on_reply, OnRead on_read) {
@@ -196,7 +240,29 @@ void WorkerProcess::kill(Lifecycle::Ending reason) {
   next_work_ = {};
 }
 
+void WorkerProcess::dismiss(Lifecycle::Ending reason) {
+  if (!begin_exit()) return kill(std::move(reason));
+  state().exit(std::move(reason));
+  next_work_ = {};
+}
+
+bool WorkerProcess::begin_exit() {
+  if (!setup_.exits || !lifecycle().is_ready() || !declares("runs_exit_handlers") ||
+      child_->is_stopped())
+    return false;
+  socket_ = {};
+  auto log = [log = setup_.log, redactor = redactor_](base::Severity severity,
+                                                      std::string_view text) {
+    log(severity, redactor.redacted(text));
+  };
+  setup_.exits->add({*std::move(child_), std::move(parent_death_pipe_), std::move(output_),
+                     std::move(printed_), std::move(log), net::now() + kExitHandlersTimeMax});
+  child_.reset();
+  return true;
+}
+
 void WorkerProcess::send_kill() const {
+  if (!child_) return;
   child_->send_signal(SIGKILL);
   ::kill(-child_->pid(), SIGKILL);
 }
@@ -302,6 +368,10 @@ bool WorkerProcess::read_replies() {
 void WorkerProcess::receive(std::string_view line) try {
   nlohmann::json reply = reply_in(line);
   const auto open = open_.find(reply.at("id").get<std::uint64_t>());
+  // A thread that an attempt has started may outlive it.
+  if (const auto logged = reply.find("task_log"); logged != reply.end() && logged->is_object())
+    return log_task_line(open == open_.end() ? base::LogFields() : open->second.attempt,
+                         log_line_in(*logged));
   const auto read = reply.find("table_read");
   const bool is_read = read != reply.end() && !read->is_null();
   if (open == open_.end() || (is_read && !open->second.on_read))
@@ -312,7 +382,7 @@ void WorkerProcess::receive(std::string_view line) try {
     (unsent_ += answer.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)) += '\n';
     return write_requests();
   }
-  if (redactor_.has_secrets()) redact_diagnostics(reply, redactor_);
+  if (redactor_.has_secrets()) redact_diagnostics(reply, !open->second.attempt.empty(), redactor_);
   open_.extract(open).mapped().on_reply(reply);
 } catch (const nlohmann::json::exception&) {
   reject("has sent a malformed reply: " + base::shown(redactor_.redacted(line)));

@@ -16,6 +16,7 @@ void Log::read(const observe::Event& event) {
                                     : options_.severity;
   if (observe::severity_of(event) < lowest || !observe::is_worth_a_line(event)) return;
   write(event);
+  if (const auto advice = flaps_.advice_after(event, "--silence-ms")) write(*advice);
 }
 
 void Log::write(const observe::Event& event) {

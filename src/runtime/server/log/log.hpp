@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "core/observe/flap_watch.hpp"
 #include "core/observe/stream.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/severity.hpp"
@@ -39,6 +40,7 @@ class Log final : public observe::Reader {
   base::NodeId self_;
   const Options options_;
   observe::Names names_;
+  observe::FlapWatch flaps_;
   LogWriter writer_;
 };
 

@@ -37,15 +37,15 @@ void append_time(LineBuffer& line) {
 }
 
 void append_text(LineBuffer& line, std::string_view who, base::Severity severity,
-                 std::string_view text) {
-  constexpr std::string_view kCut = "...\n";
+                 std::string_view text, std::string_view suffix = {}) {
+  constexpr std::string_view kCut = "...";
   const std::size_t begin = line.size();
   append_time(line);
-  append_all(line, {" ", who, " ", base::text_of(severity), ": ", text, "\n"});
+  append_all(line, {" ", who, " ", base::text_of(severity), ": ", text, suffix, "\n"});
   if (line.size() - begin <= kLineBytesMax) return;
-  const std::size_t end = begin + kLineBytesMax - kCut.size();
+  const std::size_t end = begin + kLineBytesMax - kCut.size() - suffix.size() - 1;
   line.resize(base::character_boundary({line.data(), line.size()}, end));
-  line.append(kCut);
+  append_all(line, {kCut, suffix, "\n"});
 }
 
 void append_head(LineBuffer& line, base::NodeId self, base::Severity severity) {
@@ -78,8 +78,10 @@ void append_json(LineBuffer& line, base::NodeId self, const observe::Event& even
 void append_line(LineBuffer& line, LogFormat format, base::NodeId self, const observe::Event& event,
                  const observe::Names& names) {
   if (format == LogFormat::Json) return append_json(line, self, event, names);
+  const auto* note = std::get_if<observe::AgentNote>(&event);
+  const bool is_traced = note && !note->about.trace_id.empty();
   append_text(line, names.title(self, observe::peer_of(event)), observe::severity_of(event),
-              observe::text_of(event, names));
+              observe::text_of(event, names), is_traced ? " trace_id=" + note->about.trace_id : "");
 }
 
 void append_lost(LineBuffer& line, LogFormat format, base::NodeId self, std::uint64_t lost,

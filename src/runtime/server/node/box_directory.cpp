@@ -20,11 +20,11 @@ namespace {
 constexpr std::string_view kAppliedFileName = "applied.toml";
 constexpr std::string_view kAppliedFilePrefix = "# version ";
 
+}  // namespace
+
 std::filesystem::path box_directory_of(const NodeOptions& options) {
   return std::filesystem::path(options.data) / options.box.name();
 }
-
-}  // namespace
 
 bool is_service_store(const store::Identity& identity) {
   return identity.agents == std::string("chatroom,") + kSupervisorName;
@@ -113,6 +113,21 @@ std::string retire_box_directory(const NodeOptions& options) {
   for (const std::filesystem::directory_entry& each : entries)
     if (each.is_regular_file()) std::filesystem::rename(each, retired / each.path().filename());
   return retired;
+}
+
+std::string retired_box_directory(const NodeOptions& options) {
+  const auto directory = box_directory_of(options);
+  const std::filesystem::path beside = directory.string() + ".removed-";
+  std::error_code error;
+  for (const std::filesystem::path& stem : {beside, directory / "removed-"})
+    for (const auto& each : std::filesystem::directory_iterator(stem.parent_path(), error))
+      if (each.path().filename().string().starts_with(stem.filename().string())) return each.path();
+  return {};
+}
+
+std::uint64_t free_space_of_box(const NodeOptions& options) {
+  std::error_code error;
+  return std::filesystem::space(box_directory_of(options), error).available;
 }
 
 }  // namespace ovid::app

@@ -5,6 +5,7 @@
 // boxes that were added later.
 
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ bool is_service_store(const store::Identity& identity);
 /// The subdirectories of a data directory that contain a store, or cannot be read: those of nodes
 /// by id, then those of boxes by name, including SERVICE/BOX.
 std::vector<std::string> stores_in(const std::string& data);
+
+std::filesystem::path box_directory_of(const NodeOptions& options);
 
 /// Also if the store in it is damaged.
 bool is_box_directory(const std::string& path);
@@ -38,5 +41,10 @@ std::string newest_applied_file(const std::string& service_directory);
 /// Renames the directory of a box that was removed from its grid, so that its name can be admitted
 /// again as a new box. Returns the new path, or throws std::system_error.
 std::string retire_box_directory(const NodeOptions& options);
+/// Returns one such path if it still exists, and otherwise an empty string.
+std::string retired_box_directory(const NodeOptions& options);
+
+/// Returns the bytes that its file system has available, or the maximum if that is unknown.
+std::uint64_t free_space_of_box(const NodeOptions& options);
 
 }  // namespace ovid::app

@@ -48,6 +48,10 @@ std::string read_key_text(const std::string& path) {
   std::string bytes;
   if (const std::string error = read_file(path, bytes, kCertificateBytesMax); !error.empty())
     throw base::CannotStart(fmt::format("cannot read {}: {}", path, error));
+  return key_text(bytes);
+}
+
+std::string key_text(std::string_view bytes) {
   std::string text;
   for (const char each : as_utf8(bytes)) {
     const bool starts_line = text.empty() || text.back() == '\n';

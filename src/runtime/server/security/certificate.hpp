@@ -28,6 +28,7 @@ inline std::string gateway_stem(const std::string& directory, const std::string&
 
 /// The printable ASCII characters of a key file or a PEM file, in lines that are neither empty nor
 /// indented. Whatever else editors, web pages and concatenation add is not part of either format.
+std::string key_text(std::string_view bytes);
 std::string read_key_text(const std::string& path);
 std::string read_public_key(const std::string& path);
 net::KeyPair read_key_pair(const std::string& path);

@@ -109,8 +109,8 @@ std::optional<net::KeyPair> box_key(const config::Configuration& service, const 
   const std::string current = is_key_file(path) ? path : box_stem(path, box) + kSecretSuffix;
   if (!may_exist(current))
     throw base::CannotStart(
-        fmt::format("the secret key of box {} is not in {}; copy box-{}{} from where `ovid keys` "
-                    "was run, or use --key",
+        fmt::format("the secret key of box {} is not in {}; copy box-{}{} from where the keys "
+                    "were generated, or use --key",
                     box, path, box, kSecretSuffix));
   const auto entry = std::ranges::find(service.boxes, box, &config::Box::name);
   for (const std::string& file : {current, box_stem(path, box) + kPreviousSuffix + kSecretSuffix}) {

@@ -43,7 +43,7 @@ std::string visible_part(std::string_view line) {
 }
 
 bool can_be_typed(const std::string& password) {
-  return base::on_one_line(password) == password &&
+  return base::is_printable(password) &&
          std::ranges::none_of(kInvisibleCharacters, [&](std::string_view each) {
            return password.find(each) != std::string::npos;
          });

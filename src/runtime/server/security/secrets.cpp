@@ -59,7 +59,8 @@ gateways::Secrets gateway_secrets(const config::Configuration& service,
     if (!password.warning.empty()) secrets.warnings.push_back(password.warning);
   }
   secrets.server_key = gateway_key(service, gateway, location);
-  secrets.tls = gateways::load_tls(gateway, service_directory(location), read_key_text);
+  secrets.tls = gateways::load_tls(gateway, service_directory(location), read_key_text,
+                                   gateways::Validity::now());
   return secrets;
 }
 
@@ -87,8 +88,9 @@ std::vector<std::string> gateway_warnings(const config::Configuration& grid,
       start.attempt([&] { start.warn(read_password(directory / file).warning); });
     start.attempt([&] { gateway_key(grid, gateway, location); });
     start.attempt([&] {
-      for (const auto& file : gateways::load_tls(gateway, directory, read_key_text).files)
-        start.warn(file.warning(gateways::Validity::now()));
+      const auto now = gateways::Validity::now();
+      for (const auto& period : gateways::load_tls(gateway, directory, read_key_text, now).periods)
+        start.warn(period.warning(now));
     });
     for (const std::string& file : {gateway.tls_key_file, gateway.tls_client_ca_file})
       if (!file.empty()) start.attempt([&] { read_key_text(directory / file); });

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/call.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/server/service/grid_client.hpp"
@@ -42,7 +43,7 @@ cluster::Result CallClient::call(const std::string& agent, const std::string& re
     if (net::now() >= box_valid_until_)
       if (std::string error = choose_box(agent, began + kChooseBoxTimeout); !error.empty())
         return {Outcome::NotExecuted, std::move(error)};
-    cluster::Result result = call_box(agent, request, timeout);
+    cluster::Result result = call_box(agent, fit_to_level(agent, request), timeout);
     box_valid_until_ =
         result.outcome == Outcome::Replied ? net::now() + kChosenBoxLifetime : base::Time{};
     if (result.outcome != Outcome::NotExecuted || attempt == 2 ||
@@ -60,6 +61,18 @@ std::variant<bool, std::string> CallClient::is_application(const std::string& ag
   if (!reply) return fmt::format("box {}: {}", box_, error);
   box_valid_until_ = net::now() + kChosenBoxLifetime;
   return app::is_application(reply->layout, agent);
+}
+
+std::string CallClient::fit_to_level(const std::string& agent, const std::string& request) {
+  if (has_tracing_ || request.find(entities::kTraceOption) == std::string::npos) return request;
+  auto parsed = entities::parse_call(request);
+  auto* const traced = std::get_if<entities::Call>(&parsed);
+  if (!traced) return request;
+  const auto [reply, error] = grid_->ask(box_, rpc::Status{}, kStatusTimeout);
+  has_tracing_ = reply && reply->layout.level >= agent::kTracingLevel;
+  if (has_tracing_ || (reply && !app::is_application(reply->layout, agent))) return request;
+  traced->trace = {};
+  return text_of(*traced);
 }
 
 /// Probes all boxes concurrently until one can reach the agent, so that no request is entrusted to

@@ -32,12 +32,15 @@ class CallClient {
 
  private:
   std::string choose_box(const std::string& agent, base::Time deadline);
+  /// Removes the `traceparent` of a call to an application, unless the grid's level allows it.
+  std::string fit_to_level(const std::string& agent, const std::string& request);
   cluster::Result call_box(const std::string& agent, const std::string& request,
                            base::Duration timeout);
 
   const std::unique_ptr<GridClient> grid_;
   const std::string only_box_;
   std::string box_;
+  bool has_tracing_ = false;      // A level never falls.
   base::Time box_valid_until_{};  // later calls choose again
 };
 

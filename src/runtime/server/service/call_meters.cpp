@@ -51,11 +51,12 @@ entities::CallMeter* CallMeters::find(const std::string& agent) {
   return &by_type.try_emplace(type, settings).first->second;
 }
 
-std::map<std::string, entities::ApplicationFigures> CallMeters::figures() {
+std::map<std::string, entities::ApplicationFigures> CallMeters::figures(
+    const workers::BoxWorkers& workers) {
   std::map<std::string, entities::ApplicationFigures> all;
   for (const auto& [agent, spec] : supervisor_.layout().spec.agents)
     if (const entities::CallMeter* meter = find(agent)) {
-      all[agent] = meter->figures();
+      all[agent] = meter->figures(workers.hanging_methods(agent, spec.type));
       if (!kind_of(kinds_, spec.type).application->schema().uses_utc)
         all[agent].time_zone = local_time_zone();
     }

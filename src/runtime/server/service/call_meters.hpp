@@ -8,6 +8,7 @@
 #include "agents/entities/call_meter.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "replication/cluster/box/supervisor.hpp"
+#include "runtime/workers/box_workers.hpp"
 
 namespace ovid::app {
 
@@ -20,7 +21,7 @@ class CallMeters {
   /// Returns null unless the agent is an application. A meter lives as long as this object.
   entities::CallMeter* find(const std::string& agent);
   /// Returns the figures of the applications in the layout, by agent.
-  std::map<std::string, entities::ApplicationFigures> figures();
+  std::map<std::string, entities::ApplicationFigures> figures(const workers::BoxWorkers& workers);
 
  private:
   const AgentKinds& kinds_;

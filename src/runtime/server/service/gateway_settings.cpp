@@ -15,9 +15,7 @@
 #include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
-namespace {
 
-/// In a pod, secrets have no directories, so the local file has other names for the same files.
 void use_flat_names(config::Gateway& gateway, const config::Gateway& own) {
   const std::vector<GatewayFile> own_files = files_of(own);
   const auto flatten = [&own_files](std::string& path) {
@@ -28,8 +26,6 @@ void use_flat_names(config::Gateway& gateway, const config::Gateway& own) {
   for (const auto& [key, path] : config::kGatewayFiles) flatten(gateway.*path);
   for (std::string& path : gateway.other_password_files) flatten(path);
 }
-
-}  // namespace
 
 std::vector<config::Gateway> applied_gateways(const std::vector<config::Configuration>& applied,
                                               const std::set<std::string>& agents) {

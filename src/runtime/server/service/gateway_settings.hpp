@@ -13,6 +13,9 @@
 
 namespace ovid::app {
 
+/// In a pod, secrets have no directories, so the local file has other names for the same files.
+void use_flat_names(config::Gateway& gateway, const config::Gateway& own);
+
 /// Merges the files of a change, oldest first. A gateway stays with its agent until the new one is
 /// among the grid's `agents`.
 std::vector<config::Gateway> applied_gateways(const std::vector<config::Configuration>& applied,

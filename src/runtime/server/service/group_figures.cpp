@@ -52,6 +52,7 @@ void publish_group_figures(const cluster::Supervisor& supervisor, cluster::BoxNu
                                       .parked = keyed.parked,
                                       .backlog_bytes = keyed.backlog_bytes,
                                       .oldest_task_s = task_age,
+                                      .timer_lag_s = keyed.timer_lag_seconds,
                                       .limits_reached = keyed.exhausted.size(),
                                       .backlog_capacity = uses[Limits::kBacklog].limit,
                                       .parked_bytes = uses[Limits::kParked].bytes,

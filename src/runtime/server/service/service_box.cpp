@@ -17,8 +17,8 @@
 #include "platform/os/program_hash.hpp"
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/now.hpp"
+#include "replication/cluster/box/free_space.hpp"
 #include "replication/config/registry.hpp"
-#include "runtime/gateways/send_progress.hpp"
 #include "runtime/server/node/box_directory.hpp"
 #include "runtime/server/security/credentials.hpp"
 #include "runtime/server/security/membership.hpp"
@@ -35,10 +35,6 @@ namespace {
 constexpr std::chrono::milliseconds kSentinelRefresh{20};
 constexpr std::chrono::milliseconds kJoiningTick{100};
 constexpr std::chrono::milliseconds kServiceTick{1000};
-/// Sockets discard what they have not sent when they close.
-constexpr std::chrono::milliseconds kExitDelay{20};
-/// After Ctrl-C, a box of `ovid grid` gets a signal from the terminal and one from its parent.
-constexpr std::chrono::seconds kRepeatedSignalDelay{1};
 constexpr std::uint64_t kTrimBytesMin = std::uint64_t{16} << 20;
 
 OperatorServer::Role operator_role(net::Role role) {
@@ -93,7 +89,12 @@ cluster::ClockValues read_system_clocks() {
 }  // namespace
 
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    workers::BoxWorkers& workers, cluster::TraceSink* trace) {
+                                    workers::BoxWorkers& workers, observe::Stream& stream,
+                                    cluster::TraceSink* trace) {
+  const auto log = [&stream](const std::string& agent, base::Severity severity,
+                             const std::string& text, const base::LogFields& fields) {
+    stream.tell(observe::AgentNote{agent, severity, text, fields});
+  };
   const BoxOptions& box = options.box;
   auto owned = cluster::make_supervisor(
       {.box = box.name(),
@@ -106,7 +107,9 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .program = program_hash(),
        .release = ovid_version(),
        .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers),
-       .notes_leaders = options.log.severity <= base::Severity::Info});
+       .notes_leaders = options.log.severity <= base::Severity::Info,
+       .log_with_fields = log},
+      [&options] { return free_space_of_box(options); });
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});
@@ -164,8 +167,10 @@ ServiceBox::ServiceBox(const Parts& parts)
                   .meter = std::bind_front(&CallMeters::find, &meters_),
                   .traffic =
                       [this] {
-                        return entities::Traffic{meters_.figures(), gateways_.http_replies()};
-                      }}),
+                        return entities::Traffic{meters_.figures(parts_.workers),
+                                                 gateways_.http_replies()};
+                      },
+                  .retired_directory = [this] { return retired_box_directory(parts_.options); }}),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {
   applied_ = parse_applied(parts_.known.members.files);
@@ -202,41 +207,26 @@ void ServiceBox::serve(const net::OperatorRequest& request) {
 }
 
 bool ServiceBox::terminate() {
-  signalled_at_ = std::min(signalled_at_, net::now());
-  return net::now() > signalled_at_ + kRepeatedSignalDelay;
+  return shutdown_.signal(net::now());
 }
 
-void ServiceBox::read(const Turn& /*turn*/) {
-  if (!is_terminating() || is_shutting_down_) return;
-  if (!std::exchange(is_draining_, true)) notify_systemd("STOPPING=1");
+void ServiceBox::begin_drain() {
+  notify_systemd("STOPPING=1");
+}
+
+bool ServiceBox::drain() {
   gateways_.drain();
-  is_shutting_down_ = parts_.supervisor.drain();
-  if (!is_shutting_down_) {
-    if (net::now() > signalled_at_ + kRepeatedSignalDelay &&
-        !std::exchange(has_logged_drain_, true))
-      log("waiting for running tasks before the box stops; another signal stops it at once");
-    return;
-  }
+  return parts_.supervisor.drain();
+}
+
+void ServiceBox::begin_handover() {
   gateways_.shut_down();
   parts_.workers.stop();
-  poll_at_ = {};
   parts_.supervisor.shut_down([this] { return gateways_.has_requests(); });
 }
 
-void ServiceBox::continue_shutdown(base::Time now) {
-  if (parts_.supervisor.may_exit()) exit_at_ = std::min(exit_at_, now + kExitDelay);
-  if (now < poll_at_) return;
-  poll_at_ = now + gateways::kDeliveryPollInterval;
-  const bool is_delivering = gateways_.is_delivering(now);
-  if (now < exit_at_) return;
-  gateways_.stop_reading();
-  if (is_delivering && now < exit_at_ + gateways::kDeliveryTimeMax) return;
-  if (is_delivering) log(gateways::kUndeliveredWarning);
-  stop();
-}
-
 void ServiceBox::flush(base::Time now) {
-  if (is_shutting_down_) continue_shutdown(now);
+  shutdown_.end_turn(now);
   parts_.readiness.announce();
   if (discovery_.follow_layout()) follow_layout();
   if (now >= members_due_) {
@@ -368,7 +358,7 @@ void ServiceBox::update_peers() {
 }
 
 void ServiceBox::update_gateways() {
-  if (is_shutting_down_) return;
+  if (!shutdown_.accepts_requests()) return;
   if (!discovery_.may_serve()) {
     gateway_errors_ = gateways_.configure({});
     return;
@@ -382,12 +372,14 @@ void ServiceBox::update_gateways() {
   if (is_member && errors != gateway_errors_)
     for (const std::string& error : errors) parts_.log.write(observe::OptionRemark{error});
   gateway_errors_ = std::move(errors);
-  const auto expiry = gateways_.certificate_expiry();
-  parts_.loop.figures().set_certificate_expiry(expiry ? expiry->time_since_epoch().count() : 0);
+  parts_.loop.figures().set_certificate_expiry(gateways_.earliest(&gateways::Validity::not_after));
+  parts_.loop.figures().set_certificate_warning(
+      gateways_.earliest(&gateways::Validity::warn_after));
 }
 
 OperatorServer::Condition ServiceBox::condition() const {
-  if (is_draining_) return {{"the box is shutting down"}, {}, false, !is_shutting_down_};
+  if (shutdown_.state() != Shutdown::State::Serving)
+    return {{"the box is shutting down"}, {}, false, shutdown_.accepts_requests()};
   if (!discovery_.reason().empty())
     return {{discovery_.reason()}, {}, false, discovery_.may_serve()};
   rpc::Errors warnings = gateways_.certificate_warnings();
@@ -409,7 +401,7 @@ OperatorServer::Condition ServiceBox::condition() const {
   std::map<std::string, std::string> workers;
   parts_.workers.report(led_types, problems, warnings, workers);
   return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size(),
-          true, workers};
+          true,     workers,  gateways_.unusable()};
 }
 
 }  // namespace ovid::app

@@ -16,6 +16,7 @@
 #include "runtime/gateways/gateways.hpp"
 #include "runtime/operator/discovery.hpp"
 #include "runtime/operator/operator_server.hpp"
+#include "runtime/operator/shutdown.hpp"
 #include "runtime/server/options/node_options.hpp"
 #include "runtime/server/service/call_meters.hpp"
 #include "runtime/server/service/gateway_settings.hpp"
@@ -32,9 +33,9 @@ struct InvalidSecret : base::CannotStart {
   using CannotStart::CannotStart;
 };
 
-/// Appends the supervisor to the agents of a node. It borrows the workers.
+/// Appends the supervisor to the agents of a node. It borrows the workers and the stream.
 cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const NodeOptions& options,
-                                    workers::BoxWorkers& workers,
+                                    workers::BoxWorkers& workers, observe::Stream& stream,
                                     cluster::TraceSink* trace = nullptr);
 
 /// What a box knows of its grid when its node starts.
@@ -46,7 +47,7 @@ struct GridKnowledge : KnownGrid {
 };
 
 /// Used on the loop's thread, and destroyed before the loop.
-class ServiceBox final : private net::Source, private Discovery::Host {
+class ServiceBox final : private net::Source, private Discovery::Host, private Shutdown::Host {
  public:
   /// All borrowed.
   struct Parts {
@@ -70,11 +71,11 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   /// For a signal that ends the box: stops the loop after a shutdown of the supervisor. True if the
   /// box should not wait for that, because an earlier signal has had no effect in time.
   bool terminate();
-  bool is_terminating() const { return signalled_at_ != base::kNever; }
+  bool is_terminating() const { return shutdown_.is_signalled(); }
 
  private:
-  Wait wait(bool) override { return {.deadline = std::min(next_tick_, poll_at_)}; }
-  void read(const Turn& turn) override;
+  Wait wait(bool) override { return {.deadline = std::min(next_tick_, shutdown_.deadline())}; }
+  void read(const Turn& turn) override { shutdown_.begin_turn(turn.now); }
   void flush(base::Time now) override;
 
   std::uint64_t next() override;
@@ -87,8 +88,14 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   void log(const std::string& text) override;
   void stop() override { parts_.loop.stop(); }
 
+  void begin_drain() override;
+  bool drain() override;
+  void begin_handover() override;
+  bool may_exit() const override { return parts_.supervisor.may_exit(); }
+  bool is_delivering(base::Time now) override { return gateways_.is_delivering(now); }
+  void stop_reading() override { gateways_.stop_reading(); }
+
   void serve(const net::OperatorRequest& request);
-  void continue_shutdown(base::Time now);
   void release_memory(base::Time now);
   void follow_layout();
   void reload_local_file();
@@ -105,12 +112,7 @@ class ServiceBox final : private net::Source, private Discovery::Host {
   base::Time members_due_{};
   base::Time next_tick_{};
   base::Time trim_due_{};
-  base::Time signalled_at_ = base::kNever;
-  base::Time exit_at_ = base::kNever;
-  base::Time poll_at_ = base::kNever;  // while it shuts down
-  bool is_draining_ = false;           // This precedes the shutdown, and stays set.
-  bool has_logged_drain_ = false;
-  bool is_shutting_down_ = false;
+  Shutdown shutdown_{*this};
   std::uint64_t state_bytes_peak_ = 0;  // since the last trim
   rpc::Errors gateway_errors_;
   rpc::Errors gateway_warnings_;

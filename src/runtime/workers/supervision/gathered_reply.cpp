@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "agents/entities/json_parts.hpp"
-#include "agents/entities/workflow_record.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/json/parts.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 
 namespace ovid::workers {
 

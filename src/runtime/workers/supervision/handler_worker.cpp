@@ -32,6 +32,11 @@ constexpr base::Duration kBreakerPeriodMax = std::chrono::hours(1);
 constexpr int kDeadlinesPerTimeout = 6;
 /// A method may be so many deadlines ahead of its share, which allows three timeouts in a row.
 constexpr int kDeadlinesOfCredit = 10;
+/// A method is reported for so many deadlines after its suspension. If it still hangs, its next
+/// timeout comes one deadline after its next call, so the report does not flap.
+constexpr int kDeadlinesReportedAfterSuspension = 3;
+/// Further failures are only in the log.
+constexpr std::size_t kWaitingFailureReportsMax = 1000;
 
 Finished failed_run(const std::string& why) {
   return {{entities::Outcome::End::Failed, why}};
@@ -82,7 +87,8 @@ void HandlerWorker::fail(RunId id, const RequestQueue::Failure& failure) {
           fmt::format("{}; see the attribute {}", failure.text, entities::Limits::kHandlerTime)));
       open_breaker(run);
       if (parts_.on_timeout)
-        parts_.on_timeout(run.input.event, failure.text, method_suspension_of(run));
+        parts_.on_timeout(run.input.event, failure.text,
+                          method_suspension_of(run) > base::Duration());
       break;
     case RequestQueue::Failure::Kind::Deaths:
       run.end(failed_run(failure.text));
@@ -104,8 +110,11 @@ void HandlerWorker::open_breaker(const Run& hung) {
   breaker.period = std::max(std::min(2 * breaker.period, kBreakerPeriodMax),
                             kFirstBreakerDeadlines * hung.deadline);
   breaker.open_until = now + breaker.period;
-  base::Time& spent = spent_until_[{hung.input.event.entity.type, hung.input.event.method}];
-  spent = std::max(spent, now - hung.deadline) + kDeadlinesPerTimeout * hung.deadline;
+  MethodBreaker& method = method_breakers_[{hung.input.event.entity.type, hung.input.event.method}];
+  method.spent_until =
+      std::max(method.spent_until, now - hung.deadline) + kDeadlinesPerTimeout * hung.deadline;
+  if (const base::Duration left = method_suspension_of(hung); left > base::Duration())
+    method.reported_until = now + left + kDeadlinesReportedAfterSuspension * hung.deadline;
   for (auto& [id, run] : runs_)
     if (auto refused = is_running(id) ? refusal(run) : std::nullopt) {
       queue_.withdraw(id);
@@ -115,18 +124,18 @@ void HandlerWorker::open_breaker(const Run& hung) {
 }
 
 base::Duration HandlerWorker::method_suspension_of(const Run& run) const {
-  const auto found = spent_until_.find({run.input.event.entity.type, run.input.event.method});
-  if (found == spent_until_.end()) return {};
-  return std::max(found->second - kDeadlinesOfCredit * run.deadline - parts_.now(),
+  const auto found = method_breakers_.find({run.input.event.entity.type, run.input.event.method});
+  if (found == method_breakers_.end()) return {};
+  return std::max(found->second.spent_until - kDeadlinesOfCredit * run.deadline - parts_.now(),
                   base::Duration());
 }
 
 std::optional<base::Duration> HandlerWorker::suspension_of(const entities::Event& event,
                                                            base::Duration deadline) const {
   std::optional<base::Time> end;
-  if (const auto spent = spent_until_.find({event.entity.type, event.method});
-      spent != spent_until_.end())
-    end = spent->second - kDeadlinesOfCredit * deadline;
+  if (const auto spent = method_breakers_.find({event.entity.type, event.method});
+      spent != method_breakers_.end())
+    end = spent->second.spent_until - kDeadlinesOfCredit * deadline;
   if (const auto breaker = breakers_.find({event.entity, event.method}); breaker != breakers_.end())
     end = std::max(end, std::optional(breaker->second.open_until));
   if (const auto reset = reset_at_.find({event.entity.type, event.method});
@@ -136,7 +145,7 @@ std::optional<base::Duration> HandlerWorker::suspension_of(const entities::Event
 }
 
 std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const {
-  if (breakers_.empty() && spent_until_.empty()) return std::nullopt;
+  if (breakers_.empty() && method_breakers_.empty()) return std::nullopt;
   const auto seconds = [](base::Duration left) {
     return std::chrono::ceil<std::chrono::seconds>(left).count();
   };
@@ -151,12 +160,35 @@ std::optional<entities::Suspended> HandlerWorker::refusal(const Run& run) const 
       "it keeps exceeding its deadline, and is not run for any entity for {} s", seconds(left))};
 }
 
+std::vector<std::pair<std::string, std::string>> HandlerWorker::hanging_methods() const {
+  std::vector<std::pair<std::string, std::string>> hanging;
+  for (const auto& [method, breaker] : method_breakers_)
+    if (parts_.now() < breaker.reported_until) hanging.push_back(method);
+  return hanging;
+}
+
 void HandlerWorker::reset_breakers() {
-  for (const auto& [method, spent] : std::exchange(spent_until_, {}))
+  for (const auto& [method, breaker] : std::exchange(method_breakers_, {}))
     reset_at_[method] = parts_.now();
-  if (parts_.on_reset) parts_.on_reset();
   for (auto& [handler, breaker] : breakers_)
     breaker.open_until = std::min(breaker.open_until, parts_.now());
+}
+
+void HandlerWorker::report(const entities::FailureReport& failure) {
+  if (reports_.size() < kWaitingFailureReportsMax) reports_.push_back(failure);
+  send_reports();
+}
+
+void HandlerWorker::send_reports() {
+  HandlerProcess* const process = queue_.process();
+  if (!process || !process->lifecycle().is_ready()) return;
+  for (const entities::FailureReport& failure : reports_) process->report(failure);
+  reports_.clear();
+}
+
+void HandlerWorker::work(base::Time now) {
+  queue_.work(now);
+  send_reports();
 }
 
 HandlerWorker::Progress HandlerWorker::take(RunId id) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "agents/entities/handler_runner.hpp"
 #include "runtime/workers/supervision/request_queue.hpp"
@@ -29,11 +30,9 @@ class HandlerWorker : public entities::HandlerRunner {
     std::function<std::string(const Restarts&)> explain_obstacle;
     /// If set, rewrites the arguments for the worker, and returns why they do not fit.
     std::function<std::string(entities::Event&)> bind{};
-    /// If set, gets the event and the error of each handler that exceeds its deadline, and the
-    /// time for which its method now fails for all entities.
-    std::function<void(const entities::Event&, const std::string&, base::Duration)> on_timeout{};
-    /// If set, this is called when an operator ends those periods early.
-    std::function<void()> on_reset{};
+    /// If set, gets the event and the error of each handler that exceeds its deadline, and
+    /// whether its method now fails for all entities.
+    std::function<void(const entities::Event&, const std::string&, bool)> on_timeout{};
     std::uint32_t version = 0;  ///< of the code
   };
 
@@ -49,12 +48,16 @@ class HandlerWorker : public entities::HandlerRunner {
   std::optional<base::Duration> suspension_of(const entities::Event& event,
                                               base::Duration deadline) const override;
   void reset_breakers() override;
+  void report(const entities::FailureReport& failure) override;
 
   /// Call it when the process has sent or printed something, and at the deadline.
-  void work(base::Time now) { queue_.work(now); }
+  void work(base::Time now);
   base::Time deadline() const { return queue_.deadline(); }
   /// Returns the event whose handler has been running for at least this long, or else null.
   const entities::Event* running_for(base::Duration time) const;
+  /// Returns the type and name of each method that fails for all entities, or that has done so too
+  /// recently for its next timeout to have come.
+  std::vector<std::pair<std::string, std::string>> hanging_methods() const;
   const Restarts& restarts() const { return queue_.restarts(); }
 
  private:
@@ -75,6 +78,10 @@ class HandlerWorker : public entities::HandlerRunner {
     base::Duration period{};
     base::Time open_until{};
   };
+  struct MethodBreaker {
+    base::Time spent_until{};     // The timeouts so far have used up its share until then.
+    base::Time reported_until{};  // Until then, hanging_methods() lists the method.
+  };
 
   void send(RunId id, HandlerProcess& process);
   void fail(RunId id, const RequestQueue::Failure& failure);
@@ -85,16 +92,19 @@ class HandlerWorker : public entities::HandlerRunner {
   std::optional<entities::Suspended> refusal(const Run& run) const;
   /// Waits briefly, and not at all once a handler is late.
   void wait_for(RunId id);
+  void send_reports();
 
   const Parts parts_;
   std::map<RunId, Run> runs_;
   RunId last_id_ = 0;
   std::map<Handler, Breaker> breakers_;
-  /// By type and method, this has the time until which the timeouts so far have used up its share.
-  std::map<std::pair<std::string, std::string>, base::Time> spent_until_;
-  /// This has the time at which an operator has last removed a method from `spent_until_`.
+  /// The key is the type and the method.
+  std::map<std::pair<std::string, std::string>, MethodBreaker> method_breakers_;
+  /// This has the time at which an operator has last removed a method from `method_breakers_`.
   std::map<std::pair<std::string, std::string>, base::Time> reset_at_;
   base::Duration mean_run_time_{};  // a moving average
+  /// These wait for a process, because a handler may have failed by ending its own.
+  std::vector<entities::FailureReport> reports_;
   RequestQueue queue_;
 };
 

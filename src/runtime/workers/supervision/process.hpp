@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <string_view>
+#include <utility>
 
 #include "agents/entities/handler_runner.hpp"
 #include "agents/entities/task_runner.hpp"
@@ -54,15 +55,20 @@ class HandlerProcess : public virtual Process {
   /// Waits at most this long for the process to send or print something, and handles that. Returns
   /// whether it has.
   virtual bool wait(base::Duration timeout) = 0;
+  /// The process must be ready.
+  virtual void report(const entities::FailureReport& /*failure*/) {}
 };
 
 /// Only work() calls the callbacks, each at most once.
 class TaskProcess : public virtual Process {
  public:
   virtual void run(const entities::TaskAttempt& attempt, entities::TaskRunner::OnResult done) = 0;
-  /// Signals the running attempts of a task, which still reply when they end.
-  virtual void cancel(const std::string& task_id) = 0;
+  /// Signals the running attempts of a task, which still reply when they end. The box's clock
+  /// for a timeout starts before the worker's, so the box says whether they have all timed out.
+  virtual void cancel(const std::string& task_id, bool has_timed_out) = 0;
   virtual void ping(std::function<void()> on_reply) = 0;
+  /// Ends a process that is no longer needed. Unlike kill(), this may let its exit handlers run.
+  virtual void dismiss(Lifecycle::Ending reason) { kill(std::move(reason)); }
 };
 
 }  // namespace ovid::workers

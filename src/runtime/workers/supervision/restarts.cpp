@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "agents/entities/partition_calls.hpp"
+#include "core/base/backoff.hpp"
 
 namespace ovid::workers {
 namespace {
@@ -30,8 +30,8 @@ void Restarts::follow(const Lifecycle& process, base::Time now) {
 }
 
 void Restarts::schedule(const Lifecycle::Ending& ending, bool can_start, base::Time now) {
-  due_ = now + entities::backoff(++failures_, kFirstWorkerRestartDelay,
-                                 can_start ? kCrashedWorkerRestartDelayMax : delay_max_);
+  due_ = now + base::backoff(++failures_, kFirstWorkerRestartDelay,
+                             can_start ? kCrashedWorkerRestartDelayMax : delay_max_);
   if (can_start)
     log_(base::Severity::Warning, ending.why + ", and is restarted");
   else if (std::exchange(obstacle_, ending) != ending)

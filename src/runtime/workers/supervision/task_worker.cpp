@@ -15,6 +15,8 @@ namespace {
 using entities::TaskResult;
 
 constexpr std::size_t kHungAttemptsMax = 64;
+/// An attempt is cancelled at its timeout, and counts as hung if it still runs this much later.
+constexpr std::chrono::seconds kCancellationGraceTime{1};
 constexpr std::size_t kRetiredWorkersMax = 3;
 constexpr std::chrono::seconds kTaskWorkerRestartDelayMax{30};
 constexpr std::chrono::seconds kWorkerPingTimeout{5};
@@ -61,8 +63,12 @@ bool TaskWorker::start(const entities::TaskAttempt& attempt, OnResult on_result)
   if (worker.first_task.empty()) worker.first_task = attempt.id;
   worker.has_run_others |= attempt.id != worker.first_task;
   base::check(!attempt.has_crashed || !worker.has_run_others, "a task that has crashed runs alone");
-  worker.attempts.push_back(
-      {{attempt.id, attempt.name}, now, now + attempt.timeout, std::move(on_result)});
+  worker.attempts.push_back({{attempt.id, attempt.name},
+                             now,
+                             now + attempt.timeout,
+                             std::move(on_result),
+                             attempt.entity,
+                             attempt.number});
   worker.process->run(attempt, [this, &worker, place = --worker.attempts.end()](TaskResult result) {
     const Attempt ended = std::move(*place);
     worker.attempts.erase(place);
@@ -79,8 +85,19 @@ bool TaskWorker::start(const entities::TaskAttempt& attempt, OnResult on_result)
 void TaskWorker::cancel(const std::string& task_id) {
   suspects_.clear(task_id);
   const auto is_its = [&](const Attempt& attempt) { return attempt.task.id == task_id; };
+  const auto is_in_time = [&](const Attempt& attempt) {
+    return is_its(attempt) && parts_.now() < attempt.timeout;
+  };
   for (Worker& worker : workers_)
-    if (std::ranges::any_of(worker.attempts, is_its)) worker.process->cancel(task_id);
+    if (std::ranges::any_of(worker.attempts, is_its))
+      worker.process->cancel(task_id, std::ranges::none_of(worker.attempts, is_in_time));
+}
+
+void TaskWorker::time_out(const std::string& task_id, std::uint32_t attempt) {
+  for (Worker& worker : workers_)
+    for (Attempt& each : worker.attempts)
+      if (each.number == attempt && each.task.id == task_id)
+        each.timeout = std::min(each.timeout, parts_.now());
 }
 
 std::vector<std::string> TaskWorker::warnings(base::Time now) const {
@@ -164,10 +181,12 @@ void TaskWorker::follow(Worker& worker, base::Time now) {
 }
 
 void TaskWorker::review(Worker& worker, bool& needs_room, base::Time now) {
+  std::size_t overdue = 0;
   std::size_t hung = 0;
   base::Time stalled = worker.attempts.empty() ? worker.answered : now;
   for (const Attempt& attempt : worker.attempts) {
-    if (now >= attempt.timeout) ++hung;
+    if (now >= attempt.timeout) ++overdue;
+    if (now - kCancellationGraceTime >= attempt.timeout) ++hung;
     stalled = std::min(stalled, attempt.timeout);
   }
   if (worker.state == Worker::State::Current) {
@@ -190,13 +209,13 @@ void TaskWorker::review(Worker& worker, bool& needs_room, base::Time now) {
       replace(worker, fmt::format("has not responded for {} s", kWorkerPingTimeout.count()));
     } else if (yields || is_unused) {
       enter(worker, Worker::State::Retired);
-    } else if (hung > 0 && !worker.pinged) {
+    } else if (overdue > 0 && !worker.pinged) {
       // One attempt may block the whole process, for example by holding Python's interpreter lock.
       worker.pinged = now;
       worker.process->ping([&worker] { worker.pinged.reset(); });
     }
   }
-  if (worker.state == Worker::State::Retired && hung == worker.attempts.size())
+  if (worker.state == Worker::State::Retired && overdue == worker.attempts.size())
     enter(worker, Worker::State::Dismissed);
 }
 
@@ -212,7 +231,7 @@ void TaskWorker::enter(Worker& worker, Worker::State state) {
   base::check(state > worker.state, "a worker only moves towards its end");
   if (std::exchange(worker.state, state) == Worker::State::Current) current_.erase(worker.group);
   if (state == Worker::State::Dismissed)
-    worker.process->kill({Lifecycle::Cause::Rejection, "was replaced"});
+    worker.process->dismiss({Lifecycle::Cause::Rejection, "was replaced"});
 }
 
 Suspects::Loss TaskWorker::loss_of(const Worker& worker) const {
@@ -236,12 +255,17 @@ void TaskWorker::end_attempts(Worker& worker, base::Time now) {
   const auto attempts = std::exchange(worker.attempts, {});
   // One death is one crash, even if earlier attempts of the task were still running.
   for (const Attempt& attempt : attempts)
-    if (is_crash && &attempt == &attempts.back())
-      attempt.on_result({TaskResult::End::Crashed, "a worker that ran only this task " + why +
-                                                       "; the attempt may have happened"});
-    else
+    if (is_crash && &attempt == &attempts.back()) {
+      const std::string error =
+          "a worker that ran only this task " + why + "; the attempt may have happened";
+      if (parts_.on_crash)
+        parts_.on_crash(
+            {attempt.entity, attempt.task.name, error, {}, attempt.task.id, attempt.number});
+      attempt.on_result({TaskResult::End::Crashed, error});
+    } else {
       attempt.on_result({TaskResult::End::Interrupted,
                          "interrupted, but may have happened: the task worker " + why});
+    }
 }
 
 }  // namespace ovid::workers

@@ -4,7 +4,7 @@
 // of a crash run in further processes, which start on demand (suspects.hpp).
 //
 // A thread cannot be killed, so a worker with too many attempts past their timeouts is retired: a
-// new worker gets all further attempts, and the old one is killed once it has no other kind left.
+// new worker gets all further attempts, and the old one is ended once it has no other kind left.
 
 #include <list>
 #include <map>
@@ -26,6 +26,8 @@ class TaskWorker final : public entities::TaskRunner {
     /// May throw std::runtime_error.
     std::function<std::unique_ptr<TaskProcess>(base::Time)> launch;
     WorkerLog log;
+    /// If set, gets each attempt that has crashed, with the stored name of its task.
+    std::function<void(entities::FailureReport)> on_crash{};
   };
 
   explicit TaskWorker(Parts parts);
@@ -33,6 +35,7 @@ class TaskWorker final : public entities::TaskRunner {
   bool is_ready() const override;
   bool start(const entities::TaskAttempt& attempt, OnResult on_result) override;
   void cancel(const std::string& task_id) override;
+  void time_out(const std::string& task_id, std::uint32_t attempt) override;
 
   /// No further attempt starts.
   void stop() { is_stopped_ = true; }
@@ -50,12 +53,14 @@ class TaskWorker final : public entities::TaskRunner {
     base::Time start;
     base::Time timeout;
     OnResult on_result;
+    entities::EntityId entity;
+    std::uint32_t number;
   };
   struct Worker {
     enum class State : std::uint8_t {
       Current,    // It gets the attempts of its group, which has no other such worker.
       Retired,    // It finishes those that it has.
-      Dismissed,  // Its box has killed it, which is no task's fault.
+      Dismissed,  // Its box has ended it, which is no task's fault.
     };
     std::unique_ptr<TaskProcess> process;
     Suspects::Group group;

@@ -1,1 +1,6 @@
-unit_entities += files('method_health_test.cpp', 'rollout_test.cpp')
+unit_entities += files(
+  'applications_test.cpp',
+  'method_health_test.cpp',
+  'rollout_test.cpp',
+  'shutdown_test.cpp',
+)

@@ -4,7 +4,10 @@
 
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "agents/entities/application.hpp"
 #include "agents/entities/call_meter.hpp"
@@ -53,15 +56,21 @@ class MeteredGrid {
       rpc::Status::Reply& reply = found.replies[std::to_string(box)];
       reply.reports = grid_.reports;
       reply.traffic = cluster::decode_stored<entities::Traffic>(
-          cluster::encode(entities::Traffic{{{"shop", meter.figures()}}}));
+          cluster::encode(entities::Traffic{{{"shop", meter.figures(hanging_on(box))}}}));
     }
     return found;
   }
 
   base::Time now{};
+  std::set<cluster::BoxNumber> hanging;  ///< The breakers of these boxes report Order.place.
 
  private:
   static constexpr cluster::GroupId kGroup = 2;
+
+  std::vector<std::pair<std::string, std::string>> hanging_on(cluster::BoxNumber box) const {
+    if (!hanging.contains(box)) return {};
+    return {{"Order", "place"}};
+  }
 
   const entities::Schema schema_{
       .types = {{"Order", "Order", {{"place", "place", entities::Schema::Access::Public}}}}};

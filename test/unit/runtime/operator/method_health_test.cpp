@@ -60,6 +60,21 @@ TEST_F(MethodVerdict, AMethodThatFailsForItsOnlyEntitiesIsSuspect) {
   EXPECT_EQ(method().state, State::Working);
 }
 
+TEST_F(MethodVerdict, AHangCountsOnlyWhileItsBoxLeads) {
+  call(0, "ok 1");
+  hanging = {0};
+  EXPECT_TRUE(method().is_hanging);
+  EXPECT_EQ(method().state, State::Failing);
+  replica(0).leads = false;
+  replica(1).leads = true;
+  EXPECT_EQ(method().state, State::Working);
+  hanging = {0, 1};
+  EXPECT_EQ(method().state, State::Failing);
+  hanging = {0};  // An operator resets the breakers, which reaches only the new leader.
+  EXPECT_FALSE(method().is_hanging);
+  EXPECT_EQ(method().state, State::Working);
+}
+
 TEST_F(MethodVerdict, TheProblemEndsWithSuccessesOrWithTime) {
   call_each(100, "failed x");
   call_each(4, "ok 1");

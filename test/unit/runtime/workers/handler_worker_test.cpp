@@ -72,9 +72,9 @@ class HandlerWorkerTest : public testing::Test {
     process->state().exit({cause, "has died"});
     worker.work(now);
   }
-  /// Lets a handler of Box/a hang, and the next process start.
-  void hang() {
-    const auto id = start("a");
+  /// Lets a handler of this Box hang, and the next process start.
+  void hang(const std::string& key = "a") {
+    const auto id = start(key);
     pass(2100ms);
     ASSERT_TRUE(take(id).starts_with("it has exceeded the deadline of 2 s"));
     greet();
@@ -224,6 +224,31 @@ TEST_F(HandlerWorkerTest, AMethodThatHangsForManyEntitiesTakesAtMostAFifthOfTheT
   }
   EXPECT_LE(hangs * 2s, 2min);
   EXPECT_GE(hangs, 30) << "the method is tried again by itself";
+}
+
+TEST_F(HandlerWorkerTest, AHangIsReportedWithoutAGapUntilItEnds) {
+  greet();
+  hang("a");
+  hang("b");
+  EXPECT_TRUE(worker.hanging_methods().empty());
+  hang("c");
+  for (int key = 0; key < 600; ++key) {
+    ASSERT_EQ(worker.hanging_methods().size(), 1U) << key;
+    start(std::to_string(key));
+    const int earlier = launches;
+    pass(100ms);
+    if (launches != earlier) process->state().greet();
+  }
+  pass(20s);
+  EXPECT_TRUE(worker.hanging_methods().empty());
+}
+
+TEST_F(HandlerWorkerTest, AResetEndsTheReportOfAHang) {
+  greet();
+  for (const char* key : {"a", "b", "c"}) hang(key);
+  EXPECT_EQ(worker.hanging_methods().at(0).second, "act");
+  worker.reset_breakers();
+  EXPECT_TRUE(worker.hanging_methods().empty());
 }
 
 TEST_F(HandlerWorkerTest, AProgramThatCannotStartFailsNoHandler) {

@@ -28,6 +28,7 @@ using End = entities::TaskResult::End;
 enum class Fate : std::uint8_t {
   Returns,
   ThrowsOnce,
+  Throws,
   IsPostponed,
   Crashes,
   KillsItself,  ///< It sends a signal that an operator might have sent.
@@ -86,7 +87,10 @@ class Box {
       running_.emplace(task.fate == Fate::Hangs ? base::kNever : box_.now + task.takes,
                        Running{&task, attempt.number, std::move(done)});
     }
-    void cancel(const std::string& id) override { ++box_.tasks.at(std::stoul(id)).cancellations; }
+    void cancel(const std::string& id, bool has_timed_out) override {
+      if (has_timed_out) box_.cancelled_after_timeout.push_back(id);
+      ++box_.tasks.at(std::stoul(id)).cancellations;
+    }
     void ping(std::function<void()> on_reply) override { pings_.push_back(std::move(on_reply)); }
     void kill(Lifecycle::Ending reason) override { state().kill(std::move(reason)); }
     /// Sends a signal from outside.
@@ -136,8 +140,9 @@ class Box {
       const Running ended = std::move(running_.extract(running_.begin()).mapped());
       if (task.fate == Fate::IsPostponed) return ended.done({End::Interrupted, "no threads", 3s});
       task.losses = 0;
-      ended.done(
-          {task.fate == Fate::ThrowsOnce && ended.number == 1 ? End::Failed : End::Returned});
+      const bool throws =
+          task.fate == Fate::Throws || (task.fate == Fate::ThrowsOnce && ended.number == 1);
+      ended.done({throws ? End::Failed : End::Returned});
     }
 
     void die(Lifecycle::Cause cause) {
@@ -210,6 +215,7 @@ class Box {
   std::deque<Task> tasks;
   std::vector<Child*> children;  // in the order of their starts
   std::vector<std::string> log;
+  std::vector<std::string> cancelled_after_timeout;
   int shared_deaths = 0;
   int group_launches = 0;
   TaskWorker worker{{[this] { return now; }, [this](base::Time) { return launch(); },

@@ -19,6 +19,17 @@ Fate crashes_if(bool is_culprit) {
   return is_culprit ? Fate::Crashes : Fate::Returns;
 }
 
+TEST(TaskWorker, ACancellationSaysWhetherTheRelayHasCountedATimeout) {
+  Box box;
+  Task& late = box.add("t", 1h);
+  Task& timely = box.add("t", 1h);
+  box.pass(5s);
+  box.worker.time_out(late.attempt.id, 1);
+  box.cancel(late);
+  box.cancel(timely);
+  EXPECT_EQ(box.cancelled_after_timeout, Lines{late.attempt.id});
+}
+
 TEST(TaskWorker, AFewHealthyTasksAreInterruptedOnce) {
   for (int culprit = 0; culprit < 6; ++culprit) {
     Box box;
@@ -144,11 +155,21 @@ TEST(TaskWorker, AWorkerWith64HungAttemptsIsReplacedAndStaysForItsOtherAttempts)
   box.pass(110s);
   EXPECT_EQ(box.log, Lines{});
   box.add("t", {}, Fate::Hangs, 1s);
-  box.pass(2s);
+  box.pass(1900ms);
+  EXPECT_EQ(box.log, Lines{});
+  box.pass(700ms);
   EXPECT_EQ(box.log, Lines{"has 64 attempts that have timed out, and is replaced"});
   EXPECT_EQ(box.processes(true), 2U);
   box.finish();
   EXPECT_EQ(slow.interruptions, 0);
+}
+
+TEST(TaskWorker, ABurstOfAttemptsThatEndSoonAfterTheirTimeoutReplacesNoWorker) {
+  Box box;
+  for (int i = 0; i < 200; ++i) box.add("t", 2900ms, Fate::Throws, 2s);
+  box.pass(1min);
+  EXPECT_GT(box.tasks.front().timeouts, 10);
+  EXPECT_EQ(box.log, Lines{});
 }
 
 TEST(TaskWorker, TheThreeOldestWorkersStay) {
