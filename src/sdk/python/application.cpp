@@ -146,7 +146,8 @@ class PythonApplication final : public entities::Application {
                    reply_address_of(event), state ? state->pending : std::vector<std::string>());
     // A box gets the same line from its worker, so every test also runs its encoder and its reader.
     const auto line = outcome.attr("line")().cast<std::string>();
-    return workers::outcome_in(workers::reply_in(line), event.cause, worker_.checks_json);
+    return workers::outcome_in(workers::reply_in(line), event.cause, worker_.checks_json,
+                               workers::awaited_of(event));
   }
 
   std::string decoding_error(const entities::EntityId& entity,

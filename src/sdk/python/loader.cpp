@@ -179,6 +179,11 @@ class Loader final : public app::Interpreter, public app::PreviousPython, public
     return runtime_->attr("skipped_checks")().cast<std::string>();
   }
 
+  std::string unimported_checks() const override {
+    const Gil gil;
+    return runtime_->attr("unimported_checks")().cast<std::string>();
+  }
+
  private:
   app::AgentKind agent_kind(const std::string& type, const Reference& loaded, std::uint32_t version,
                             std::uint32_t code_hash) {

@@ -15,6 +15,7 @@ from ._clients.streams import AsyncStream, Stream
 from ._clients.workflow_status import WorkflowStatus
 from ._entities.entity import Entity, NotYet, Started, public, query, stored_as
 from ._entities.fake import Fake, outside
+from ._entities.hooks import Failure, around_task, on_failure
 from ._entities.signature import InvalidCall
 from ._entities.table import Table
 from ._entities.task import Refused, RetryAfter, Task, TaskFunction, task
@@ -42,6 +43,6 @@ __all__ = [
     "RetryAfter", "Started", "Task", "TaskFunction", "public", "query", "stored_as", "task",
     "Fake", "outside", "Table", "Workflow", "Handle", "Cancelled", "GaveUp", "TimedOut", "signal",
     "AsyncApplicationClient", "AsyncStream", "Stream", "connect", "connect_async",
-    "WorkflowStatus", "StoryCaller", "story",
+    "WorkflowStatus", "StoryCaller", "story", "Failure", "around_task", "on_failure",
 ]
 assign_aliases(globals()[name] for name in __all__)

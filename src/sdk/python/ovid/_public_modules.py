@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 _MODULES = {f"ovid._{name}": f"ovid.{subpackage}.{name}" for subpackage, names in {
     "_base": ("call_errors", "step"),
     "_values": ("codec", "peer"),
-    "_entities": ("entity", "fake", "signature", "task"),
+    "_entities": ("entity", "fake", "hooks", "signature", "task"),
     "_workflows": ("outcomes", "replay", "workflow"),
     "_clients": ("client", "entity_client", "streams", "workflow_status"),
     "_checks": ("story", "world"),

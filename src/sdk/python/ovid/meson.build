@@ -1,13 +1,13 @@
 # The modules of each subpackage. test/rules/python_imports.py has the order of the subpackages.
 subpackages = {
-  '_base': ['call_errors', 'coverage', 'errors', 'features', 'importing', 'package', 'source',
-    'step'],
-  '_values': ['annotations', 'changes', 'codec', 'conversion', 'copying', 'describe', 'json_form',
-    'models', 'peer', 'times'],
-  '_entities': ['entity', 'entity_step', 'entity_type', 'event_loop', 'fake', 'hazards', 'outside',
-    'refusal_classes', 'signature', 'table', 'task'],
-  '_workflows': ['await_places', 'journal', 'module_variables', 'outcomes', 'replay', 'workflow',
-    'workflow_type'],
+  '_base': ['call_errors', 'coverage', 'errors', 'features', 'importing', 'named_modules',
+    'ownership', 'package', 'source', 'step'],
+  '_values': ['annotations', 'changes', 'codec', 'conversion', 'copying', 'defaults', 'describe',
+    'json_form', 'models', 'peer', 'times', 'unset'],
+  '_entities': ['entity', 'entity_step', 'entity_type', 'event_loop', 'exemptions', 'fake',
+    'hazards', 'hooks', 'outside', 'refusal_classes', 'signature', 'table', 'taint', 'task'],
+  '_workflows': ['await_places', 'journal', 'module_variables', 'outcomes', 'replay',
+    'verified_arguments', 'workflow', 'workflow_type'],
   '_applications': ['application', 'attempt', 'comparisons', 'constants', 'import_record',
     'outcome', 'own_modules', 'task_result'],
   '_clients': ['client', 'entity_client', 'gateways', 'http_connection', 'request', 'retries',
@@ -16,7 +16,8 @@ subpackages = {
   '_agents': ['agent', 'context', 'determinism', 'durable', 'handlers', 'host', 'kind', 'replicas'],
   '_testing': ['checks', 'cluster', 'explore', 'fingerprint', 'hidden_state', 'launch', 'run',
     'sandbox', 'search', 'simulate'],
-  '_worker': ['__main__', 'handler_worker', 'previous_imports', 'task_worker', 'test_worker'],
+  '_worker': ['__main__', 'failure_reporter', 'handler_worker', 'previous_imports', 'task_worker',
+    'test_worker'],
   '_command': ['command', 'journal_stream', 'needs', 'runtime'],
 }
 package_files = {

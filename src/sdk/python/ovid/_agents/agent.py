@@ -133,6 +133,7 @@ class Agent:
     unix_time = StepSeconds(1)
     """Seconds since 1970. Like `now`, it is equal on all replicas and never decreases."""
 
+    _ovid_has_handlers = True
     _ovid = Context("")  # replaced before on_start
 
     if TYPE_CHECKING:

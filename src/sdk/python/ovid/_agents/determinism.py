@@ -2,7 +2,6 @@
 import ctypes
 import gc
 import os
-import sys
 import time
 from collections.abc import Callable
 from datetime import date, datetime, timezone, tzinfo
@@ -31,7 +30,7 @@ class Clocks:
 
     def __init__(self) -> None:
         self.shifted = False
-        self.was_read = False  # by other code than `logging`
+        self.on_read: Callable[[], None] = lambda: None
         for name in ("time", "monotonic", "perf_counter"):
             self._shift(name, _SHIFT_SECONDS)
             self._shift(name + "_ns", _SHIFT_SECONDS * 10**9)
@@ -55,8 +54,7 @@ class Clocks:
         clock = getattr(time, name)
 
         def read() -> object:
-            caller = sys._getframe(1).f_back
-            self.was_read |= not caller or caller.f_globals.get("__name__") != "logging"
+            self.on_read()
             return clock() + self.shifted * amount
 
         setattr(time, name, _Unbound(read))

@@ -11,6 +11,7 @@ from typing import Any
 
 from .._base.errors import explain
 from .._base.importing import LoadError, import_module
+from .._base.named_modules import NamedModules
 from .._base.source import hash_of, sources_of_class, version_of
 from .._checks.world import Invariant, is_lazy
 from .._native import FIRST_CALL_PORT
@@ -100,6 +101,7 @@ def _validate(cls: type[Agent]) -> None:
 class Kind:
     def __init__(self, path: str, directory: str) -> None:
         module_name, _, class_name = path.rpartition(".")
+        named = NamedModules(directory)
         module = import_module(module_name, class_name, directory)
         cls = getattr(module, class_name, None)
         if not isinstance(cls, type) or not issubclass(cls, Agent):
@@ -119,6 +121,7 @@ class Kind:
         self.routes = dict(cls.routes)
         self.route_names = {number: name for name, number in cls.routes.items()}
         self.sources = sources_of_class(cls)
+        self.sources |= named.beyond(self.sources)
         self.code_hash = hash_of(self.sources)
         self.durable = bool(cls.durable)
         self.has_timers = cls.on_timer is not Agent.on_timer

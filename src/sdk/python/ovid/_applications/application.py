@@ -1,15 +1,17 @@
 """The entity classes and tasks of a module, as application.cpp and the workers use them."""
+import contextlib
 import functools
 import json
 import os
 import sys
 import types
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from .._base.errors import explain, reason_of, text_of
 from .._base.features import STOPPING_LEVEL
 from .._base.importing import LoadError, import_module
+from .._base.ownership import is_foreign_module, names_foreign_class
 from .._base.source import hash_of, sources_of, version_of
 from .._entities.entity import Addressed, NotYet
 from .._entities.entity_step import Continuation, Environment, Handler, Step, storage_of
@@ -31,7 +33,7 @@ from .._workflows.workflow_type import WorkflowType, entity_type, is_served
 from .attempt import Attempt, AttemptRun
 from .comparisons import Comparison
 from .constants import constants_of
-from .import_record import ImportRecord
+from .import_record import ImportRecord, NamedCode
 from .outcome import Outcome
 from .task_result import TaskResult, raised, returned
 
@@ -89,10 +91,11 @@ class Application:
     name, like the names in the arguments of all methods. `fakes` has those that the tasks use.
     """
 
-    def __init__(self, path: str, directory: str) -> None:
+    def __init__(self, path: str, directory: str, named: NamedCode | None = None) -> None:
         self.path, self.directory = path, directory
         self.is_tested = False  # Only then do hazards fail, and does a box ask for the constants.
         self.warn: Warn = log_once  # of values that come back changed
+        self.on_raised: Callable[[BaseException, End], None] = lambda error, end: None
         self.import_record = ImportRecord(directory)
         self.module = import_module(path, "__name__", directory)
         # isinstance() would wake lazy proxies.
@@ -117,18 +120,30 @@ class Application:
         except TypeError as error:
             raise LoadError(str(error)) from None
         self.sources = sources | sources_of([each.__module__ for each in tasks])
-        self.code_hash = hash_of(self.sources)
+        named = named or self.import_record.find_named(self.sources)
+        self.code_hash = hash_of(self.sources) ^ named.code_hash or 1
+        self.sources |= self.import_record.named_sources
         workload = vars(self.module).get("workload")
-        self.stories = _stories_in([self.module]) or _stories_in(
-            [] if callable(workload) else filter(self._is_own, self.modules))
+        self.stories = _stories_in([self.module]) or (
+            {} if callable(workload) else self._imported_stories())
         self.workload: Any = workload if callable(workload) else next(iter(self.stories), None)
-        self._members = {*self.classes, *tasks}
+        for module in filter(None, map(sys.modules.get, named.loaded)):
+            self._add_named(module)
+        self._members = {*self.classes, *tasks, *self.tasks.values()}
 
-    def _is_own(self, module: types.ModuleType) -> bool:
-        """Whether a module has no entity class of another application."""
-        return all(any(each in cls.__mro__ for cls in self.classes)
-                   for each in list(vars(module).values())
-                   if issubclass(type(each), type) and is_served(each))
+    def _add_named(self, module: types.ModuleType) -> None:
+        """Skips a task that is invalid or whose name is taken, since nothing may ever start it."""
+        self.modules.append(module)
+        for task in (each for each in list(vars(module).values()) if type(each) is TaskFunction):
+            with contextlib.suppress(TypeError):
+                tasks = [each for each in (*self.tasks.values(), task) if each.signature]
+                self.tasks, self.fakes = by_stored_name(tasks, "tasks"), _fakes_of(tasks)
+
+    def _imported_stories(self) -> dict[Any, str]:
+        stories = _stories_in(each for each in self.modules
+                              if not is_foreign_module(each.__name__, self.classes))
+        return {story: name for story, name in stories.items()
+                if not names_foreign_class(story.function, self.classes)}
 
     def description(self, has_constants: bool) -> dict[str, Any]:
         """Returns the fields with which a reply to `hello` describes an application."""
@@ -224,6 +239,7 @@ class Application:
                     kind.run, handler, values, step, state, self._old(version), read, self.version))
         except BaseException as error:
             end, text, trace = self._failure(error, step, has_begun=values is not None)
+            self.on_raised(error, end)
             has_class = reply_to and environment(Question.LEVEL, 0) >= STOPPING_LEVEL
             return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step),
                            queue_full=type(error) is QueueFull, traceback=trace,
@@ -232,7 +248,7 @@ class Application:
             # The constructor of a named tuple takes twice as long.
             return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
                                            (), changes, step.awaited, step.sends_before_restart,
-                                           False, "", ""))
+                                           False, "", "", ""))
         return Outcome(
             End.RETURNED, text, after, step.deletes,
             sends=[(owner, target, to.stored_name, encoded, context)
@@ -243,7 +259,7 @@ class Application:
             cancellations=[(task.stored_name, encoded, position)
                            for task, encoded, position in step.cancellations],
             log=self._log_of(step), table_changes=changes, awaited=step.awaited,
-            sends_before_restart=step.sends_before_restart)
+            sends_before_restart=step.sends_before_restart, final_record=step.final_record)
 
     @functools.cached_property
     def _variables(self) -> list[Variable]:
@@ -300,7 +316,7 @@ class Application:
         try:
             task = self.task(name)
             faked = functools.partial(task.faked, functools.partial(environment, Question.CHOOSE))
-            first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout)
+            first = Task(id=task_id, attempt=attempt, key=key, timeout=task.timeout, name=task.name)
             value = task.signature.apply(faked, first, task.signature.decode(arguments))
         except BaseException as error:
             return raised(error)

@@ -116,7 +116,7 @@ class Attempt:
     def run(self, first: Task, arguments: str) -> None:
         """It never raises."""
         signature = self._task.signature
-        vars(first)["_is_simulated"] = True
+        vars(first).update(_is_simulated=True, name=self._task.name)
         _install_audit_hook()
 
         def body() -> Any:

@@ -34,6 +34,7 @@ class Outcome(NamedTuple):
     queue_full: bool = False
     refusal_class: str = ""
     traceback: str = ""
+    final_record: str = ""
 
     def line(self, envelope: str = "") -> str:
         """Returns the reply to `handle`. `envelope` has its other members, each with a comma."""
@@ -86,6 +87,8 @@ def _fields(outcome: Outcome) -> dict[str, Any]:
         fields["awaited"] = outcome.awaited
     if outcome.sends_before_restart is not None:
         fields["sends_before_restart"] = outcome.sends_before_restart
+    if outcome.final_record:
+        fields["final_record"] = outcome.final_record
     if outcome.queue_full:
         fields["queue_full"] = True
     if outcome.refusal_class:

@@ -59,7 +59,8 @@ def _explained(error: BaseException, for_log: bool) -> tuple[str, str]:
     trace = _short_traceback(chain) if for_log else "".join(shown.format())
     places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
                                         if each.filename != "<string>"]  # generated code
-    text = str(shown).partition("\n")[0].replace("\0", "\\x00")  # a NUL would end it in C++
+    text = str(shown).lstrip("\r\n").partition("\n")[0]
+    text = text.replace("\0", "\\x00")  # A NUL would end it in C++.
     if isinstance(error, SyntaxError) and error.filename:
         text, places = error.msg, [(error.filename, error.lineno)]
     if not text or not isinstance(error, AssertionError):

@@ -4,6 +4,8 @@ from typing import Any
 TABLES_LEVEL = ZONES_LEVEL = 5  # From this level on, a shard stores tables and time zones.
 # From this level on, a record may have `gather`, the class of a refusal, and what stops work.
 STOPPING_LEVEL = 6
+# From this level on, a stored model names its unset fields, and checksums leave out its nulls.
+MODELS_LEVEL = 7
 
 
 class Features:

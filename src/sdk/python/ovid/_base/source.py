@@ -78,7 +78,7 @@ def _is_shadowed(name: str, file: pathlib.Path) -> bool:
     return origin is None or pathlib.Path(origin).resolve() != file.resolve()
 
 
-def _candidates(name: str, root: pathlib.Path) -> Iterator[pathlib.Path]:
+def candidates(name: str, root: pathlib.Path) -> Iterator[pathlib.Path]:
     """Yields the files that may have this module. A worker will import the first that exists."""
     own = root.joinpath(*name.split("."))
     for base in own, *editable_paths(name):
@@ -109,7 +109,7 @@ def _read_modules(name: str, file: pathlib.Path, sources: dict[str, Source]) -> 
                 is_shared and top != name.partition(".")[0]):
             continue
         wanted.append(parent)
-        for path in _candidates(each, root):
+        for path in candidates(each, root):
             package = each if path.stem == "__init__" else parent
             try:
                 sources[each] = Source(path, _read(each, path))

@@ -6,17 +6,20 @@ import typing
 import uuid
 from collections.abc import Callable
 from types import NoneType
-from typing import Any, Concatenate, NoReturn, TypeVar, cast
+from typing import Any, Concatenate, NoReturn, TypeVar, overload
 
 from .._applications.application import Application
 from .._clients.request import check_idempotency_key, refuse_options, request_of
+from .._entities.entity import E, Entity
 from .._entities.entity_step import handler_of
 from .._values.annotations import _fields, _has_fields, _parts, choices_of, resolve
 from .._values.changes import is_model
 from .._values.conversion import _MAPS, Unresolved
+from .._workflows.workflow import Awaited, W
 from .world import P, is_lazy
 
 R = TypeVar("R")
+_Entity = TypeVar("_Entity", bound=Entity)
 Selector = str | int
 _NONCE = uuid.uuid4().int  # No text of a user has it. Digits survive `upper` and quoting.
 
@@ -126,8 +129,19 @@ class StoryCaller:
         other._idempotency_key = key or self._idempotency_key
         return other
 
-    def call(self, method: Callable[Concatenate[Any, P], R], key: str, /,
-             *arguments: P.args, **keywords: P.kwargs) -> R:
+    @overload
+    def call(self, method: Callable[Concatenate[_Entity, P], R], key: str, /,
+             *arguments: P.args, **keywords: P.kwargs) -> R: ...
+
+    @overload
+    def call(self, method: Callable[Concatenate[W, P], Awaited[object]], key: str, /,
+             *arguments: P.args, **keywords: P.kwargs) -> None: ...
+
+    @overload
+    def call(self, method: Callable[Concatenate[E, P], R], key: str, /,
+             *arguments: P.args, **keywords: P.kwargs) -> R: ...
+
+    def call(self, method: object, key: str, /, *arguments: Any, **keywords: Any) -> Any:
         """Adds a call of a public method or a query, and returns a placeholder for its result.
 
         Later calls may use the placeholder, or a field or an item of it, as a key, within their
@@ -142,8 +156,8 @@ class StoryCaller:
                             "idempotency_key": self._idempotency_key or ""})
         hint = (NoneType if handler.starts_workflow else bool if handler.is_signal
                 else typing.get_type_hints(handler.function).get("return", Any))
-        return cast(R, _Placeholder(self._placeholders, len(self._calls) - 1,
-                                    f"the result of {handler.label}", hint))
+        return _Placeholder(self._placeholders, len(self._calls) - 1,
+                            f"the result of {handler.label}", hint)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,7 +10,7 @@ from .._entities.signature import InvalidCall
 from .._values.codec import Payload
 from .._workflows.workflow import Awaited, W, started_by
 from .request import (Request, check_idempotency_key, parse_exactly, refuse_options,
-                      request_by_name, request_of)
+                      request_by_name, request_of, sendable_traceparent)
 from .retries import answer_to
 from .streams import AsyncStream, Stream, StreamSource
 from .transport import AgentTransport, Transport
@@ -24,7 +24,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 # mypy explains a wrong argument by the first overload, so the most common kind of call comes first.
 _Entity = TypeVar("_Entity", bound=Entity)
-_OPTIONS = frozenset({"idempotency_key", "wait", "timeout"})
+_OPTIONS = frozenset({"idempotency_key", "wait", "timeout", "traceparent"})
 _TIMEOUT_SECONDS_MAX = 3600  # By default, an application keeps idempotency keys for so long.
 
 
@@ -40,10 +40,12 @@ class _Options:
     _idempotency_key: str | None = None
     _wait: float = 0
     _timeout: float = 10
+    _traceparent: str = ""
 
     def with_options(self, *, idempotency_key: str | None = None,
                      wait: float | timedelta | None = None,
-                     timeout: float | timedelta | None = None) -> Self:
+                     timeout: float | timedelta | None = None,
+                     traceparent: str | None = None) -> Self:
         """Returns a copy whose calls use these options: ``shop.with_options(wait=30).call(...)``.
 
         The copy shares the connections of the original.
@@ -58,6 +60,8 @@ class _Options:
             wait: The seconds for which a query that raises `NotYet` is repeated, and for which
                 `start_and_wait` waits; 0 by default. They add to the timeout.
             timeout: The seconds for all attempts of a call together, up to 3600; 10 by default.
+            traceparent: The W3C header of the caller's span. It passes to the work that a call
+                causes, and tasks read it as `Task.traceparent`. An invalid one is ignored.
         """
         check_idempotency_key(idempotency_key)
         wait = self._wait if wait is None else seconds_of("wait", wait)
@@ -67,7 +71,9 @@ class _Options:
         if not 0 < timeout <= _TIMEOUT_SECONDS_MAX:
             raise ValueError(f"timeout is {timeout!r}; expected more than 0 seconds, and at most "
                              f"{_TIMEOUT_SECONDS_MAX}")
-        return type(self)(self._target, idempotency_key or self._idempotency_key, wait, timeout)
+        trace = self._traceparent if traceparent is None else sendable_traceparent(traceparent)
+        return type(self)(self._target, idempotency_key or self._idempotency_key, wait, timeout,
+                          trace)
 
     def __repr__(self) -> str:
         return f"<ovid.{type(self).__name__} of {self._transport}>"
@@ -82,12 +88,14 @@ class _Options:
         return request_of(method, key, args, kwargs, self._idempotency_key)
 
     def _answer(self, request: Request) -> Steps[str]:
+        request.traceparent = self._traceparent
         return answer_to(request, self._transport, self._wait, self._timeout)
 
     def _status(self, start: Request, query: Request) -> Steps[WorkflowStatus[Any]]:
         if self._wait == 0:
             raise InvalidCall(f"start_and_wait needs a time to wait for {start.label}; write "
                               "with_options(wait=SECONDS).start_and_wait(...)")
+        start.traceparent = self._traceparent
         outcome = yield from outcome_of(start, query, self._transport, self._wait, self._timeout)
         return WorkflowStatus(outcome, _decoder_of(query))
 

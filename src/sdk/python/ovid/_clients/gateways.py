@@ -218,6 +218,8 @@ class Gateways(Transport):
         # A proxy would resolve the keys "." and "..".
         path = re.sub(r"(?<=/)\.\.?(?=/)", lambda dots: "%2E" * len(dots[0]), request.path)
         headers = [f"Host: {address.authority}", f"Accept: {accept}", *self._credentials]
+        if request.traceparent:
+            headers.append(f"traceparent: {request.traceparent}")
         if is_get:
             pairs = _url_arguments(request) + [f"wait={attempt.wait:.3f}"] * (attempt.wait > 0)
             verb, body, path = "GET", b"", f"{path}?{'&'.join(pairs)}" if pairs else path

@@ -1,6 +1,7 @@
 """A client's call of a public method or a query. Its text is that of agents/entities/call.hpp."""
 import dataclasses
 import json
+import re
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
@@ -9,9 +10,10 @@ from urllib.parse import quote
 
 from .._entities.entity_step import Handler, check_key, handler_of
 from .._entities.signature import InvalidCall, MissingArgument
-from .._native import Access
+from .._native import MESSAGE_BYTES_MAX, Access
 from .._values.changes import LOST_ZONE, warn_in_python, without_zones
 from .._values.json_form import MISMATCHES
+from .._values.unset import Unset
 
 _IDEMPOTENCY_KEY_BYTES_MAX = 255
 _NUMBER_MARK = uuid.uuid4().hex  # No string of a caller has it.
@@ -27,12 +29,20 @@ class Request:
     handler: Handler | None = None  # A call by name has none.
     is_http_query: bool = False  # A gateway can hold it, and its outcome is never unknown.
     waits_for_end: bool = False  # It starts a workflow, and a gateway can hold it too.
+    traceparent: str = ""
 
     @property
     def text(self) -> str:
-        target = self.path
+        if self.traceparent:
+            traced = self._text_with(f"traceparent={quote(self.traceparent, safe='')}")
+            if len(traced.encode()) <= MESSAGE_BYTES_MAX:
+                return traced
+        return self._text_with()
+
+    def _text_with(self, *options: str) -> str:
         if self.idempotency_key is not None:
-            target += f"?idempotency_key={quote(self.idempotency_key, safe='')}"
+            options += (f"idempotency_key={quote(self.idempotency_key, safe='')}",)
+        target = f"{self.path}?{'&'.join(options)}" if options else self.path
         return f"{target} {self.body}" if self.arguments else target
 
 
@@ -85,7 +95,7 @@ def request_of(method: object, key: str, args: Sequence[Any], kwargs: Mapping[st
     if handler.access == Access.INTERNAL:
         raise InvalidCall(f"{handler.label} is internal; declare it with @ovid.public")
     try:
-        with without_zones(_warn_of_zones):
+        with without_zones(_warn_of_zones, Unset.OMITTED):
             arguments = handler.signature.by_name(args, kwargs)
     except MissingArgument as error:
         raise InvalidCall(error.with_key(key)) from None
@@ -101,6 +111,13 @@ def check_idempotency_key(key: object) -> None:
             isinstance(key, str) and 1 <= len(key.encode()) <= _IDEMPOTENCY_KEY_BYTES_MAX):
         raise ValueError(f"idempotency_key is {key!r:.40}; expected a str of 1 to "
                          f"{_IDEMPOTENCY_KEY_BYTES_MAX} bytes")
+
+
+def sendable_traceparent(header: object) -> str:
+    """Drops what could break a request. The box ignores any other invalid header."""
+    if not isinstance(header, str):
+        raise TypeError(f"traceparent is {header!r:.40}; expected a str")
+    return header.strip() if re.fullmatch("[!-~]{1,512}", header.strip()) else ""
 
 
 def refuse_options(method: object, options: Iterable[str]) -> None:

@@ -4,28 +4,16 @@ import contextlib
 import importlib.machinery
 import importlib.util
 import os
-import pkgutil
-import sys
 from collections.abc import Iterable, Iterator
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 
+from .._base.named_modules import DEPTH_MAX, PROVIDED, imports_by_call, loaded_spec, modules_in
 from .._base.source import LIBRARY_DIRECTORIES, Source, editable_paths, imports_in
-
-_PROVIDED = sys.stdlib_module_names | {"", "ovid", "__main__"}
-_DEPTH_MAX = 16  # Symbolic links may form a cycle.
-
-
-def _loaded_spec(name: str) -> ModuleSpec | None:
-    """Wakes no lazy module."""
-    with contextlib.suppress(AttributeError, KeyError):
-        spec = object.__getattribute__(sys.modules[name], "__dict__")["__spec__"]
-        return spec if isinstance(spec, ModuleSpec) else None
-    return None
 
 
 def _spec_of(name: str) -> ModuleSpec | None:
-    if spec := _loaded_spec(name):
+    if spec := loaded_spec(name):
         return spec
     parent, _, last = name.rpartition(".")
     with contextlib.suppress(ImportError, ValueError):
@@ -41,41 +29,20 @@ def _file_of(spec: ModuleSpec) -> Path | None:
     return Path(os.path.abspath(spec.origin)) if spec.has_location and spec.origin else None
 
 
-def _modules_in(directories: Iterable[str]) -> Iterator[str]:
-    """Yields the names of modules and regular packages, apart from tests."""
-    for _, name, _ in pkgutil.iter_modules(directories):
-        if not (name in ("test", "tests", "conftest", "__main__")
-                or name.startswith("test_") or name.endswith("_test")):
-            yield name
-
-
 def _members(package: str) -> Iterator[str]:
-    spec = _spec_of(package) if package.count(".") < _DEPTH_MAX else None
-    for name in _modules_in(spec and spec.submodule_search_locations or []):
+    spec = _spec_of(package) if package.count(".") < DEPTH_MAX else None
+    for name in modules_in(spec and spec.submodule_search_locations or []):
         yield f"{package}.{name}"
 
 
-def _imports_by_call(tree: ast.AST, package: str, directory: str) -> Iterator[str]:
-    """Yields the literal names of `import_module` calls, or all that follow a literal package.
-
-    A function that computes the whole name may later want any module of the directory.
-    """
-    nodes = [(tree, False)]
-    for node, is_late in nodes:
-        is_late |= isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda)
-        nodes += ((child, is_late) for child in ast.iter_child_nodes(node))
-        match node:
-            case ast.Call(ast.Name("import_module" | "__import__")
-                          | ast.Attribute(_, "import_module"), [argument, *_]):
-                match argument:
-                    case ast.Constant(str(name)):
-                        yield importlib.util.resolve_name(name, package)
-                    case (ast.JoinedStr([ast.Constant(str(start)), *_])
-                          | ast.BinOp(ast.Constant(str(start)))) if "." in start.lstrip("."):
-                        yield from _members(
-                            importlib.util.resolve_name(start.rpartition(".")[0], package))
-                    case _ if is_late:
-                        yield from _modules_in([directory])
+def _called_for(tree: ast.AST, module: str, package: str, directory: str) -> Iterator[str]:
+    """Yields the modules that the calls of `import_module` may want."""
+    for start, is_whole in imports_by_call(tree, module, package):
+        if is_whole:
+            yield start
+        else:
+            names = _members(start.rpartition(".")[0]) if "." in start else modules_in([directory])
+            yield from (each for each in names if each.startswith(start))
 
 
 class Needs:
@@ -96,12 +63,13 @@ class Needs:
         entries = (Path(os.path.abspath(each)) for each in library_path)
         self._libraries = [each for each in entries
                            if not any(root.is_relative_to(each) for root in self._roots)]
-        wanted = [path, *(name for name in imported if (spec := _loaded_spec(name))
+        wanted = [path, *(name for name in imported if (spec := loaded_spec(name))
                           and self._own_path(name, _file_of(spec)))]
+        wanted += (name for name, source in sources.items() if self._own_path(name, source.path))
         seen: set[str] = set()
         while wanted:
             name = wanted.pop()
-            if name not in seen and name.partition(".")[0] not in _PROVIDED:
+            if name not in seen and name.partition(".")[0] not in PROVIDED:
                 seen.add(name)
                 wanted += [name.rpartition(".")[0], *self._visit(name)]
         is_installed = all(map(os.path.isabs, self.files))
@@ -112,7 +80,7 @@ class Needs:
 
     def _own_path(self, name: str, file: Path | None) -> Path | None:
         """Returns the path of a module in a release, if any, and notes its origin."""
-        if file and name.partition(".")[0] not in _PROVIDED:
+        if file and name.partition(".")[0] not in PROVIDED:
             is_package = file.name.startswith("__init__.")
             stem = file.parent if is_package else file.with_name(file.name.partition(".")[0])
             if any(stem.resolve() == each.resolve() for each in editable_paths(name)):
@@ -152,4 +120,4 @@ class Needs:
                 tree = ast.parse(code)
                 package = name if is_package else name.rpartition(".")[0]
                 yield from imports_in(tree, package)
-                yield from _imports_by_call(tree, package, str(self._roots[0]))
+                yield from _called_for(tree, name, package, str(self._roots[0]))

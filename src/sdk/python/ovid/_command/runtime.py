@@ -19,7 +19,7 @@ from .._checks.declarations import redirect_declarations
 from .._checks.entity_view import Reader
 from .._checks.story import Story, check_choice
 from .._checks.world import Invariant, Workload
-from .._testing.checks import Checks
+from .._testing.checks import OUTSIDE, Checks
 from .._testing.hidden_state import Entropy, HiddenState
 from .._testing.launch import COMMAND, TEST_VARIABLE, WORKER_VARIABLE, TestCode, enter_environment
 from .._testing.run import Run
@@ -198,6 +198,12 @@ class Runtime:
         skipped = {"agents without invariants": agents, **self._checks.skipped(self._directory)}
         return "".join(f"not checked: {why} ({', '.join(dict.fromkeys(which))})\n"
                        for why, which in skipped.items() if which)
+
+    def unimported_checks(self) -> str:
+        """Returns a warning that names the checks outside an application's modules, if any."""
+        names = self._checks.skipped(self._directory)[OUTSIDE] if self._applications else []
+        return (f"these checks do not run: {', '.join(dict.fromkeys(names))}; import their module "
+                "in the application's module") if names else ""
 
     def workload_of(self, type_name: str, agent: str, agents: list[str]) -> Workload | None:
         kind = self._kinds.get(type_name) or self._applications.get(type_name)

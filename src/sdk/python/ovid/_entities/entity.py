@@ -145,6 +145,7 @@ class Addressed:
 
     __slots__ = ("_ovid",)
     _ovid: Step
+    _ovid_has_handlers = True
 
     def __init__(self, *_: object, **__: object) -> None:
         name = type(self).__name__

@@ -15,6 +15,7 @@ from .._base.step import StepError
 from .._native import Access, Question
 from .._values.changes import Storage, Warn
 from .._values.json_form import MISMATCHES, Form, to_json
+from .._values.unset import unmarked
 from .signature import MissingArgument, Signature
 from .task import TaskFunction
 
@@ -110,14 +111,14 @@ class TaskStart:
     position: int | None = None  # in the journal of a workflow
 
     def is_cancelled_by(self, cancellations: Sequence["Cancellation"]) -> bool:
-        """Compares as a box does, which ignores the order of an object's members."""
+        """Compares as a box does, which ignores marks and the order of an object's members."""
         return any(task is self.task and (
             _sorted_json(arguments) == _sorted_json(self.arguments) if position is None
             else self.position == position) for task, arguments, position in cancellations)
 
 
 def _sorted_json(text: str) -> str:
-    return json.dumps(json.loads(text), sort_keys=True) if "{" in text else text
+    return json.dumps(json.loads(unmarked(text)), sort_keys=True) if "{" in text else text
 
 
 Cancellation = tuple[TaskFunction[..., Any], str, int | None]  # with the arguments or a position
@@ -127,13 +128,13 @@ class Step:
     """Collects the effects of one handler. Without an environment, the entity is only for reading.
 
     `members` has the classes and tasks of the application, if there is one. If a workflow has
-    called the handler, `reply_to` is as in the worker protocol, and so are `pending`, `awaited` and
-    `sends_before_restart`. hazards.py uses `is_tested` and `hazard`.
+    called the handler, `reply_to` is as in the worker protocol, and so are `pending`, `awaited`,
+    `sends_before_restart` and `final_record`. hazards.py uses `is_tested` and `hazard`.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
                  "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart",
-                 "is_tested", "hazard", "pending")
+                 "final_record", "is_tested", "hazard", "pending")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
@@ -149,6 +150,7 @@ class Step:
         self.deletes = False
         self.awaited: str | None = None
         self.sends_before_restart: int | None = None
+        self.final_record = ""
         # These have the key, the arguments, the context of a call or nothing, and the stored type.
         self.sends: list[tuple[Handler, str, str, str, str]] = []
         self.timers: list[tuple[Handler, str, int | None]] = []  # with the delay in nanoseconds

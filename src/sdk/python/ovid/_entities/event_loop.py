@@ -4,7 +4,7 @@ import inspect
 import sys
 import threading
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import TYPE_CHECKING, Any
 
 from .._base.errors import explain, write
@@ -39,6 +39,13 @@ class SharedLoop:
                 self.is_started = True
         assert self._loop
         self._loop.call_soon_threadsafe(function, *arguments)
+
+    def run(self, coroutine: Coroutine[Any, Any, object]) -> None:
+        """Runs the coroutine on the loop, and waits for it. Any other thread may use this."""
+        import asyncio
+        self.call(lambda: None)  # This starts the loop.
+        assert self._loop
+        asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
 
     @staticmethod
     def _run(loop: "AbstractEventLoop") -> None:

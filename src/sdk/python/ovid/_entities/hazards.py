@@ -2,16 +2,12 @@
 
 Such a *hazard* fails a test. A box only warns of it, because earlier releases have accepted it.
 """
-import ast
 import contextvars
 import decimal
 import dis
 import functools
-import itertools
-import linecache
 import os
 import random
-import re
 import socket
 import sys
 import threading
@@ -21,16 +17,12 @@ from collections.abc import Callable
 from datetime import date
 from typing import Any, ParamSpec, TypeVar
 
-from .._base.package import DIRECTORY
 from .._base.step import StepError, severity_of
 from .entity_step import Step
+from .exemptions import Source, Stack
 
 _Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
-_STANDARD = os.path.dirname(random.__file__) + os.sep
-# These wrap the clocks in a search.
-_WRAPPERS = (DIRECTORY + "_agents/determinism.py", DIRECTORY + "_testing/hidden_state.py")
-_CALLERS = ("apply", "_resume")
 _OUTSIDE_EVENTS = {
     **dict.fromkeys(("socket.__new__", "socket.bind", "socket.connect", "socket.sendto",
                      "socket.sendmsg"), "opened a socket"),
@@ -46,10 +38,6 @@ _DEFAULTING_CLOCKS = {"localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0, "st
 _DATES = ("now", "utcnow", "today")
 _SUSPECTS = frozenset({*_CLOCKS, *_DEFAULTING_CLOCKS, *_DATES, "sleep", "send", "sendall", "random",
                        "getrandbits", "urandom"})
-_WORD = re.compile("[A-Z]?[a-z]+|[A-Z]+")
-_LOGGING_WORDS = {"log", "logger", "logging", "structlog", "loguru", "print", "stderr", "stdout",
-                  "debug", "trace"}
-_HARMLESS_MODULES = ("importlib", "threading", "queue")  # Their readings of the clock stay inside.
 _USE_A_TASK = "only a task may reach the network or other programs, so move that into one"
 _tested: list[tuple[Step, list[threading.Thread]]] = []  # with the threads that it has not started
 _warned: set[str] = set()
@@ -57,10 +45,16 @@ _running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("ru
 
 
 def outside_deed(event: str, arguments: tuple[Any, ...]) -> str | None:
-    """Words an audit event by which code leaves its process."""
+    """Words an audit event by which code leaves its process, unless that code is a logger.
+
+    The audit hook itself must be the caller.
+    """
     # Each event loop makes a pair of Unix sockets. Any other must connect or bind to be useful.
     is_local = event == "socket.__new__" and arguments[1] == socket.AF_UNIX
-    return None if is_local else _OUTSIDE_EVENTS.get(event)
+    if is_local or event not in _OUTSIDE_EVENTS:
+        return None
+    stack = Stack(sys._getframe(1).f_back)
+    return None if stack.is_in_logging_package() else _OUTSIDE_EVENTS[event]
 
 
 def isolated(step: Step, function: Callable[[], _Result], is_replay: bool = False) -> _Result:
@@ -121,7 +115,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not step:
             _check_thread(deed)
         elif step.is_tested or is_replay:
-            _report(sys._getframe(1), deed, _USE_A_TASK, spares_loggers=not step.is_tested)
+            _report(sys._getframe(1), deed, _USE_A_TASK)
 
 
 def _check_thread(deed: str) -> None:
@@ -142,13 +136,12 @@ def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
           or name in _DATES and isinstance(owner, type) and issubclass(owner, date)):
         _report(frame, f"read the system's clock with {owner.__name__}.{name}",
                 "each replay would get another time, so use self.unix_time or self.now, or "
-                "self.log for a line of the log")
+                "self.log for a line of the log", "clock")
     elif function is os.urandom or owner is getattr(random.random, "__self__", random):
         _report(frame, "drawn a random number or a UUID",
-                "each replay would get another one, so use self.random or a task")
+                "each replay would get another one, so use self.random or a task", "random")
     elif isinstance(owner, socket.socket):
-        _report(frame, "written to a socket", _USE_A_TASK,
-                spares_loggers=not _running.get()[0].is_tested)
+        _report(frame, "written to a socket", _USE_A_TASK)
 
 
 def _argument_count(frame: types.FrameType) -> int | None:
@@ -156,62 +149,15 @@ def _argument_count(frame: types.FrameType) -> int | None:
     return count if dis.opname[operation] in ("CALL", "PRECALL") else None
 
 
-def _is_logging(name: str) -> bool:
-    return not _LOGGING_WORDS.isdisjoint(map(str.lower, _WORD.findall(name)))
-
-
-def _is_authors(frame: types.FrameType) -> bool:
-    file = frame.f_code.co_filename
-    return not file.startswith((DIRECTORY, _STANDARD, "<")) and "-packages" + os.sep not in file
-
-
-@functools.cache
-def _logging_statements(file: str) -> list[tuple[tuple[int, int], tuple[int, int]]]:
-    """Returns where each statement that calls a logger begins and ends, by line and column."""
-    try:
-        nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
-    except (SyntaxError, ValueError):  # The file has changed since its import.
-        return []
-    spans = []
-    for node in (each for each in nodes if isinstance(each, ast.Expr)):
-        call = node.value.value if isinstance(node.value, ast.Await) else node.value
-        callee = ast.unparse(call.func) if isinstance(call, ast.Call) else ""
-        if _is_logging(callee) and not callee.endswith((".append", ".add")):
-            spans.append(((node.lineno, node.col_offset),
-                          (node.end_lineno or 0, node.end_col_offset or 0)))
-    return spans
-
-
-def _serves_logger(frames: list[types.FrameType]) -> bool:
-    """Returns whether one of the callers, which are innermost first, prints or logs."""
-    def logs(frame: types.FrameType) -> bool:
-        if not _is_authors(frame):
-            module = frame.f_globals.get("__name__", "")
-            return module.partition(".")[0] in _HARMLESS_MODULES or _is_logging(module)
-        code = frame.f_code
-        line, _, column, _ = next(itertools.islice(code.co_positions(), frame.f_lasti // 2, None))
-        return "Logger." in code.co_qualname or any(
-            begin <= (line or 0, column or 0) < end
-            for begin, end in _logging_statements(code.co_filename))
-
-    return any(map(logs, frames))
-
-
-def _report(frame: types.FrameType | None, deed: str, remedy: str,
-            spares_loggers: bool = True) -> None:
-    frames: list[types.FrameType] = []
-    while frame and ((file := frame.f_code.co_filename) in _WRAPPERS
-                     or not file.startswith(DIRECTORY)):
-        frames += [] if file in _WRAPPERS else [frame]
-        frame = frame.f_back
-    # A handler may be part of an installed package. Ovid calls it from one of these functions.
-    is_handlers = any(map(_is_authors, frames)) or frame and frame.f_code.co_name in _CALLERS
-    if not frames or not is_handlers or spares_loggers and _serves_logger(frames):
+def _report(frame: types.FrameType, deed: str, remedy: str, source: Source | None = None) -> None:
+    """`source` is given for a call that only yields a value, which a comment can accept."""
+    stack, (step, _) = Stack(frame), _running.get()
+    is_strict = step.is_tested and not source
+    if not stack.is_handlers or (
+            stack.is_in_logging_package() if is_strict else stack.is_harmless(source)):
         return
-    place = next(filter(_is_authors, frames), frames[-1])
-    note_hazard(_running.get()[0],
-                f"{frames[-1].f_code.co_qualname} has {deed} "
-                f"({os.path.basename(place.f_code.co_filename)}:{place.f_lineno}); {remedy}")
+    text = f"{stack.frames[-1].f_code.co_qualname} has {deed} ({stack.place()}); {remedy}"
+    note_hazard(step, f"{text}; {stack.advice(source)}" if source else text)
 
 
 def note_hazard(step: Step, text: str) -> None:

@@ -3,14 +3,17 @@ import contextlib
 import copy
 import inspect
 import typing
-from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from .._base.call_errors import CallError
+from .._base.features import MODELS_LEVEL
 from .._native import JSON_BYTES_MAX
 from .._values.changes import Storage, storage, warn_of_sharing, without_zones
+from .._values.defaults import without_defaults
 from .._values.json_form import (MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema,
-                                 to_json, without_defaults)
+                                 to_json)
+from .._values.unset import MARK, Unset, drop_marks, unmarked
 
 _TIMER_BYTES_MAX = 2**16
 
@@ -39,6 +42,13 @@ class Parameter(NamedTuple):
         if self.default and self.form.has_times:
             return to_json(self.form.canonical(from_json(self.default)))
         return self.default or ""
+
+
+def _refuse_foreign_marks(plain: Any) -> None:
+    """A client's keys arrive sorted, so a mark that it has sent precedes the fields."""
+    bare = unmarked(to_json(plain))
+    if f'{{"{MARK}":' in bare or f',"{MARK}":' in bare:
+        raise ValueError(f"the key {MARK} is reserved")
 
 
 class Signature:
@@ -71,7 +81,7 @@ class Signature:
         self.parameters = [self._parameter(each, hints) for each in declared[1:]]
         self._names = [each.name for each in self.parameters]
         self._has_decimals = any(each.form.has_decimals for each in self.parameters)
-        self._has_dataclasses = any(each.form.has_dataclasses for each in self.parameters)
+        self._has_records = any(each.form.has_records for each in self.parameters)
         self._exact_types = [each.form.exact for each in self.parameters]
         self._has_defaults = any(each.default for each in self.parameters)
         self._has_objects = not all(each.form.exact for each in self.parameters)
@@ -96,7 +106,7 @@ class Signature:
 
     def schema(self) -> dict[str, Any]:
         """Returns the JSON Schema of the arguments by name."""
-        with without_zones():
+        with without_zones(unset=Unset.OMITTED):
             members = {each.name: each.form.schema if each.default is None else
                        each.form.schema | {"default": from_json(each.stored_default())}
                        for each in self.parameters}
@@ -107,7 +117,7 @@ class Signature:
         """Whether these are all the arguments, and are scalars that need no conversion."""
         return list(map(type, values)) == self._exact_types
 
-    def _bind(self, values: Sequence[Any], named: Mapping[str, Any], skip: int) -> dict[str, Any]:
+    def bind(self, values: Sequence[Any], named: Mapping[str, Any], skip: int) -> dict[str, Any]:
         """Returns the given arguments by name, for the parameters from position `skip` on."""
         names = self._names[skip:]
         given = dict(zip(names, values))
@@ -126,17 +136,20 @@ class Signature:
             return {**given, **named}
         raise error(f"{self.label}({', '.join(self._names)}): {problem}")
 
-    def by_name(self, values: Sequence[Any], named: Mapping[str, Any],
-                skip: int = 0) -> dict[str, Any]:
-        """Returns the given arguments as parsed JSON. Raises TypeError if they do not fit."""
-        given, plain = self._bind(values, named, skip), {}
+    def by_name(self, values: Sequence[Any], named: Mapping[str, Any], skip: int = 0,
+                ignored: Sequence[str] = ()) -> dict[str, Any]:
+        """Returns the given arguments as parsed JSON, with None for the `ignored` ones.
+
+        Raises TypeError if they do not fit.
+        """
+        given, plain = self.bind(values, named, skip), {}
         for name, form, _ in self.parameters:
             try:
                 if name in given:
-                    plain[name] = form.write(given[name])
+                    plain[name] = None if name in ignored else form.write(given[name])
             except MISMATCHES as error:
                 raise TypeError(f"argument {name} of {self.label}: {error}") from None
-        if self._has_objects:
+        if self._has_objects and not ignored:
             warn_of_sharing(given, subject=f"{self.label}: the arguments ")
         return plain
 
@@ -161,29 +174,33 @@ class Signature:
                          else each.form.canonical(given[each.name], sorts))
                  for each in self.parameters]
         forms = [f"[{','.join(texts)}]"]
-        with Storage(storage().level):  # A default that is only compared deserves no warning.
-            while texts and texts.pop() == self.parameters[len(texts)].stored_default():
+        # A default that is only compared deserves no warning.
+        with Storage(storage().level, unset=storage().unset):
+            while texts and unmarked(texts.pop()) == unmarked(
+                    self.parameters[len(texts)].stored_default()):
                 forms.append(f"[{','.join(texts)}]")
         return forms
 
-    def journal_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
-        """Like `canonical_forms`, but the last also stays the same when a dataclass gains a field.
-
-        The full texts come first, since a field may have had no default when its entry was made.
-        """
+    def journal_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> Iterator[str]:
+        """Yields the text for a new checksum, and then those that earlier code may have had."""
         if not (named or self._has_defaults) and self.are_plain(values):
-            return [to_json(values)]
+            yield to_json(values)
+            return
         forms = self.canonical_forms(values, named)
-        if not self._has_dataclasses:
-            return forms
-        plain = list(map(without_defaults, self.decode(forms[0]), from_json(forms[0])))
-        return forms + [to_json(plain[:len(plain) - count]) for count in range(len(forms))]
+        if not self._has_records:
+            yield from reversed(forms)
+            return
+        for plain in without_defaults(self.decode(forms[0]), from_json(unmarked(forms[0])),
+                                      is_former=storage().level() < MODELS_LEVEL):
+            for count in reversed(range(len(forms))):
+                yield to_json(plain[:len(plain) - count])
 
     def timer_form(self, values: Sequence[Any], named: Mapping[str, Any], warns: bool) -> str:
         """Returns the arguments of a timer.
 
         A box compares their bytes. So they stay in ASCII, as from Ovid 0.5.0, while that fits. They
-        have no zones, because a time that has only its offset must find the timer too.
+        have no zones, because a time that has only its offset must find the timer too. They have
+        no marks, because an equal model must find it.
         """
         with without_zones(storage().warn if warns else None):
             text = self.canonical_forms(values, named)[-1]
@@ -191,7 +208,7 @@ class Signature:
 
     def task_form(self, values: Sequence[Any], named: Mapping[str, Any]) -> str:
         """Returns the arguments of an entity's new task, which like a timer's have no zones."""
-        with without_zones(storage().warn):
+        with without_zones(storage().warn, storage().unset):
             return self.canonical_forms(values, named, sorts=False)[0]
 
     def task_forms(self, values: Sequence[Any], named: Mapping[str, Any]) -> list[str]:
@@ -200,7 +217,7 @@ class Signature:
         Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as a
         list of pairs. Ovid 0.5.0 has stored 1 for the float 1.0, and has escaped all but ASCII.
         """
-        with without_zones():
+        with without_zones(unset=storage().unset):
             forms = [*self.canonical_forms(values, named),
                      *self.canonical_forms(values, named, sorts=False), self.encode(values, named)]
         return list(dict.fromkeys(
@@ -218,20 +235,24 @@ class Signature:
 
     def _decode(self, arguments: str | bytes, skip: int, parse: Callable[[str], Any]) -> list[Any]:
         try:
-            plain = parse(arguments.decode() if isinstance(arguments, bytes) else arguments)
+            plain = parse(text := arguments.decode() if isinstance(arguments, bytes) else arguments)
             if type(plain) not in (list, dict):
                 raise ValueError(f"expected an object or an array, not {plain!r:.40}")
         except MISMATCHES as error:
             raise InvalidCall(f"malformed JSON arguments for {self.label}: {error}") from None
         try:
-            given = (self._bind(plain, {}, skip) if type(plain) is list
-                     else self._bind((), plain, skip))
+            given = (self.bind(plain, {}, skip) if type(plain) is list
+                     else self.bind((), plain, skip))
         except TypeError as error:
             raise InvalidCall(str(error)) from None
-        values = []
+        values, has_marks = [], MARK in text
         for name, form, default in self.parameters[skip:]:
             value = given[name] if name in given else from_json(default or "")
             try:
+                if has_marks and form.has_models:
+                    _refuse_foreign_marks(value)
+                elif has_marks:  # A handler may take the model that a task returns as a dict.
+                    drop_marks(value)
                 values.append(value if type(value) is form.exact else form.read(value))
             except MISMATCHES as error:
                 raise InvalidCall(f"argument {name} of {self.label}: {error}") from None

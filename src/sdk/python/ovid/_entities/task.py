@@ -6,9 +6,10 @@ import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import timedelta
-from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol,
-                    TypeVar, cast, overload)
+from typing import (TYPE_CHECKING, Any, Concatenate, Generic, Literal, NoReturn, ParamSpec,
+                    Protocol, TypeVar, cast, overload)
 
+from .._base.step import severity_of
 from .._values.annotations import resolve
 from .event_loop import completed
 from .outside import Outside
@@ -85,6 +86,8 @@ class Task:
         timeout: The seconds after which another attempt begins.
         cancelled: Becomes true once nobody waits for this attempt: the task was cancelled, has
             given up, or was ended by an operator or another attempt. A timeout does not set it.
+        name: The name of the task's function.
+        traceparent: The W3C header of the call that has caused the task; empty if it had none.
     """
 
     id: str = "test"
@@ -92,6 +95,24 @@ class Task:
     key: str = "test"
     timeout: float = 10.0
     cancelled: bool = dataclasses.field(default=False, compare=False)
+    name: str = dataclasses.field(default="test", compare=False, repr=False)
+    traceparent: str = dataclasses.field(default="", compare=False, repr=False)
+
+    @property
+    def trace_id(self) -> str:
+        """The 32 hexadecimal digits of `traceparent` that name the trace, or an empty string."""
+        return self.traceparent[3:35]
+
+    def log(self, text: object,
+            level: Literal["debug", "info", "warning", "error"] = "info") -> None:
+        """Writes a line to the box's log, with the trace, entity, task and attempt as fields.
+
+        In a test, or in another process, it prints the line to standard error.
+        """
+        severity_of(level)  # It rejects an unknown level.
+        send = vars(self).get("_send_line")
+        if not (send and send(level, str(text))):
+            print(text, file=sys.stderr)
 
     def sleep(self, seconds: float | timedelta) -> bool:
         """Waits, and returns True. It returns False instead as soon as the task is `cancelled`.
@@ -117,7 +138,8 @@ class Task:
 
     def __getstate__(self) -> dict[str, object]:
         """Lets a task pass this object to another process, although an event cannot be pickled."""
-        return {name: value for name, value in vars(self).items() if name != "_event"}
+        return {name: value for name, value in vars(self).items()
+                if name not in ("_event", "_send_line")}
 
 
 def _check_first_parameter(function: Callable[..., Any]) -> None:
@@ -138,7 +160,7 @@ class TaskFunction(Generic[P, R]):
     """What `task` makes of a function. Calling it runs that function here and now."""
 
     def __init__(self, function: Callable[..., Any], timeout: float,
-                 fake: Sequence[object] | Callable[..., object] | None, concurrency: int,
+                 fake: Sequence[object] | Callable[..., object] | None, concurrency: int | None,
                  attempts: int | None, give_up_after: float | None,
                  uses: tuple[Outside, ...] | None) -> None:
         functools.update_wrapper(self, function)
@@ -224,7 +246,8 @@ class _Decorator(Protocol):
 
 
 def task(*_: NoReturn, timeout: float | timedelta,
-         fake: Sequence[object] | Callable[..., object] | None = None, concurrency: int = 256,
+         fake: Sequence[object] | Callable[..., object] | None = None,
+         concurrency: int | None = None,
          attempts: int | None = None, give_up_after: float | timedelta | None = None,
          uses: Sequence[object] | None = None) -> _Decorator:
     """Declares a function at the top level of a module as a task, which `Entity.run` starts.
@@ -249,7 +272,8 @@ def task(*_: NoReturn, timeout: float | timedelta,
             function with the task's parameters, which returns one such result or yields several.
             That function may be ``async``. A task that is annotated ``-> None`` needs no fake.
         concurrency: The most attempts that one shard runs at a time, apart from late ones. Free
-            slots are assigned round-robin to the entities with queued tasks.
+            slots are assigned round-robin to the entities with queued tasks. By default, the
+            limit starts at 256; timeouts lower it, and successes raise it again.
         attempts: The task gives up once this many attempts have raised, timed out or crashed, and
             `otherwise` gets the last error. The work may have happened nevertheless. An attempt
             that a failover or a restart cuts off does not count, so 1 does not mean at most once.
@@ -264,7 +288,8 @@ def task(*_: NoReturn, timeout: float | timedelta,
         "give_up_after", give_up_after, 0.001, DELAY_SECONDS_MAX, "100 years")
     if attempts is not None and (type(attempts) is not int or not 1 <= attempts <= _ATTEMPTS_MAX):
         raise ValueError(f"attempts is {attempts!r:.80}; expected 1 to {_ATTEMPTS_MAX}")
-    if type(concurrency) is not int or not 1 <= concurrency <= _CONCURRENCY_MAX:
+    if concurrency is not None and (type(concurrency) is not int
+                                    or not 1 <= concurrency <= _CONCURRENCY_MAX):
         raise ValueError(f"concurrency is {concurrency!r}; expected 1 to {_CONCURRENCY_MAX}")
     if not (fake is None or callable(fake) or isinstance(fake, (list, tuple, range)) and fake):
         raise TypeError(f"fake is {fake!r:.40}; expected a list of possible results, or a function")

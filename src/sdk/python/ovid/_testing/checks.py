@@ -4,21 +4,20 @@ import contextlib
 import inspect
 import re
 import sys
-import types
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from .._agents.agent import Agent
 from .._agents.kind import Kind
 from .._applications.application import Application
+from .._base.ownership import is_foreign_module, names_foreign_class
 from .._base.source import imports_in
 from .._checks.declarations import declared_except, declared_in, imports_with_checks, origins_of
 from .._checks.world import Invariant
-from .._entities.entity import Addressed
 from .launch import TestCode
 from .search import Condition
 
+OUTSIDE = "outside the agents' modules"
 _MARK = r"(?:invariant|at_end|eventually|sometimes|constraint|leads_to)"
 _DECLARED = re.compile(  # at the top level, as a decorator or in an assignment
     rf"^@(?:ovid\.)?{_MARK}\b.*(?:\s+@.*)*\s+def (\w+)|^(\w+) *(?::.*)?=.*\bovid\.{_MARK}\(",
@@ -45,13 +44,6 @@ def _is_test(module: str) -> bool:
     return bool(_TEST.search(module.rpartition(".")[2]))
 
 
-def _is_foreign(value: Any, classes: list[type]) -> bool:
-    """Whether the value is a class of agents or entities from which none of these derives."""
-    return (issubclass(type(value), type) and issubclass(value, (Agent, Addressed))
-            and value.__module__.partition(".")[0] != "ovid"
-            and not any(value in cls.__mro__ for cls in classes))
-
-
 def _imports_of(name: str, kind: Kind | Application) -> Iterator[str]:
     """Yields names that include those of the module's package, and of all that it imports."""
     yield name.rpartition(".")[0]
@@ -73,9 +65,7 @@ def _imported_modules(kind: Kind | Application) -> list[str]:
     seen = {*home, "__main__"}
     for importer in found:
         for name in _imports_of(importer, kind):
-            if name not in seen and not _is_test(name) and not any(
-                    _is_foreign(value, classes) and value.__module__ == name
-                    for value in list(_variables_of(sys.modules.get(name)).values())):
+            if name not in seen and not _is_test(name) and not is_foreign_module(name, classes):
                 found.append(name)
             seen.add(name)
     return [name for name in found if name not in home]
@@ -83,22 +73,6 @@ def _imported_modules(kind: Kind | Application) -> list[str]:
 
 def _function_of(check: Invariant | Condition) -> Any:
     return check.check if isinstance(check, Invariant) else check.predicate.check
-
-
-def _names_in(code: types.CodeType) -> set[str]:
-    return set(code.co_names).union(
-        *(_names_in(each) for each in code.co_consts if isinstance(each, types.CodeType)))
-
-
-def _globals_of(check: Invariant | Condition) -> list[object]:
-    """Returns the global values that its function names, as in `Order` or `orders.Order`."""
-    function = _function_of(check)
-    if not isinstance(function, types.FunctionType):
-        return []
-    names = _names_in(function.__code__)
-    values = [function.__globals__.get(name) for name in names]
-    modules = [each for each in values if issubclass(type(each), types.ModuleType)]
-    return values + [vars(each).get(name) for each in modules for name in names]
 
 
 def _checks_in(module: str) -> Iterator[Invariant | Condition]:
@@ -124,7 +98,7 @@ def _checks_by_module(kind: Kind | Application,
     found = {name: list(_checks_in(name)) for name in _home_modules(kind)}
     for name in _imported_modules(kind):
         if checks := [each for each in _checks_in(name)
-                      if not any(_is_foreign(value, served) for value in _globals_of(each))]:
+                      if not names_foreign_class(_function_of(each), served)]:
             found[name] = checks
     return found
 
@@ -195,7 +169,7 @@ class Checks:
                   if each.origin not in used}
         files = {origin.file for origin in (*used, *others)}
         return {
-            "outside the agents' modules":
+            OUTSIDE:
             [each.label for each in others.values() if each.is_variable]
             + list(_unimported(directory, files, {each.module.__name__ for each in self._by_kind})),
             "neither a variable of an agent's module nor passed in `invariants`":

@@ -39,6 +39,8 @@ class Exploration:
     """The search's bound on calls. Unless it was given, that is as high as the budget allowed."""
     not_covered: tuple[str, ...] = ()
     """The lines that name the handlers, tasks and awaits that never ran, or never succeeded."""
+    warnings: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
+    """The text of one warning of each kind, such as "unlisted-check"."""
 
     def __str__(self) -> str:
         return self.summary
@@ -106,4 +108,5 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         search.get("states", 0), search.get("depth", 0), search.get("complete", False),
         result.get("walks", 0), result.get("skipped", 0), result.get("substituted", 0),
         {name: Path(path) for name, path in result.get("examples", {}).items()},
-        search.get("calls", 0), tuple(result.get("not_covered", ())))
+        search.get("calls", 0), tuple(result.get("not_covered", ())),
+        {each["kind"]: each["text"] for each in result["findings"]})

@@ -1,16 +1,16 @@
 """Detects what an exhaustive search cannot see: variables of modules and classes that change, and
 random numbers and clocks other than Ovid's."""
 import enum
-import logging
 import os
 import random
 import sys
 import sysconfig
 import types
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from .._agents.determinism import Clocks
+from .._entities.exemptions import Source, Stack, is_logging_package
 from .fingerprint import NotComparable, canonical_text
 
 _LIBRARIES = tuple(sysconfig.get_path(each) + os.sep for each in ("stdlib", "purelib", "platlib"))
@@ -21,20 +21,21 @@ class Entropy:
     """Notes reads of the system's random numbers, which `uuid` and `secrets` use too."""
 
     def __init__(self) -> None:
-        self.was_read = False
+        self.on_read: Callable[[], None] = lambda: None
         self._read = os.urandom
         setattr(os, "urandom", self)
         setattr(random, "_urandom", self)
         seed = random.Random.seed
 
         def noting_seed(generator: random.Random, a: Any = None, version: int = 2) -> None:
-            self.was_read |= a is None
+            if a is None:
+                self.on_read()
             seed(generator, a, version)
 
         setattr(random.Random, "seed", noting_seed)
 
     def __call__(self, size: int) -> bytes:
-        self.was_read = True
+        self.on_read()
         return self._read(size)
 
 
@@ -63,14 +64,20 @@ class HiddenState:
     def __init__(self, classes: Iterable[type], clocks: Clocks, entropy: Entropy) -> None:
         self._packages = {base.__module__.partition(".")[0]
                           for cls in classes for base in cls.__mro__}
-        self._clocks, self._entropy = clocks, entropy
+        self._reads: dict[Source, set[str]] = {}  # This has the place of the first, if known.
         self._imported = 0
         self._initial: dict[str, dict[str, str]] = {}  # by module and variable
         self._changed: set[str] = set()
         self._credit = 0
         self._compare()
         self._random = _random_state()
-        clocks.was_read = entropy.was_read = False
+        clocks.on_read = lambda: self._note_read("clock")
+        entropy.on_read = lambda: self._note_read("random")
+
+    def _note_read(self, source: Source) -> None:
+        if source not in self._reads and not (stack := Stack(sys._getframe())).is_harmless(source):
+            self._reads[source] = (
+                {f"{stack.place()}; {stack.advice(source)}"} if stack.frames else set())
 
     def stepped(self) -> None:
         """A later step may undo a change, so the end of the search is too late to look."""
@@ -80,10 +87,11 @@ class HiddenState:
 
     def omissions(self) -> dict[str, set[str]]:
         found: dict[str, set[str]] = {}
-        if self._entropy.was_read or _random_state() != self._random:
-            found["global random numbers were drawn; use self.random"] = set()
-        if self._clocks.was_read:
-            found["the system's clock was read; use self.now"] = set()
+        if "random" in self._reads or _random_state() != self._random:
+            found["global random numbers were drawn; use self.random"] = self._reads.get(
+                "random", set())
+        if "clock" in self._reads:
+            found["the system's clock was read; use self.now"] = self._reads["clock"]
         self._compare()
         if self._changed:
             found["a variable of a module or class has changed"] = self._changed
@@ -110,6 +118,10 @@ class HiddenState:
             return package in self._packages and package not in sys.stdlib_module_names
         return True
 
+    def _is_logger(self, cls: type) -> bool:
+        modules = (str(base.__module__) for base in cls.__mro__)
+        return any(is_logging_package(each) and not self._is_watched(each) for each in modules)
+
     def _variables(self, path: str, owner: object) -> Iterator[tuple[str, str]]:
         for key, value in list(getattr(owner, "__dict__", {}).items()):
             name, cls = f"{path}.{key}", type(value)
@@ -120,6 +132,6 @@ class HiddenState:
                 if not issubclass(value, enum.Enum):
                     yield from self._variables(name, value)
             elif not (key.startswith("__") and key.endswith("__")
-                      or issubclass(cls, (types.ModuleType, logging.Logger))
+                      or issubclass(cls, types.ModuleType) or self._is_logger(cls)
                       or cls.__module__ in (__name__, Clocks.__module__)):
                 yield name, _text_of(value)

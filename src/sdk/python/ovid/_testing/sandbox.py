@@ -5,12 +5,13 @@ import math
 import random
 import sys
 from collections.abc import Callable, Mapping
+from datetime import timedelta
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from .._applications.attempt import Attempt
 from .._applications.task_result import is_far_too_large, returned
 from .._base.errors import reason_of
-from .._base.features import STOPPING_LEVEL
+from .._base.features import MODELS_LEVEL
 from .._base.source import version_of
 from .._base.step import StepError
 from .._entities.entity import E
@@ -183,12 +184,14 @@ class Sandbox(Generic[E]):
         self._calls.remove(calls[index])
         self._continue(REPLY, to_json(outcome), calls[index][3])
 
-    def advance(self, seconds: float) -> None:
+    def advance(self, seconds: float | timedelta) -> None:
         """Lets time pass. Each timer fires when it is due, and tasks give up at their deadlines.
 
         It also ends a workflow's sleeps and timeouts, and forgets a finished workflow after its
         retention.
         """
+        if isinstance(seconds, timedelta):
+            seconds = seconds.total_seconds()
         if not seconds >= 0:
             raise ValueError(f"cannot advance by {seconds!r} seconds")
         end = self._now_ns + round(seconds * 10**9)
@@ -338,7 +341,7 @@ class Sandbox(Generic[E]):
         if question == Question.CHOOSE:
             return self._random.randrange(count)
         if question == Question.LEVEL:
-            return STOPPING_LEVEL
+            return MODELS_LEVEL
         return self._now_ns if question == Question.NOW else self._now_ns + _UNIX_TIME_NS
 
     def _step(self, handler: Handler, arguments: str) -> Any:

@@ -95,5 +95,10 @@ def _mentions(hint: Any, test: Callable[[Any], bool], depth: int = 8) -> bool:
         _mentions(each, test, depth - 1) for each in typing.get_args(hint))
 
 
+def _generic_of(cls: Any) -> Any:
+    """pydantic makes Page[Item] a subclass of Page, whose instances may equal those of Page."""
+    return getattr(cls, "__pydantic_generic_metadata__", {}).get("origin") or cls
+
+
 def _has_fields(cls: Any) -> bool:
     return dataclasses.is_dataclass(cls) or hasattr(cls, "_fields") or _is_typed_dict(cls)

@@ -14,9 +14,10 @@ from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
 from .._base.errors import write
-from .._base.features import ZONES_LEVEL
-from .annotations import _fields
-from .conversion import _FORMATS, _SCALARS, _SEQUENCES
+from .._base.features import MODELS_LEVEL, ZONES_LEVEL
+from .annotations import _fields, _generic_of
+from .conversion import _FORMATS, _SCALARS, _SEQUENCES, can_read
+from .unset import Unset
 
 Warn = Callable[[str, str], None]  # It takes one of the next kinds, and the text.
 CHANGED_VALUE, LOST_ZONE, SHARED_OBJECT = "changed-value", "lost-zone", "shared-object"
@@ -27,14 +28,19 @@ class Storage:
     """Within ``with``, says where the values that are written go. Each object serves once.
 
     Ovid 0.5.0 cannot read a zone, and a client does not expect one: then `level` is below
-    ZONES_LEVEL. Outside of any ``with``, zones are kept and nothing is reported.
+    ZONES_LEVEL. Outside of any ``with``, everything is kept and nothing is reported.
     """
 
-    __slots__ = ("level", "warn", "has_doubts", "_token")
+    __slots__ = ("level", "warn", "has_doubts", "_unset", "_token")
 
-    def __init__(self, level: Callable[[], int], warn: Warn | None = None) -> None:
-        self.level, self.warn = level, warn
+    def __init__(self, level: Callable[[], int], warn: Warn | None = None,
+                 unset: Unset | None = None) -> None:
+        self.level, self.warn, self._unset = level, warn, unset
         self.has_doubts = False  # The value that is being written may come back changed.
+
+    @property
+    def unset(self) -> Unset:
+        return self._unset or (Unset.MARKED if self.level() >= MODELS_LEVEL else Unset.IGNORED)
 
     def __enter__(self) -> None:
         self._token = _storage.set(self)
@@ -43,13 +49,13 @@ class Storage:
         _storage.reset(self._token)
 
 
-_storage = ContextVar("storage", default=Storage(lambda: ZONES_LEVEL))
+_storage = ContextVar("storage", default=Storage(lambda: MODELS_LEVEL))
 storage = _storage.get
 
 
-def without_zones(warn: Warn | None = None) -> Storage:
+def without_zones(warn: Warn | None = None, unset: Unset = Unset.IGNORED) -> Storage:
     """Returns the storage of what clients and Ovid 0.5.0 read."""
-    return Storage(lambda: 0, warn)
+    return Storage(lambda: 0, warn, unset)
 
 
 @functools.cache
@@ -65,7 +71,7 @@ def warn_in_python(_: str, text: str) -> None:
 class Change(NamedTuple):
     path: str
     text: str
-    is_equal: bool  # Only a class or a zone differs.
+    is_equal: bool  # The fields keep their values, apart from a class or a zone.
     kind: str = CHANGED_VALUE
 
 
@@ -77,14 +83,23 @@ def is_model(cls: Any) -> bool:
         for each in cls.__mro__)
 
 
+@functools.cache
+def fields_of(cls: Any) -> dict[str, Any]:
+    """Returns the declarations of a model's or a dataclass's fields, and none for other classes."""
+    if is_model(cls):
+        return dict(cls.model_fields)
+    declared = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ()
+    return {each.name: each for each in declared}
+
+
 def _members(value: Any) -> dict[str, Any]:
     """Returns the fields of a record by name, and nothing for other values."""
     cls: Any = type(value)
     if dataclasses.is_dataclass(cls):
         return {name: getattr(value, name) for name in _fields(cls)}
     if is_model(cls):
-        return {**{name: getattr(value, name) for name in cls.model_fields},
-                **(value.__pydantic_extra__ or {}), **(value.__pydantic_private__ or {})}
+        return {**{name: getattr(value, name) for name in fields_of(cls)},
+                **(value.__pydantic_extra__ or {})}
     return dict(zip(getattr(cls, "_fields", ()), value)) if isinstance(value, tuple) else {}
 
 
@@ -113,27 +128,47 @@ def _time_changes(time: datetime, copy: datetime, path: str) -> Iterator[Change]
 
 def changes(value: Any, copy: Any, path: str = "") -> Iterator[Change]:
     """Yields how `copy`, which was read from the JSON of `value`, differs from it."""
-    cls = type(value)
-    if cls is not type(copy):
+    cls: Any = type(value)
+    if cls in _SCALARS and cls is type(copy) and value == copy:
+        return
+    if cls is not type(copy) and _generic_of(cls) is not _generic_of(type(copy)):
         if not (cls is int and type(copy) is float and value == copy):  # as in `x: float = 0`
+            remedy = ", or annotate its exact type" if is_model(cls) or can_read(cls) else ""
             yield Change(path, f"has the type {cls.__name__}, and comes back as "
-                         f"{type(copy).__name__}; convert it, or annotate its exact type",
-                         value == copy)
+                         f"{type(copy).__name__}; convert it{remedy}", value == copy)
     elif cls is datetime:
         yield from _time_changes(value, copy, path)
-    elif (members := _members(value)) or dataclasses.is_dataclass(cls):
+    elif (members := _members(value)) or is_model(cls) or dataclasses.is_dataclass(cls):
         others = _members(copy)
         for name, each in members.items():
             if each is not (other := others.get(name)):
                 yield from changes(each, other, f"{path}.{name}")
         for name in sorted(getattr(value, "__dict__", {}).keys() - getattr(copy, "__dict__", ())):
             if not isinstance(getattr(cls, name, None), functools.cached_property):
-                yield Change(f"{path}.{name}", "is not a field, and is lost; declare it", False)
+                yield Change(f"{path}.{name}", "is not a field, and is lost; declare it", True)
+        if is_model(cls):
+            yield from _model_changes(value, copy, path)
     elif isinstance(value, (dict, *_SEQUENCES)) and len(value) == len(copy):
         yield from _item_changes(value, copy, f"{path}[*]")
     elif value != copy:
         yield Change(path, "comes back with another value, since its object is constructed again "
                      "from JSON", False)
+
+
+def _model_changes(model: Any, copy: Any, path: str) -> Iterator[Change]:
+    """Yields what a model loses besides the values of its fields."""
+    for name, each in (model.__pydantic_private__ or {}).items():
+        try:
+            is_lost = any(changes(each, copy.__pydantic_private__[name]))
+        except Exception:  # The copy lacks it, or it cannot be compared.
+            is_lost = True
+        if is_lost:
+            yield Change(f"{path}.{name}", "is a private attribute, and is lost; keep its value in "
+                         "a field", True)
+    if (copy.model_fields_set - model.model_fields_set) & fields_of(model.__class__).keys():
+        yield Change(path, "has unset fields, which come back as set; they stay unset from level "
+                     f"{MODELS_LEVEL} on, except in a timer's arguments or in a set within a model",
+                     True)
 
 
 def _item_changes(items: Any, copy: Any, path: str) -> Iterator[Change]:

@@ -16,10 +16,11 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 from uuid import UUID
 
-from .annotations import (_UNIONS, _fields, _has_fields, _is_alias, _is_typed_dict, _mentions,
-                          _parts, _required_keys, resolve)
+from .annotations import (_UNIONS, _fields, _generic_of, _has_fields, _is_alias, _is_typed_dict,
+                          _mentions, _parts, _required_keys, resolve)
 from .peer import Peer
 from .times import duration_of, duration_text
+from .unset import unmarked
 
 Reader = Callable[[Any], Any]
 Writer = Callable[[Any], Any]
@@ -266,7 +267,7 @@ def _record_converter(cls: Any, dialect: Dialect, is_named: bool) -> _Converter:
     def convert(value: Any) -> Any:
         nonlocal write
         if type(value) is not cls and type(value).__name__ != cls.__name__ and (
-                is_named or not isinstance(value, cls)):
+                is_named or not isinstance(value, _generic_of(cls))):
             raise ValueError(f"expected {cls.__name__}, not {value!r:.40}")
         write = write or _fields_writer(cls, dialect)  # lazily, because it may be recursive
         plain = write(value)
@@ -299,7 +300,9 @@ def _items_writer(hint: Any, dialect: Dialect) -> Writer:
             plain.extend(_written(items, hint, dialect))
         except (TypeError, ValueError) as error:  # `plain` has the items before it.
             raise _at(f"item {len(plain)}", error) from None
-        return sorted(plain, key=_to_json) if isinstance(items, (set, frozenset)) else plain
+        if isinstance(items, (set, frozenset)):
+            plain.sort(key=lambda each: unmarked(_to_json(each)))
+        return plain
 
     return write
 
@@ -451,6 +454,15 @@ def _reader(hint: Any, dialect: Dialect = _AGENTS) -> Reader:
         element = _reader(arguments[0] if arguments else Any, dialect)
         return lambda value: _collect(origin, map(element, _expect(list, value)))
     raise TypeError(f"cannot decode values of type {hint!r}")
+
+
+def can_read(hint: Any) -> bool:
+    """Whether JSON can be read as this type without the help of a dialect."""
+    try:
+        _reader(hint)
+    except TypeError:
+        return False
+    return True
 
 
 def _record_reader(cls: Any, dialect: Dialect) -> Reader:

@@ -32,7 +32,6 @@ from .times import ZONED, zone_suffixes, zoned_time
 MISMATCHES = (TypeError, ValueError, OverflowError, RecursionError)  # what a wrong value raises
 _TYPE_NAMES = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
 _SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")
-_EMPTY: dict[Any, Any] = {list: [], dict: {}, set: set()}  # by a dataclass's default_factory
 _ESCAPED = re.compile("[^\0-~]+")
 # Within `exact_numbers`, this has each float that was parsed and its text, by the float's id.
 _digits: ContextVar[dict[int, tuple[float, str]] | None] = ContextVar("digits", default=None)
@@ -166,7 +165,8 @@ class Form:
         self.exact = origin if origin in _SCALARS - {float} else None  # needs no conversion
         self.has_times = datetime in classes or bool(models)
         self.has_decimals = Decimal in classes or bool(models)
-        self.has_dataclasses = any(map(dataclasses.is_dataclass, classes))
+        self.has_models = bool(models)
+        self.has_records = any(map(_ENTITIES.is_record, classes))
         self.read: Reader = _reader(hint, _ENTITIES)
         self._write = _writer(hint, _ENTITIES)
         self._is_float = origin is float
@@ -215,23 +215,6 @@ def _sort_dicts(value: Any) -> None:
         value = list(vars(value).values())
     for each in value if isinstance(value, (list, tuple)) else ():
         _sort_dicts(each)
-
-
-def without_defaults(value: Any, plain: Any) -> Any:
-    """Returns the JSON from which a value was read, without the fields that have their defaults."""
-    if dataclasses.is_dataclass(value):
-        if list(plain) == [name := type(value).__name__] and not hasattr(value, name):
-            return {name: without_defaults(value, plain[name])}
-        defaults = {each.name: _EMPTY.get(each.default_factory, each.default)
-                    for each in dataclasses.fields(value)}
-        return {name: without_defaults(getattr(value, name), each) for name, each in plain.items()
-                if getattr(value, name) != defaults[name]}
-    if isinstance(value, dict) and type(plain) is dict:
-        return dict(zip(plain, map(without_defaults, value.values(), plain.values())))
-    if isinstance(value, (list, tuple, dict)) and type(plain) is list:
-        return list(map(without_defaults, value.items() if isinstance(value, dict) else value,
-                        plain))
-    return plain
 
 
 def _classes_in(hint: Any) -> list[Any]:

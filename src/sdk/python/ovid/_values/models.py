@@ -1,18 +1,115 @@
 """Converts the models of pydantic 2 through their own methods, so Ovid never imports pydantic."""
+import dataclasses
 import json
+import typing
 import zlib
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
 from decimal import Decimal
 from typing import Any
+from urllib.parse import quote
 
-from .changes import changes, storage
+from .annotations import _generic_of
+from .changes import changes, fields_of, is_model, storage
 from .times import ZONED, zoned_time
+from .unset import MARK, Unset, unset_keys
 
 # The keywords of JSON Schema whose value is a schema or a list of them, or a map of them.
 _SUBSCHEMAS = ("items", "prefixItems", "additionalProperties", "propertyNames", "anyOf", "oneOf",
                "allOf", "not", "contentSchema")
 _SUBSCHEMA_MAPS = ("properties", "patternProperties")
+
+
+def constant_default(field: Any) -> Any:
+    """Returns the default of one of `fields_of`, or MISSING if only the user's code can tell it."""
+    if (factory := field.default_factory) in (list, dict, set):
+        return factory()
+    return dataclasses.MISSING if callable(factory) else field.default
+
+
+def without_root(value: Any) -> Any:
+    """A RootModel has the JSON of its only field."""
+    while getattr(type(value), "__pydantic_root_model__", False):
+        value = value.root
+    return value
+
+
+def stored_fields(record: Any, plain: Any) -> Iterator[tuple[str, str]]:
+    """Yields the name of each field that the record's JSON has, and its key there."""
+    for name, field in fields_of(record.__class__).items() if type(plain) is dict else ():
+        if (alias := getattr(field, "serialization_alias", name)) in plain:
+            yield name, alias
+        elif name in plain:
+            yield name, name
+
+
+def _models_in(value: Any, plain: Any) -> list[tuple[Any, dict[str, Any]]]:
+    """Returns each model with its object in the value's JSON. Those in a set have no position."""
+    found, pairs = [], [(value, plain)]
+    for value, plain in pairs:
+        parts: Iterable[tuple[Any, Any]]
+        if isinstance(value := without_root(value), (list, tuple, deque)):
+            parts = zip(value, plain) if type(plain) is list else ()
+        elif type(plain) is not dict:
+            continue
+        elif isinstance(value, dict):
+            parts = (((each, plain[key]) for key, each in value.items())
+                     if value.keys() == plain.keys() else zip(value.values(), plain.values()))
+        else:
+            parts = ((getattr(value, name, None), plain[key])
+                     for name, key in stored_fields(value, plain))
+            if is_model(value.__class__):
+                found.append((value, plain))
+        pairs += [each for each in parts if type(each[1]) in (dict, list)]
+    return found
+
+
+def _marked(outer: Any, plain: Any) -> Any:
+    """Adds the marks in place."""
+    for model, members in _models_in(outer, plain):
+        given = model.model_fields_set
+        if unset := [key for name, key in stored_fields(model, members) if name not in given]:
+            members[MARK] = " ".join(key if key.isidentifier() else quote(key) for key in unset)
+    return plain
+
+
+def _has_marks(plain: Any) -> bool:
+    if type(plain) is dict:
+        return MARK in plain or any(map(_has_marks, plain.values()))
+    return type(plain) is list and any(map(_has_marks, plain))
+
+
+def _without_marks(plain: Any, keeps_nulls: bool) -> Any:
+    if type(plain) is list:
+        return [_without_marks(each, keeps_nulls) for each in plain]
+    if type(plain) is not dict:
+        return plain
+    unset = set() if keeps_nulls else unset_keys(plain)
+    return {key: _without_marks(each, keeps_nulls) if type(each) in (dict, list) else each
+            for key, each in plain.items() if key != MARK and not (each is None and key in unset)}
+
+
+def _without_unset(outer: Any, plain: Any, keeps_tags: bool) -> Any:
+    """Returns a copy without the unset fields that have their defaults.
+
+    A *tag* is a field with a Literal, by which a union may choose its member.
+    """
+    plain = json.loads(json.dumps(plain))
+    for model, members in _models_in(outer, plain):
+        for name, key in list(stored_fields(model, members)):
+            field = fields_of(model.__class__)[name]
+            is_tag = keeps_tags and typing.get_origin(field.annotation) is typing.Literal
+            if not (is_tag or name in model.model_fields_set) and _has_default(model, name, field):
+                del members[key]
+    return plain
+
+
+def _has_default(model: Any, name: str, field: Any) -> bool:
+    """A function may return another default on the server, so only a class is called."""
+    factory = field.default_factory
+    default = factory() if isinstance(factory, type) else constant_default(field)
+    return not any(changes(default, getattr(model, name)))
 
 
 def _patched(plain: Any, dumped: Any, patch: Callable[[Any, Any], Any]) -> Any:
@@ -53,13 +150,24 @@ class Model:
 
     def read(self, plain: Any) -> Any:
         try:
-            return self._validated(plain)
+            return self._restored(plain) if _has_marks(plain) else self._validated(plain)
         except ValueError as error:
             if not hasattr(error, "errors"):
                 raise
             first = error.errors()[0]
             path = "".join(f".{each}" for each in first["loc"])
             raise ValueError(f"{self._cls.__name__}{path:.200}: {first['msg']}") from None
+
+    def _restored(self, plain: Any) -> Any:
+        try:
+            outer = self._validated(_without_marks(plain, keeps_nulls=True))
+        except ValueError:  # A field may be None only while it is unset, as in `name: str = None`.
+            outer = self._validated(_without_marks(plain, keeps_nulls=False))
+        for model, members in _models_in(outer, plain):
+            if unset := unset_keys(members):
+                model.model_fields_set.difference_update(
+                    name for name, key in stored_fields(model, members) if key in unset)
+        return outer
 
     def _validated(self, plain: Any) -> Any:
         """The JSON of pydantic has no zones, and its numbers are floats."""
@@ -80,18 +188,25 @@ class Model:
 
     def write(self, model: Any) -> Any:
         """Returns the first JSON that comes back as an equal model. Raises ValueError."""
-        if not isinstance(model, self._cls):
+        if not isinstance(model, _generic_of(self._cls)):
             raise ValueError(f"expected {self._cls.__name__}, not {model!r:.40}")
         errors = []
+        for each in self._candidates(model, storage().unset):
+            try:
+                return self._checked(model, each)
+            except ValueError as error:
+                errors.append(error)
+        raise errors[0]
+
+    def _candidates(self, model: Any, unset: Unset) -> Iterator[Any]:
         for by_alias in True, False:  # An alias may be only for writing.
             plain = self._dumped(model, "json", by_alias)
             zoned = _patched(plain, self._dumped(model, "python", by_alias), self._zoned_text)
             for each in [plain] if zoned == plain else [zoned, plain]:
-                try:
-                    return self._checked(model, each)
-                except ValueError as error:
-                    errors.append(error)
-        raise errors[0]
+                if unset is Unset.OMITTED:
+                    yield _without_unset(model, each, keeps_tags=False)
+                    yield _without_unset(model, each, keeps_tags=True)
+                yield _marked(model, each) if unset is Unset.MARKED else each
 
     def _zoned_text(self, plain: Any, value: Any) -> Any:
         is_time = type(plain) is str and isinstance(value, datetime)

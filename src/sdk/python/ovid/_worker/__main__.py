@@ -3,14 +3,19 @@
 The protocol is in docs/internals/worker-protocol.md. The box replaces a worker that hangs or dies.
 A third argument, from previous_imports.py, makes it run the previous code for ``ovid explore``.
 """
+import atexit
+import contextvars
 import faulthandler
+import functools
 import json
 import os
+import select
 import socket
 import sys
 import threading
+import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from typing import Any, NoReturn
 
@@ -21,15 +26,25 @@ from .._base import errors
 from .._base.errors import explain, write
 from .._base.features import Features
 from .._base.importing import LoadError
+from .._entities.event_loop import SharedLoop
 from .._testing import launch
+from .failure_reporter import FailureReporter, is_reporting
 from .handler_worker import HandlerWorker
 from .previous_imports import PreviousImports
 from .task_worker import TaskWorker
 
 _PROTOCOL = 1
 _DESCRIPTOR = 3
+_LAST_REQUESTS_SECONDS = 0.25
 _ERRORS = "surrogateescape"  # A client's arguments arrive as it has sent them, even if not UTF-8.
 _parse = json.JSONDecoder().raw_decode
+
+
+def _send(box: socket.socket, line: bytes) -> None:
+    try:
+        box.sendall(line, socket.MSG_NOSIGNAL)
+    except ConnectionError:
+        pass  # The next read finds the socket closed.
 
 
 class _Requests:
@@ -37,8 +52,17 @@ class _Requests:
 
     def __init__(self, box: socket.socket) -> None:
         self._box = box
-        self._lines = box.makefile("rb", buffering=2**16)
+        self._file = box.makefile("rb", buffering=2**16)
+        self._lines = iter(self._read_line, b"")
+        self.exit: Callable[[], NoReturn] = functools.partial(os._exit, 0)
         self._kept: deque[dict[str, Any]] = deque()  # They have arrived before an answer.
+
+    def _read_line(self) -> bytes:
+        try:
+            line = self._file.readline()
+        except ConnectionError:
+            return b""
+        return line if line.endswith(b"\n") else b""  # The box may close the socket within a line.
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
         for line in self._lines:
@@ -47,14 +71,14 @@ class _Requests:
                 yield self._kept.popleft()
 
     def read_table(self, request_id: int, read: str) -> str:
-        self._box.sendall(f'{{"id":{request_id},"table_read":{read}}}\n'.encode())
+        _send(self._box, f'{{"id":{request_id},"table_read":{read}}}\n'.encode())
         for line in self._lines:
             message = _parse(text := line.decode(errors=_ERRORS))[0]
             if message["type"] != "entries":
                 self._kept.append(message)
             elif message["id"] == request_id:
                 return text
-        os._exit(0)
+        self.exit()
 
 
 class _Worker:
@@ -72,27 +96,56 @@ class _Worker:
             self._tests = TestWorker(application, self._features, self._handlers)
             self._description = application.description(has_constants=True)
             self._description["shared"] = previous.shared
-        self._tasks = TaskWorker(application, self._features, self._reply)
-        self._sending = threading.Lock()
+        loop = SharedLoop()
+        self._failures = FailureReporter(application, loop)
+        self._tasks = TaskWorker(application, self._features, self._reply, loop, self._failures)
+        self._sending, self._exiting = threading.Lock(), threading.Lock()
+        requests.exit = self._exit
 
-    def serve(self) -> None:
-        """Returns when the box has closed the socket."""
+    def serve(self) -> NoReturn:
+        """Exits when the box has closed the socket."""
         self._greet()
         for request in self._requests:
             if request["type"] == "handle":
-                self._box.sendall(self._handlers.answer(request))
+                _send(self._box, self._handlers.answer(request))
             elif request["type"] == "task":
                 self._tasks.start(request)
             elif request["type"] == "cancel":
                 self._tasks.cancel(request)
             elif request["type"] == "ping":
                 self._tasks.ping(request)
+            elif request["type"] == "failure":
+                self._failures.report(request, request["name"], self._handlers.take_error(request),
+                                      contextvars.copy_context())
+                self._reply(request)
             elif request["type"] == "decode":
                 self._reply(request, **self._handlers.decode(request))
             elif self._tests and request["type"] in ("attempt", "fake", "story", "workload"):
                 self._reply(request, **getattr(self._tests, request["type"])(request))
             elif request["type"] != "entries":  # An exception may have interrupted its read.
                 self._reply(request, error=f"unknown request {request['type']}")
+        self._exit()
+
+    def _exit(self) -> NoReturn:
+        """Runs the exit handlers. The interpreter's own exit would first wait for all tasks."""
+        self._exiting.acquire()
+        if seconds := self._hello.get("exit_seconds"):
+            self._tasks.report_timeouts(time.monotonic())
+            self._failures.close(seconds / 3)
+            # These stop the executors, for whose processes multiprocessing's exit handler waits.
+            for stop in getattr(threading, "_threading_atexits", ()):
+                threading.Thread(target=stop).start()
+            atexit._run_exitfuncs()
+            sys.stderr.flush()
+        os._exit(0)
+
+    def _exit_on_hangup(self) -> None:
+        """Exits in place of the main thread, if a handler keeps that busy."""
+        hangup = select.poll()
+        hangup.register(self._box, select.POLLHUP)
+        if hangup.poll()[0][1] & select.POLLHUP:
+            time.sleep(_LAST_REQUESTS_SECONDS)
+            self._exit()
 
     def _greet(self) -> None:
         for task in self._application.tasks.values():
@@ -108,14 +161,17 @@ class _Worker:
                 return self._reply(self._hello, error=lack)
         if self._hello["role"] == "handlers":
             self._handlers.watch()
+            threading.Thread(target=self._exit_on_hangup, name="hangup", daemon=True).start()
+        else:
+            self._tasks.watch()
         self._reply(self._hello, protocol=_PROTOCOL, code_version=self._application.version,
                     code_hash=self._application.code_hash, pipelining=True,
-                    **self._description)
+                    runs_exit_handlers=True, reports_failures=is_reporting(), **self._description)
 
     def _reply(self, request: dict[str, Any], /, **fields: object) -> None:
         line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
         with self._sending:
-            self._box.sendall(line.encode(errors="replace"))
+            _send(self._box, line.encode(errors="replace"))
 
 
 @contextmanager
@@ -146,13 +202,13 @@ def main() -> NoReturn:
         requests = _Requests(box)
         hello = next(iter(requests))
         previous = PreviousImports(directory, module, *setup) if setup else None
-        with reproduced(hello.get("sources")), _testing(box, hello) if setup else nullcontext():
-            application = Application(module, directory)
+        with reproduced(hello.get("sources")) as named:
+            with _testing(box, hello) if setup else nullcontext():
+                application = Application(module, directory, named)
         _Worker(application, box, requests, hello, previous).serve()
     except BaseException as error:
         write(2, explain(error)[1])
         os._exit(1)
-    os._exit(0)
 
 
 if __name__ == "__main__":

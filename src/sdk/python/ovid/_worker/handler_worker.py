@@ -1,4 +1,5 @@
 """Answers `handle` and `decode` requests, in the process that __main__.py serves."""
+import operator
 import random
 import threading
 import time
@@ -11,10 +12,13 @@ from .._base.errors import handler_stack, write
 from .._base.features import Features
 from .._entities.entity_step import Environment
 from .._native import End, Question
+from .failure_reporter import is_reporting
 
 _RELEASED_LEVEL = 4  # that of a box of 0.5.0, which sends none
 _TICK_SECONDS = 0.5
 _SLOW_TICKS = 2
+_KEPT_ERRORS_MAX = 256
+_handler_of = operator.itemgetter("entity_type", "entity_key", "method")
 
 
 class HandlerWorker:
@@ -28,6 +32,9 @@ class HandlerWorker:
         self._request: dict[str, Any] = {}  # empty between handlers
         self._used_time = False
         self._bounds: list[int] = []  # of the request's random numbers, if a test decides them
+        self._errors: dict[object, BaseException] = {}  # of each handler's latest run
+        if not is_tested and is_reporting():
+            application.on_raised = self._keep_error
 
     def begin(self, request: dict[str, Any]) -> Environment:
         """Returns the environment of a request other than `handle`. Call `end` after it."""
@@ -43,6 +50,8 @@ class HandlerWorker:
         """Runs the handler, and returns the line of the reply."""
         self._request, self._used_time = request, False
         self._application.is_tested = request.get("in_test", False)
+        if self._errors:
+            self._errors.pop(_handler_of(request), None)
         outcome = self._application.handle(
             request["entity_type"], request["entity_key"], request["method"],
             request["arguments"].encode(errors="surrogateescape"), request["state"],
@@ -57,6 +66,19 @@ class HandlerWorker:
             envelope += f'"choices":{self._bounds},'
             self._bounds = []
         return f"{outcome.line(envelope)}\n".encode()
+
+    def _keep_error(self, error: BaseException, end: End) -> None:
+        """Only the box knows whether this run counts, and then sends a `failure` request."""
+        request = self._request
+        if end == End.FAILED or request.get("cause") not in ("call", "query") and not (
+                end == End.REFUSED and request.get("reply_to")):
+            if len(self._errors) >= _KEPT_ERRORS_MAX:
+                del self._errors[next(iter(self._errors))]
+            self._errors[_handler_of(request)] = error
+
+    def take_error(self, request: dict[str, Any]) -> BaseException:
+        """Returns the exception that a `failure` request refers to."""
+        return self._errors.pop(_handler_of(request), RuntimeError(request["reason"]))
 
     def decode(self, request: dict[str, Any]) -> dict[str, Any]:
         """Returns the fields of the reply."""

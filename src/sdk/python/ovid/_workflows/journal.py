@@ -1,6 +1,6 @@
 """The record of a workflow, as docs/internals/workflows.md defines it. Nothing here has effects."""
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from .._base.step import StepError
@@ -78,6 +78,15 @@ class Journal:
     @fields.setter
     def fields(self, fields: dict[str, Any]) -> None:
         self._record["fields"] = fields
+
+    @property
+    def marks_defaults(self) -> bool:
+        """Whether the models in the defaults of fields keep their unset fields."""
+        return bool(self._record.get("marks_defaults"))
+
+    @marks_defaults.setter
+    def marks_defaults(self, marks: bool) -> None:
+        self._record["marks_defaults"] = marks
 
     @property
     def awaits(self) -> int:
@@ -177,18 +186,19 @@ class Journal:
                 return {"result": self.signals.pop(index)["value"]}
         return None
 
-    def take(self, entry: Entry, arguments: Sequence[str] = ()) -> Entry:
+    def take(self, entry: Entry, arguments: str = "", others: Iterable[str] = ()) -> Entry:
         """Passes the next entry, and returns it. If there is none, it adds and returns `entry`.
 
-        `arguments` has equivalent texts, and a new entry gets the checksum of the last. Raises
-        StepError if the entries differ, or if the journal is full.
+        A new entry gets the checksum of `arguments`, and a known one may also have that of one of
+        the `others`. Raises StepError if the entries differ, or if the journal is full.
         """
         if self.passed < len(self.entries):
             known = self.entries[self.passed]
             if (known["kind"] != entry["kind"] or known.get("name") != entry.get("name")
                     or known.get("key") != entry.get("key")):
                 raise self.disagreement(f"has `{_shown(entry)}`")
-            if arguments and known["sum"] not in map(zlib.crc32, map(str.encode, arguments[::-1])):
+            if arguments and known["sum"] != zlib.crc32(arguments.encode()) and (
+                    known["sum"] not in map(zlib.crc32, map(str.encode, others))):
                 raise self.disagreement("passes other arguments")
             entry = known
         elif self.passed >= ENTRIES_MAX:
@@ -196,7 +206,7 @@ class Journal:
                             "`return self.restart(...)`")
         else:
             if arguments:
-                entry["sum"] = zlib.crc32(arguments[-1].encode())
+                entry["sum"] = zlib.crc32(arguments.encode())
             self.entries.append(entry)
         self.passed += 1
         return entry

@@ -25,6 +25,7 @@ from .._values.json_form import Form, to_json
 from .await_places import note_await
 from .journal import Entry, Journal, Outcome
 from .outcomes import CANCEL, REPLY, TIMEOUT, Cancelled, GaveUp, TimedOut, outcome_of, value_of
+from .verified_arguments import Arguments, VerifiedArguments
 
 R = TypeVar("R", covariant=True)
 Time = float | timedelta | date
@@ -240,10 +241,13 @@ class Replay(Reading):
     """
 
     __slots__ = ("unawaited", "_state", "_awaited", "_error", "_step", "_awaits", "_logged_awaits",
-                 "_known", "_unread", "_restart", "_tasks", "_winner", "_is_timed", "_spins")
+                 "_known", "_unread", "_restart", "_tasks", "_winner", "_is_timed", "_spins",
+                 "_verified")
 
-    def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
+    def __init__(self, step: Step, journal: Journal, start: Handler,
+                 verified: VerifiedArguments | None) -> None:
         super().__init__(step, journal, start)
+        self._verified = verified  # Without it, every argument is checked.
         self.environment, self.read_only = self._ask, False
         self.unawaited: list[_Awaitable] = []
         self._state = _RUNNING
@@ -383,11 +387,24 @@ class Replay(Reading):
         if self._awaits >= self._logged_awaits and self._state is not _UNWINDING:
             super().write_log(severity, text)
 
-    def _take(self, entry: Entry, arguments: Sequence[str] = ()) -> Entry:
+    def _take(self, entry: Entry) -> Entry:
         try:
-            return self.journal.take(entry, arguments)
+            return self.journal.take(entry)
         except StepError as error:
             raise self.mistake(error)
+
+    def _adds(self, new: Entry, arguments: Arguments) -> bool:
+        """Passes an entry that has a checksum, and returns whether it is new."""
+        journal, position = self.journal, self.journal.passed
+        if verified := self._verified if position < self._known else None:
+            identity = self.key, position, new["name"], journal.entries[position].get("sum")
+            if verified.has(identity, arguments):
+                return journal.take(new) is new
+        forms = arguments.signature.journal_forms(arguments.values, arguments.named)
+        entry = journal.take(new, text := next(forms), forms)
+        if verified:
+            verified.add(identity, arguments, text)
+        return entry is new
 
     def _ask(self, question: Question, count: int) -> int:
         if self._state is _UNWINDING:  # A constant could keep a loop from ending.
@@ -415,7 +432,7 @@ class Replay(Reading):
             self.check_task(task)
             new = {"kind": "task", "name": task.stored_name}
             signature = task.signature
-            if self.journal.take(new, signature.journal_forms(values, named)) is new:
+            if self._adds(new, Arguments(signature, values, named)):
                 reply = REPLY, to_json([self.journal.passed - 1, task.name])
                 self._step.tasks.append(TaskStart(task, signature.encode(values, named),
                                                   reply, reply, self.journal.passed - 1))
@@ -453,12 +470,12 @@ class Replay(Reading):
     def _send(self, kind: str, handler: Handler, key: str, values: Sequence[Any],
               named: Mapping[str, Any], label: str) -> None:
         try:
-            forms = handler.signature.journal_forms(values, named)
+            handler.signature.bind(values, named, 0)
         except MissingArgument as error:
             raise TypeError(error.with_key(key)) from None
         new = {"kind": kind, "name": f"{handler.type_name}.{handler.stored_name}",
                "key": check_key(key)}
-        if self.journal.take(new, forms) is new:
+        if self._adds(new, Arguments(handler.signature, values, named)):
             self._step.sends.append((
                 handler, new["key"], handler.signature.encode(values, named),
                 label and to_json([self.journal.passed - 1, label]), handler.type_name))

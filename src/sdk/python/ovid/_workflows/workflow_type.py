@@ -2,12 +2,13 @@
 
 `entity_type` and `is_served` are here too, because they know both entities and workflows.
 """
+import contextlib
 import functools
 import os
 import sys
 from typing import Any
 
-from .._base.features import STOPPING_LEVEL
+from .._base.features import MODELS_LEVEL
 from .._base.step import StepError, severity_of
 from .._entities.entity import Addressed, Entity, NotYet
 from .._entities.entity_step import Handler, Step
@@ -17,11 +18,14 @@ from .._entities.refusal_classes import class_objection
 from .._entities.table import Read
 from .._entities.task import Refused
 from .._native import JSON_BYTES_MAX, Access, Question
+from .._values.changes import storage
 from .._values.codec import DecodeError
 from .._values.json_form import from_json, to_json
+from .._values.unset import MARK, unmarked
 from .journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
 from .outcomes import CANCEL, FORGET, REPLY, TIMEOUT, QueueFull, abridged, value_of
 from .replay import Reading, Replay, Restart, cancel_child, watch_coroutines
+from .verified_arguments import VerifiedArguments
 from .workflow import StableMethod, Workflow, start_of, starts_in
 
 _RESTARTS_MAX = 100  # in a row, within one step and without taking a signal
@@ -32,7 +36,7 @@ _DRY_UNIX_TIME_NS = 1_800_000_000 * 10**9
 
 
 def _dry_environment(question: Question, _: int) -> int:
-    return {Question.LEVEL: STOPPING_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
+    return {Question.LEVEL: MODELS_LEVEL, Question.UNIX_TIME: _DRY_UNIX_TIME_NS}.get(question, 0)
 
 
 def _exceeds(text: str, size: int) -> bool:
@@ -63,7 +67,21 @@ class WorkflowType(EntityType):
             if name == "cancel" or hasattr(member, "_ovid_is_signal"):
                 setattr(cls, name, StableMethod(member))
         self.handlers |= {each.stored_name: each for each in (REPLY, TIMEOUT, CANCEL, FORGET)}
+        self.verified = VerifiedArguments()
+        self.marked_defaults = self._unmark_defaults()
         watch_coroutines()
+
+    def _unmark_defaults(self) -> dict[str, Any]:
+        """Returns the defaults that had marks, which only a run with `marks_defaults` gets.
+
+        A run that began below level 7 has seen all their fields as set, and so must its replays.
+        """
+        marked = {name: each for name, each in self.fields.items() if MARK in each.default}
+        for name, field in marked.items():
+            with contextlib.suppress(ValueError):  # No such run has a default that needs its mark.
+                field.form.read(from_json(default := unmarked(field.default)))
+                self.fields[name] = field._replace(default=default)
+        return {name: from_json(each.default) for name, each in marked.items()}
 
     def load(self, state: str | None, old_version: int | None) -> tuple[str, Journal]:
         """Returns the fields as JSON, and the journal. It upgrades the fields of both."""
@@ -104,11 +122,12 @@ class WorkflowType(EntityType):
 
     def _verify_replay(self, step: "_WorkflowStep", stored: dict[str, Any]) -> None:
         """A field that the stored state lacks is new, and may have any value."""
-        before = from_json(self.encode(self.decode(Step(""), step.fields)))
+        before = from_json(unmarked(self.encode(self.decode(Step(""), step.fields))))
         awaits = step.journal.awaits
         step.journal.pending = step.journal.members()  # Only a real step decides an open `first`.
+        step.verified = None
         step.replay()
-        after = from_json(step.fields)
+        after = from_json(unmarked(step.fields))
         for name, stored_name, _, _ in self.fields.values():
             old, new = before[stored_name], after[stored_name]
             if stored_name in stored and old != new and step.journal.awaits == awaits:
@@ -149,6 +168,7 @@ class _WorkflowStep:
         self._kind, self._step, self._version = kind, step, version
         self.fields, self.journal = kind.load(state, old_version)
         self.journal.pending = step.pending
+        self.verified = None if step.is_tested else kind.verified
 
     def state(self) -> str:
         comma = "" if self.fields == "{}" else ","
@@ -211,6 +231,8 @@ class _WorkflowStep:
             self._step.timers.append((FORGET, "[]", None))
         self.journal.begin(from_json(self._kind.start.signature.encode(values, {})), self._version,
                            self._step.reply_to and dict(sorted(self._step.reply_to.items())))
+        if self._kind.marked_defaults and storage().level() >= MODELS_LEVEL:
+            self.journal.marks_defaults = True
 
     def _signal(self, handler: Handler, values: list[Any]) -> bool:
         journal = self.journal
@@ -270,8 +292,9 @@ class _WorkflowStep:
     def _run_function(self) -> Outcome | Restart | None:
         kind, start, journal = self._kind, self._kind.start, self.journal
         journal.set_gather([])
-        replay = Replay(self._step, journal, start)
-        workflow = kind.decode(replay, to_json(journal.fields) if journal.fields else None)
+        replay = Replay(self._step, journal, start, self.verified)
+        fields = journal.fields or journal.marks_defaults and kind.marked_defaults
+        workflow = kind.decode(replay, to_json(fields) if fields else None)
         references = sys.getrefcount(workflow)
         if not start.signature.are_plain(values := journal.arguments):
             values = start.signature.decode(to_json(values))
@@ -305,6 +328,7 @@ class _WorkflowStep:
             self._step.sends.append((REPLY, parent["entity_key"], arguments, "",
                                      parent["entity_type"]))
         self._drop_signals("has ended")
+        self._step.final_record = to_json(self.journal.stored())
         self.journal.finish(end)
         retention = self._kind.cls._ovid_retention_ns
         self._step.timers.append(
