@@ -1,6 +1,7 @@
 package ovid
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand"
@@ -31,6 +32,19 @@ type App struct {
 	// them. It runs before any call is made, so a later call takes a [Placeholder] for an earlier
 	// one's result. An application has a Story or a Workload, but not both.
 	Story func(*StoryCaller)
+
+	// AroundTask wraps every attempt of every task in a box, on the attempt's goroutine. It calls
+	// run with ctx or a context derived from it. An error that it returns counts as the task's.
+	// Returning nil does not make a failed attempt succeed. [TaskName] says which task it is.
+	AroundTask func(ctx context.Context, attempt Attempt, run func(context.Context) error) error
+
+	// OnFailure gets each failed handler or attempt in a box. It runs in the background, for one
+	// failure at a time, so it may block. For a task, ctx has the values of the attempt's context.
+	OnFailure func(ctx context.Context, failure Failure)
+
+	// OnExit runs in each worker that its box stops by plan. The worker is killed soon after ctx
+	// has ended. Main never returns, so the deferred calls of its caller do not run.
+	OnExit func(ctx context.Context)
 }
 
 // An Entity declares a type of entities, or of workflows.
@@ -84,8 +98,8 @@ func (r Refused) Error() string { return string(r) }
 // ErrNotYet means that a query has no result yet. A client can wait for one.
 var ErrNotYet = newError("ErrNotYet", "not yet")
 
-// A program is a validated App. Apart from random and strayUse, it never changes after hello, so
-// tasks can share it.
+// A program is a validated App. Apart from random, strayUse and reports, it never changes after
+// hello, so tasks can share it.
 type program struct {
 	App
 	codecs   codecs
@@ -98,6 +112,7 @@ type program struct {
 	isWorker bool     // whether Ovid has started the process, which is false for a sandbox
 
 	strayUse atomic.Pointer[string] // the first report of a use after the end of a lease
+	reports  reports
 
 	describedTypes, describedTasks []object
 }
@@ -109,6 +124,7 @@ type entityType struct {
 	tables   []field
 	handlers map[string]*handler // by stored name
 	function *handler            // starts a workflow, and is nil for any other type
+	verified verifiedEntries     // has a lock of its own, because replays change it
 }
 
 type handler struct {

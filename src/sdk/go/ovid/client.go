@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -35,6 +36,7 @@ type Client struct {
 	gateways       *gateways // shared with the clients that the With methods return
 	idempotencyKey *string
 	timeout, wait  time.Duration
+	traceparent    string
 }
 
 // Connect returns a client for the gateways at these addresses. An address is http://host:port or
@@ -73,6 +75,18 @@ func (c *Client) WithTimeout(timeout time.Duration) *Client {
 func (c *Client) WithWait(wait time.Duration) *Client {
 	changed := *c
 	changed.wait = wait
+	return &changed
+}
+
+// WithTraceparent returns a client whose calls have this W3C header. It passes to the work that a
+// call causes, and tasks read it with [Traceparent]. An invalid one is ignored.
+func (c *Client) WithTraceparent(header string) *Client {
+	changed := *c
+	changed.traceparent = strings.TrimSpace(header)
+	breaksRequest := func(r rune) bool { return r <= ' ' || r > '~' }
+	if len(header) > traceparentBytesMax || strings.IndexFunc(changed.traceparent, breaksRequest) >= 0 {
+		changed.traceparent = ""
+	}
 	return &changed
 }
 

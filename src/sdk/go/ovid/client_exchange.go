@@ -23,6 +23,7 @@ const (
 
 	timeoutMax             = time.Hour // A box forgets an idempotency key after that.
 	idempotencyKeyBytesMax = 255
+	traceparentBytesMax    = 512
 	waitMax                = 100 * 365 * 24 * time.Hour // A timeout can be added without an overflow.
 )
 
@@ -250,6 +251,9 @@ func (x *exchange) send(ctx context.Context, address int,
 		x.gateways.urls[address]+x.call.target(wait), body))
 	request.Header.Set("Accept", accept)
 	x.gateways.authorize(request.Header)
+	if x.traceparent != "" {
+		request.Header.Set("Traceparent", x.traceparent)
+	}
 	if !x.call.isQuery {
 		request.Header.Set("Content-Type", "application/json")
 		request.Header.Set("Idempotency-Key", headerValueOf(x.key))

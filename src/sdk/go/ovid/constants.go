@@ -51,6 +51,7 @@ type sourceScan struct {
 	methods      map[string][]declaration
 	roots        []declaration
 	visited      map[ast.Node]bool
+	accepted     int // counts the hazards that comments have accepted
 	numbers      map[float64]bool
 	comparisons  comparisonScan
 }
@@ -65,6 +66,7 @@ type declaration struct {
 type sourceFile struct {
 	names   map[string]declaration // of its package
 	imports map[string]string      // paths by local name
+	syntax  *ast.File
 }
 
 func newSourceScan(p *program) *sourceScan {
@@ -155,11 +157,11 @@ func (s *sourceScan) parsePackage(directory string) {
 			continue
 		}
 		s.bytes += int(info.Size())
-		parsed, err := parser.ParseFile(s.files, name, nil, 0)
+		parsed, err := parser.ParseFile(s.files, name, nil, parser.ParseComments)
 		if err != nil {
 			continue
 		}
-		file := &sourceFile{s.packages[directory], map[string]string{}}
+		file := &sourceFile{s.packages[directory], map[string]string{}, parsed}
 		for _, each := range parsed.Imports {
 			importPath, _ := strconv.Unquote(each.Path.Value)
 			if imported = append(imported, importPath); each.Name != nil {

@@ -62,6 +62,8 @@ type encoder struct {
 
 	// isIdentity is for a new timer or task, which a time that has only its offset must find again.
 	isIdentity bool
+
+	omits fieldFilter // may be nil
 }
 
 func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
@@ -124,10 +126,11 @@ func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
 
 func (e *encoder) members(c *codec, v reflect.Value, depth int) error {
 	e.WriteByte('{')
-	for _, f := range c.sorted {
+	for i, f := range c.sorted {
 		member := v.FieldByIndex(f.index)
 		isRaw := e.form == storedForm && f.codec.Type == typeOf[json.RawMessage]()
-		if (f.omitEmpty || e.sparse || isRaw) && isEmpty(member) {
+		if (f.omitEmpty || e.sparse || isRaw) && isEmpty(member) ||
+			e.omits != nil && e.omits(&c.sorted[i], member) {
 			continue
 		}
 		e.separate()

@@ -16,6 +16,7 @@ import (
 	"reflect"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 )
@@ -26,15 +27,16 @@ const useATask = "only a task may reach the network or other programs, so move t
 var hazardousCalls = []struct {
 	function *regexp.Regexp
 	remedy   string
+	source   string // is its name in a comment that accepts it, if one can
 }{
 	{regexp.MustCompile(`^time\.(Now|Since|Until)$`),
-		"each replay would get another time, so use ctx.Now or ctx.Elapsed"},
-	{regexp.MustCompile(`^time\.(Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)$`), "use ctx.Sleep"},
+		"each replay would get another time, so use ctx.Now or ctx.Elapsed", "clock"},
+	{regexp.MustCompile(`^time\.(Sleep|After|AfterFunc|Tick|NewTimer|NewTicker)$`), "use ctx.Sleep", ""},
 	{regexp.MustCompile(`^(math|crypto)/rand(/v2)?\.(Int|Uint|Float|Perm|Shuffle|Read|N$)|/uuid\.New(String|Random)?$`),
-		"each replay would get another value, so use ctx.Rand or a task"},
+		"each replay would get another value, so use ctx.Rand or a task", "random"},
 	{regexp.MustCompile(`^(net\.(Dial|Listen|Lookup[A-Z]\w+)(TCP|UDP|Timeout|Packet)?|net/http\.(Get|Head|Post|PostForm)|` +
 		`net/smtp\.SendMail|os/exec\.Command(Context)?)$`),
-		useATask},
+		useATask, ""},
 }
 
 // reportHazard returns an error in a test. Otherwise it warns, once in each process.
@@ -74,6 +76,12 @@ func init() {
 }
 
 func (c *Context) reportRequest() error {
+	if isLogging(string(debug.Stack())) {
+		if c.request.InTest && c.program.isWorker { // The kernel would kill the confined process.
+			return errors.New("a logger cannot reach the network in sim or explore")
+		}
+		return nil
+	}
 	place := "unknown"
 	for frames := runtime.CallersFrames(callers(nil)); ; {
 		frame, more := frames.Next()
@@ -160,25 +168,22 @@ func (s *sourceScan) method(receiver, name string) declaration {
 	return declaration{}
 }
 
-var loggingName = regexp.MustCompile(`(^|[^a-zA-Z])(s?log|logger|logf|print|println|debug|trace)($|[^a-z])|` +
-	`(Log|Logger|Logf|Debug|Trace|Print[a-z]*|Fprint[a-z]*)($|[^a-z])`)
-
-// firstHazard follows the calls of functions, and those of methods of the same receiver. It skips
-// the statements that print or log.
-func (s *sourceScan) firstHazard(d declaration) (text string) {
+// firstHazard follows the calls of functions, and those of methods of the same receiver. The chain
+// has the calls that lead to the function.
+func (s *sourceScan) firstHazard(d declaration, chain ...callSite) (text string) {
 	function, ok := d.node.(*ast.FuncDecl)
 	if !ok || s.visited[function] {
 		return ""
 	}
 	s.visited[function] = true
+	// A comment that accepts this chain may not apply to the next one that leads here.
+	defer func(accepted int) { s.visited[function] = s.accepted == accepted }(s.accepted)
 	ast.Inspect(function, func(node ast.Node) bool {
 		switch n := node.(type) {
-		case *ast.ExprStmt:
-			if call, ok := n.X.(*ast.CallExpr); ok && loggingName.MatchString(calleeText(call.Fun)) {
-				return false
-			}
-		case *ast.DeferStmt:
-			if loggingName.MatchString(calleeText(n.Call.Fun)) {
+		case *ast.ExprStmt, *ast.DeferStmt:
+			call, ok := childrenOf(n)[0].(*ast.CallExpr)
+			if ok && loggingName.MatchString(calleeText(call.Fun)) {
+				text = orDefault(text, s.newFlow(d, chain).escapeFrom(n))
 				return false
 			}
 		case *ast.SelectStmt:
@@ -188,7 +193,8 @@ func (s *sourceScan) firstHazard(d declaration) (text string) {
 			}
 		case *ast.CallExpr:
 			if text == "" {
-				text = s.hazardOfCall(d.file, function, n)
+				longer := append(chain[:len(chain):len(chain)], callSite{d.file, n})
+				text = orDefault(s.hazardOfCall(longer), s.firstHazard(s.calleeOf(d, n), longer...))
 			}
 		}
 		return text == ""
@@ -221,27 +227,47 @@ func calleeText(callee ast.Expr) string {
 	return typeName(callee)
 }
 
-func (s *sourceScan) hazardOfCall(file *sourceFile, caller *ast.FuncDecl, call *ast.CallExpr) string {
+// hazardOfCall judges the last call of the chain, without following it.
+func (s *sourceScan) hazardOfCall(chain []callSite) string {
+	file, call := chain[len(chain)-1].file, chain[len(chain)-1].call
 	importPath, name := file.qualified(call.Fun)
 	if alias := s.resolve(file, call.Fun); alias.node != nil { // as after `var now = time.Now`
 		importPath, name = alias.file.qualified(alias.node)
 	}
 	for _, each := range hazardousCalls {
-		if each.function.MatchString(importPath + "." + name) {
-			return fmt.Sprintf("it calls %s.%s (%s); %s", importPath, name, s.placeOf(call), each.remedy)
+		if !each.function.MatchString(importPath + "." + name) {
+			continue
 		}
+		text := fmt.Sprintf("it calls %s.%s (%s); %s", importPath, name, s.placeOf(call), each.remedy)
+		if each.source == "" {
+			return text
+		} else if advice := s.advice(chain, each.source); advice != "" {
+			return text + "; " + advice
+		}
+		s.accepted++
 	}
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok && selector.Sel.Name == "Func" &&
 		s.isTask(file, selector.X) {
 		return fmt.Sprintf("it calls the function of the task %s (%s); each replay would run it "+
 			"again, so use ovid.Run", typeName(selector.X), s.placeOf(call))
 	}
+	return ""
+}
+
+// calleeOf finds a function of the module, or a method of the caller's receiver. Otherwise its
+// result has no node.
+func (s *sourceScan) calleeOf(d declaration, call *ast.CallExpr) declaration {
+	caller := d.node.(*ast.FuncDecl)
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok && caller.Recv != nil {
 		if own := caller.Recv.List[0]; len(own.Names) > 0 && typeName(selector.X) == own.Names[0].Name {
-			return s.firstHazard(s.method(typeName(own.Type), selector.Sel.Name))
+			return s.method(typeName(own.Type), selector.Sel.Name)
 		}
 	}
-	return s.firstHazard(s.resolve(file, bareType(call.Fun)))
+	callee := s.resolve(d.file, bareType(call.Fun))
+	if _, ok := callee.node.(*ast.FuncDecl); !ok {
+		return declaration{}
+	}
+	return callee
 }
 
 // isTask returns whether the name is that of a variable with a literal of [Task].

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"reflect"
 	"strconv"
 	"strings"
@@ -137,9 +136,13 @@ func cutMember(text, name string) (value, rest string) {
 	return value, "{" + strings.Join(others, ",") + "}"
 }
 
+func (r *record) encode() (string, error) {
+	return recordCodec.encode("the journal", reflect.ValueOf(r).Elem())
+}
+
 // joinedWith returns the state that has this record and these fields.
 func (r *record) joinedWith(fields string) (string, error) {
-	text, err := recordCodec.encode("the journal", reflect.ValueOf(r).Elem())
+	text, err := r.encode()
 	if fields != "{}" {
 		text += ","
 	}
@@ -335,12 +338,6 @@ func withContext(first, context string) string {
 		first += ","
 	}
 	return "[" + first + strings.TrimPrefix(context, "[")
-}
-
-// checksum leaves out the fields that have their zero values, so that a struct may gain a field.
-func checksum(parameters []field, args any) uint32 {
-	sparse := encoder{sparse: true}
-	return crc32.ChecksumIEEE([]byte(sparse.arguments(parameters, reflect.ValueOf(args))))
 }
 
 func (e *entry) String() string {

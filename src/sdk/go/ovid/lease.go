@@ -3,6 +3,7 @@ package ovid
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"strings"
@@ -24,8 +25,13 @@ type lease struct {
 // goroutineWaitMax is how long a test waits for the goroutines that a handler leaves behind.
 const goroutineWaitMax = time.Second
 
+var firstTest sync.Once
+
 // during runs f, and then ends the lease.
 func (l *lease) during(f func() error) (err error) {
+	if l.request.InTest { // A logger's goroutine from the program's start must excuse no other.
+		firstTest.Do(func() { areNewestLogging(math.MaxInt) })
+	}
 	goroutines := runtime.NumGoroutine()
 	defer func() {
 		l.mutex.Lock()
@@ -50,6 +56,8 @@ func (l *lease) awaitGoroutines(count int) error {
 		if report := l.program.strayUse.Load(); report != nil {
 			return errors.New(*report)
 		} else if haveEnded {
+			return nil
+		} else if waited >= pollInterval && areNewestLogging(count) {
 			return nil
 		} else if waited >= goroutineWaitMax {
 			return fmt.Errorf("%s has left a goroutine running; %s", l.holder(), strayAdvice)

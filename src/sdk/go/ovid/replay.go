@@ -90,11 +90,6 @@ func (r *restart) notReturned() error {
 		"ovid.Restart(...)`", r.site)
 }
 
-// A tracedError is a failure of the function, with the stack that it had then.
-type tracedError struct{ text, traceback string }
-
-func (e *tracedError) Error() string { return e.text }
-
 const (
 	awaitsMax    = 20_000 // ends a loop over handles that have ended, which adds no entry
 	mutedUsesMax = 10_000 // ends a loop that ignores errStopped
@@ -129,7 +124,7 @@ func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, do
 		defer c.mutex.Unlock()
 		c.results = results
 		if c.state == replayRunning && results == nil || c.state == replayUnwinding && value != nil {
-			failure := &tracedError{fmt.Sprintf("panic: a value of type %T", value), traceback()}
+			failure := &tracedError{fmt.Sprintf("panic: a value of type %T", value), traceback(), value}
 			c.stop(replayFailed, failure)
 			if text, ok := describePanic(value); ok {
 				failure.text = "panic: " + text
@@ -168,7 +163,7 @@ func watch(name string, done <-chan None) error {
 		case <-ticker.C:
 		}
 		dump := dumpOf(name)
-		if blocked += pollInterval; !blockedState.MatchString(dump) {
+		if blocked += pollInterval; !blockedState.MatchString(dump) || isLogging(dump) {
 			blocked = 0
 		} else if blocked >= blockingMax || strings.HasPrefix(dump, "sleep") {
 			return blockingError(dump)
@@ -178,12 +173,17 @@ func watch(name string, done <-chan None) error {
 
 // dumpOf returns the state and the stack of a goroutine, and is empty if that has ended.
 func dumpOf(name string) string {
+	_, dump, _ := strings.Cut("\n"+dumpAll(), "\n"+name)
+	dump, _, _ = strings.Cut(dump, "\n\n")
+	return dump
+}
+
+// dumpAll returns the dumps of all goroutines, with empty lines between them.
+func dumpAll() string {
 	for size := 64 << 10; ; size *= 4 {
 		all := make([]byte, size)
 		if used := runtime.Stack(all, true); used < size {
-			_, dump, _ := strings.Cut("\n"+string(all[:used]), "\n"+name)
-			dump, _, _ = strings.Cut(dump, "\n\n")
-			return dump
+			return string(all[:used])
 		}
 	}
 }
@@ -219,7 +219,8 @@ func (c *WorkflowContext) do(what string, use func()) (mayExit bool) {
 	default:
 		defer func() {
 			if value := recover(); value != nil {
-				c.stop(replayFailed, &tracedError{fmt.Sprintf("%v (%s)", value, c.site()), traceback()})
+				text := fmt.Sprintf("%v (%s)", value, c.site())
+				c.stop(replayFailed, &tracedError{text, traceback(), nil})
 				runtime.Goexit()
 			}
 		}()

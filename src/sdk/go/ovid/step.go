@@ -194,6 +194,18 @@ func (r *Rand) Intn(n int) int {
 // Float64 returns a number in [0, 1).
 func (r *Rand) Float64() float64 { return float64(r.Intn(math.MaxInt32)) / math.MaxInt32 }
 
+// Read fills p with random bytes, as for uuid.NewRandomFromReader. It never returns an error.
+func (r *Rand) Read(p []byte) (int, error) {
+	bits := 0
+	for i := range p {
+		if i%3 == 0 { // Each draw is an entry in a workflow's journal.
+			bits = r.Intn(1 << 24)
+		}
+		p[i], bits = byte(bits), bits>>8
+	}
+	return len(p), nil
+}
+
 // Pick returns one of the values at random. It panics if there are none.
 func Pick[T any](r *Rand, values ...T) T { return values[r.Intn(len(values))] }
 

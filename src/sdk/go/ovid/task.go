@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"reflect"
+	"strings"
 	"time"
 )
 
@@ -17,7 +19,7 @@ import (
 type Task[A, R any] struct {
 	Name        string        // It is stored, so keep it.
 	Timeout     time.Duration // After it, the context ends and another attempt begins.
-	Concurrency int           // the most attempts that a shard runs at once; 0 means 256
+	Concurrency int           // the most attempts that a shard runs at once; 0 adapts, up to 256
 
 	// Func makes one attempt. The context's Err is context.DeadlineExceeded after the Timeout. It
 	// is context.Canceled once nobody waits for the attempt, as when the task was cancelled or has
@@ -47,6 +49,40 @@ type Attempt struct {
 	TaskID string // equal in all attempts; work that is repeated after a restore gets a new one
 	Key    string // the key of the entity that has started the task
 	Number int    // counts from 1; after the crash of a box, a number can occur twice
+}
+
+type taskRequestKey struct{}
+
+// taskRequest returns an empty request outside of an attempt.
+func taskRequest(ctx context.Context) *request {
+	if req, ok := ctx.Value(taskRequestKey{}).(*request); ok {
+		return req
+	}
+	return new(request)
+}
+
+// TaskName returns the Name of the task to whose attempt the context belongs, or else "".
+func TaskName(ctx context.Context) string { return taskRequest(ctx).Name }
+
+// Traceparent returns the W3C header of the call that has caused the context's task, or else "".
+func Traceparent(ctx context.Context) string { return taskRequest(ctx).Traceparent }
+
+// TraceID returns the 32 hexadecimal digits of [Traceparent] that name the trace, or else "".
+func TraceID(ctx context.Context) string {
+	_, rest, _ := strings.Cut(Traceparent(ctx), "-")
+	id, _, _ := strings.Cut(rest, "-")
+	return id
+}
+
+// Logf writes a line of a task to the box's log, with the trace, entity, task and attempt as fields.
+// In a test, or without the context of an attempt, it prints the line to standard error.
+func Logf(ctx context.Context, level Level, format string, args ...any) {
+	text := truncated(fmt.Sprintf(format, args...), logBytesMax)
+	if send := taskRequest(ctx).sendLine; send != nil {
+		send(logLine{level, text})
+	} else {
+		fmt.Fprintln(os.Stderr, text)
+	}
 }
 
 // delayMax is the limit of 100 years that Ovid has for all delays.
@@ -129,8 +165,10 @@ func (p *program) addTask(t *task) error {
 		return fmt.Errorf("task %s: result%w", t.name, err)
 	}
 	t.parameters, p.tasks[t.name] = []field{parameter}, t
-	described := object{"name": t.name, "timeout": t.timeout.Seconds(),
-		"concurrency": orDefault(t.concurrency, 256)}
+	described := object{"name": t.name, "timeout": t.timeout.Seconds()}
+	if t.concurrency != 0 {
+		described["concurrency"] = t.concurrency
+	}
 	if t.attempts != 0 {
 		described["attempts"] = t.attempts
 	}
@@ -252,16 +290,24 @@ func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 	if err != nil {
 		return fmt.Errorf("task %s: %w", t.name, err)
 	}
-	attempt := reflect.ValueOf(Attempt{req.TaskID, req.EntityKey, req.Attempt})
+	ctx = context.WithValue(ctx, taskRequestKey{}, req)
+	current := Attempt{req.TaskID, req.EntityKey, req.Attempt}
+	attempt := reflect.ValueOf(current)
 	var out []reflect.Value
 	run := func(ctx context.Context) {
 		out = t.function.Call([]reflect.Value{reflect.ValueOf(ctx), attempt, args[0]})
 	}
 	switch {
 	case req.Type == "task":
-		ctx, cancel := context.WithTimeout(ctx, t.timeout)
+		ctx, cancel := context.WithTimeout(context.WithValue(ctx, attemptKey{}, realAttempt{}), t.timeout)
 		defer cancel()
-		run(context.WithValue(ctx, attemptKey{}, realAttempt{}))
+		if err := p.aroundTask(ctx, current, func(ctx context.Context) error {
+			req.watch.enter(ctx)
+			run(ctx)
+			return errorIn(out)
+		}); err != nil {
+			return err
+		}
 	case req.Type == "attempt" && t.uses == nil:
 		rep.Mistake = fmt.Sprintf("task %s has no Uses, so no test can run its Func", t.name)
 		return errors.New(rep.Mistake)

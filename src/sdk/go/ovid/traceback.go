@@ -9,6 +9,19 @@ import (
 
 const tracebackFramesMax = 10
 
+// A tracedError is a panic, with the stack that it had.
+type tracedError struct {
+	text, traceback string
+	value           any
+}
+
+func (e *tracedError) Error() string { return e.text }
+
+func (e *tracedError) Unwrap() error {
+	err, _ := e.value.(error)
+	return err
+}
+
 // ownModules has the main package, and the modules that the build has taken from a directory.
 var ownModules = func() []string {
 	modules := []string{"main"}

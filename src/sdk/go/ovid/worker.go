@@ -13,6 +13,7 @@ import (
 	"os"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -27,6 +28,9 @@ const (
 	textBytesMax    = 16 << 10 // of an error or a traceback
 	keyBytesMax     = 1024
 	cutRefusalBytes = 4096 // A box cuts a huge refusal to the same size.
+
+	// lastRequestsTime is for the requests that are unread when the socket closes.
+	lastRequestsTime = 250 * time.Millisecond
 )
 
 // A box lists these features in hello. An older box lacks them, and would ignore their fields.
@@ -37,6 +41,7 @@ const (
 	unstorableResults = "unstorable_results"
 	tablesFeature     = "tables"
 	workflowsFeature  = "workflows"
+	taskLog           = "task_log"
 
 	needsNewerBox = "needs Ovid 0.6.0 or later"
 )
@@ -86,6 +91,11 @@ type request struct {
 	Round    int               `json:"round"`
 	Level    int               `json:"level"`
 	InTest   bool              `json:"in_test"`
+	Reason   string            `json:"reason"`
+	TimedOut bool              `json:"timed_out"`
+
+	ExitSeconds float64 `json:"exit_seconds"`
+	Traceparent string  `json:"traceparent"`
 
 	WantsConstants *bool `json:"wants_constants"` // Ovid 0.6.0 does not say, so nil counts as true.
 
@@ -96,6 +106,8 @@ type request struct {
 
 	tableAnswer // if the Type is "entries", and this is no request
 	readTable   tableReader
+	watch       *attemptWatch
+	sendLine    func(logLine) // It is nil unless a box takes the log lines of this attempt.
 }
 
 type reply struct {
@@ -123,6 +135,7 @@ type reply struct {
 	Unstorable  string   `json:"unstorable,omitempty"`
 	RetryAfter  *float64 `json:"retry_after,omitempty"`
 	hasReturned bool     // A task has done its work, so any later failure is one of its result.
+	err         error    // what the application's code has returned, or a *tracedError
 }
 
 type callsRead struct {
@@ -140,6 +153,7 @@ type effects struct {
 	Cancellations []cancellation `json:"cancellations,omitempty"`
 	TableChanges  []tableChange  `json:"table_changes,omitempty"`
 	Awaited       *string        `json:"awaited,omitempty"`
+	FinalRecord   string         `json:"final_record,omitempty"`
 
 	SendsBeforeRestart *int `json:"sends_before_restart,omitempty"`
 }
@@ -197,13 +211,13 @@ func (a *App) Main() {
 	if w.invalid == nil {
 		w.isWorker = true
 	}
-	go exitOnHangup()
+	go w.exitOnHangup()
 	go w.serve()
 	select {}
 }
 
 // exitOnHangup ends the process even if a handler hangs. Without it, the next read still would.
-func exitOnHangup() {
+func (w *worker) exitOnHangup() {
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err == nil {
 		hangup := syscall.EpollEvent{Events: syscall.EPOLLHUP}
@@ -211,7 +225,8 @@ func exitOnHangup() {
 	}
 	for err == nil || errors.Is(err, syscall.EINTR) {
 		if _, err = syscall.EpollWait(epoll, make([]syscall.EpollEvent, 1), -1); err == nil {
-			os.Exit(0)
+			time.Sleep(lastRequestsTime)
+			w.exit()
 		}
 	}
 }
@@ -224,6 +239,8 @@ type worker struct {
 	waiting  []*request // have arrived while a handler was reading a table
 	running  runningAttempts
 	confined sync.Once
+	exitTime atomic.Int64 // the nanoseconds that the box allows for exit handlers
+	exiting  sync.Mutex   // is never unlocked
 }
 
 // runningAttempts has the contexts of the attempts that have not replied yet.
@@ -244,8 +261,13 @@ func (r *runningAttempts) start(p *program, req *request, send func(*reply)) {
 		r.cancels[req.TaskID] = map[*request]context.CancelFunc{}
 	}
 	r.cancels[req.TaskID][req] = cancel
+	req.watch = p.watch(req)
 	go p.answer(ctx, req, func(rep *reply) {
 		r.remove(req)
+		if rep.Refusal != nil {
+			rep.err = nil
+		}
+		req.watch.end(rep.err, false)
 		send(rep)
 	})
 }
@@ -258,10 +280,11 @@ func (r *runningAttempts) remove(req *request) {
 	}
 }
 
-func (r *runningAttempts) cancel(taskID string) {
+func (r *runningAttempts) cancel(taskID string, hasTimedOut bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	for _, cancel := range r.cancels[taskID] {
+	for req, cancel := range r.cancels[taskID] {
+		req.watch.end(nil, hasTimedOut)
 		cancel()
 	}
 }
@@ -287,11 +310,15 @@ func (w *worker) serve() {
 			if req.Role == "handlers" {
 				time.Local = handlerZone
 			}
+			w.exitTime.Store(int64(req.ExitSeconds * float64(time.Second)))
 			w.write(req.ID, w.hello(req))
 		case req.Type == "task":
+			if id := req.ID; w.supports(taskLog) {
+				req.sendLine = func(line logLine) { w.tryWrite(object{"id": id, "task_log": line}) }
+			}
 			w.running.start(w.program, req, w.send)
 		case req.Type == "cancel":
-			w.running.cancel(req.TaskID)
+			w.running.cancel(req.TaskID, req.TimedOut)
 			w.send(&reply{ID: req.ID})
 		case req.Repeats:
 			w.repeat(req)
@@ -309,7 +336,7 @@ func (w *worker) receive() *request {
 		err = json.Unmarshal(line, req)
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		os.Exit(0)
+		w.exit()
 	} else if err != nil {
 		fmt.Fprintln(os.Stderr, "error: cannot read a request:", err)
 		os.Exit(1)
@@ -420,6 +447,7 @@ func (p *program) hello(req *request) object {
 		"types": p.describedTypes, "tasks": p.describedTasks, "checks": checks,
 		"unlisted_checks": checksExcept(p.Checks), "story": p.Story != nil,
 		"workload": p.Workload != nil, "pipelining": true, "decodes_arguments": true,
+		"reports_failures": p.OnFailure != nil, "runs_exit_handlers": true,
 		"constants": constants, "comparisons": comparisons, "resumes_attempts": true, "uses_utc": true}
 }
 
@@ -428,6 +456,7 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	rep, returned := &reply{ID: req.ID}, false
 	defer func() {
 		_ = recover() // The value of a panic may panic when it is described.
+		p.keepError(req, rep)
 		p.adapt(rep)
 		send(rep)
 	}()
@@ -437,6 +466,7 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 			if text, ok := describePanic(value); ok {
 				rep.Error = "panic: " + text
 			}
+			rep.err = &tracedError{rep.Error, rep.Traceback, value}
 			if m, ok := value.(mistake); ok && req.Type == "attempt" {
 				rep.Mistake = orDefault(rep.Mistake, m.Error())
 			}
@@ -444,7 +474,11 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	}()
 	var refusal Refused
 	var retry *retryError
-	switch err := p.dispatch(ctx, req, rep); {
+	err := p.dispatch(ctx, req, rep)
+	if rep.err == nil {
+		rep.err = err
+	}
+	switch {
 	case err == nil:
 	case rep.hasReturned: // The error is a marshaler's, and may wrap anything.
 		rep.Error = err.Error()
@@ -552,6 +586,8 @@ func (p *program) dispatch(ctx context.Context, req *request, rep *reply) (err e
 		rep.Calls = caller.round.calls
 	case "story":
 		err = p.listStory(rep)
+	case "failure":
+		p.reportForBox(req)
 	case "ping":
 	default:
 		err = fmt.Errorf("unknown request type %q", req.Type)

@@ -50,6 +50,10 @@ func (c *Cart) AddItem(ctx *Context, args addArgs) error {
 		Send(ctx, (*Cart).helper, "other", 1)
 	case "draw":
 		c.Items[0] = fmt.Sprint(ctx.Rand().Intn(6), Pick(ctx.Rand(), 7, 8), ctx.Now().UnixMilli())
+	case "read":
+		id := make([]byte, 4)
+		count, err := ctx.Rand().Read(id)
+		c.Items[0] = fmt.Sprintf("%x %d %v", id, count, err)
 	}
 	return nil
 }
@@ -129,6 +133,8 @@ func TestReplies(t *testing.T) {
 		add("unexported"): {"is not an exported method"},
 		event("call", "add_item", `["draw"]`, `,"choices":[5,1],"unix_time":1.5`): {
 			`["5 8 1500"]`, `"used_time":true,"choices":[6,2]`},
+		event("call", "add_item", `["read"]`, `,"choices":[197121,4]`): {
+			`["01020304 4 `, `"choices":[16777216,16777216]`},
 		event("call", "add_item", `[]`, ""):                       {`"invalid"`, "missing argument item"},
 		event("call", "add_item", `["a",1.5]`, ""):                {`"invalid"`, "argument count"},
 		event("call", "add_item", `["a",1,2]`, ""):                {`"invalid"`, "too many"},
@@ -233,7 +239,7 @@ func TestDescription(t *testing.T) {
 		`{"access":"public","name":"add_item","parameters":[{"name":"item","schema":{"type":"string"}},`+
 			`{"name":"count","schema":{"default":0,"type":"integer"}}],"result":{"type":"null"}`,
 		`"name":"item_ids","parameters":[],"result":{"items":{"type":"string"},"type":"array"}`,
-		`"stored_name":"empty"`, `{"concurrency":256,"name":"price","timeout":1}`, "!helper")
+		`"stored_name":"empty"`, `{"name":"price","timeout":1}`, "!helper")
 }
 
 type (
@@ -491,13 +497,13 @@ func TestTheContextTellsACancellationFromATimeout(t *testing.T) {
 	for i := 0; i < 100; i++ {
 		start("long", "a")
 		start("long", "a")
-		w.running.cancel("a")
+		w.running.cancel("a", false)
 		expect(t, "one attempt", <-replies, `"result":"a","error":"context canceled"`)
 		expect(t, "the other", <-replies, `"result":"a","error":"context canceled"`)
 	}
 	start("short", "a")
 	expect(t, "a later attempt", <-replies, `"result":"a","error":"context deadline exceeded"`)
-	w.running.cancel("bystander")
+	w.running.cancel("bystander", false)
 	expect(t, "the bystander", <-replies, `"result":"bystander"`)
 	if len(w.running.cancels) > 0 {
 		t.Errorf("ended attempts are still registered: %v", w.running.cancels)

@@ -185,21 +185,20 @@ func (c *WorkflowContext) Logf(level Level, format string, args ...any) {
 func (c *WorkflowContext) send(method any, key string, args any) {
 	c.do("ovid.Send or ovid.Tell", func() {
 		h := c.step.target(method)
-		if _, isNew := c.pass(h.entry(sendEntry, key, args)); isNew {
+		if _, isNew := c.passWith(h.entry(sendEntry, key), h.parameters, args); isNew {
 			c.step.send(method, key, args)
 		}
 	})
 }
 
-func (h *handler) entry(kind, key string, args any) entry {
-	return entry{Kind: kind, Name: h.owner.StoredName + "." + h.storedName, Key: key,
-		Sum: checksum(h.parameters, args)}
+func (h *handler) entry(kind, key string) entry {
+	return entry{Kind: kind, Name: h.owner.StoredName + "." + h.storedName, Key: key}
 }
 
 func (c *WorkflowContext) run(declared AnyTask, args any) (s started) {
 	c.do("ovid.Run", func() {
 		t := c.program.taskOf(declared)
-		e, isNew := c.pass(entry{Kind: taskEntry, Name: t.name, Sum: checksum(t.parameters, args)})
+		e, isNew := c.passWith(entry{Kind: taskEntry, Name: t.name}, t.parameters, args)
 		s.handle = c.newHandle(e, "the task "+t.name, t.result)
 		if isNew {
 			start := c.step.run(declared, args).start
@@ -216,7 +215,7 @@ func (c *WorkflowContext) call(method any, key string, args any) (made *handle) 
 		if h.role == functionRole {
 			kind = childEntry
 		}
-		e, isNew := c.pass(h.entry(kind, key, args))
+		e, isNew := c.passWith(h.entry(kind, key), h.parameters, args)
 		made = c.newHandle(e, h.shown(key), h.answer())
 		if isNew {
 			sent := h.message(key, args)

@@ -384,6 +384,7 @@ func (s *workflowStep) advance() error {
 			if traced, ok := err.(*tracedError); ok {
 				s.reply.Traceback = traced.traceback
 			}
+			s.reply.err = err // Only the failure hook gets it, since it may wrap a refusal.
 			s.failure = fmt.Errorf("%s: %s", s.owner.function.label, err.Error())
 			return s.failure
 		}
@@ -419,9 +420,9 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	end, hasRestarted := refusalOutcome(returned), c.restart != nil && errors.Is(returned, c.restart)
 	if asInAnyCopy(returned, new(GaveUp)) {
 		return false, fmt.Errorf("the work may have happened, so the function must handle "+
-			"ovid.GaveUp: %v", returned)
+			"ovid.GaveUp: %w", returned)
 	} else if returned != nil && end == nil && !hasRestarted {
-		return false, errors.New(returned.Error())
+		return false, returned
 	}
 	if err := c.checkEnd(hasRestarted); err != nil {
 		return false, err
@@ -457,6 +458,8 @@ func (s *workflowStep) finish(end *outcome) {
 			Arguments: withContext(end.text(), parent.Context)})
 	}
 	s.dropSignals("has ended")
+	// Only the history needs this record, and the box can do without it.
+	s.effects.FinalRecord, _ = s.record.encode()
 	s.record.finish(end)
 	s.setHiddenTimer(forgetMethod, "[]", orDefault(s.owner.Retention, defaultRetention).Seconds())
 	s.effects.Awaited = new(string)

@@ -305,7 +305,7 @@ func TestAChecksumSurvivesANewFieldAndTheOrderOfAMap(t *testing.T) {
 		Sizes map[string]int
 	}
 	sum := func(args any) uint32 {
-		return checksum([]field{must(codecs{}.parameter(reflect.TypeOf(args)))}, args)
+		return checksumOf(checkedText(parametersOf(args), args, nil))
 	}
 	sizes := map[string]int{"a": 1, "b": 2, "c": 3, "d": 4}
 	if old := sum(before{sizes}); old != sum(after{"", sizes}) || old == sum(after{"new", sizes}) {
