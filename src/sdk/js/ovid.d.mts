@@ -359,6 +359,58 @@ export interface Attempt {
   readonly signal: AbortSignal;
   /** Waits, and gives true, or false as soon as `signal` aborts. In a test it takes no time. */
   readonly sleep: (seconds: number) => Promise<boolean>;
+  /** The W3C header of the call that has caused the task, if it had one. It is not enumerable. */
+  readonly traceparent?: string | undefined;
+  /** The 32 hexadecimal digits of `traceparent` that name the trace. It is not enumerable. */
+  readonly traceId?: string | undefined;
+}
+
+/**
+ * Writes a line of a task to the box's log, with the trace, entity, task and attempt as fields. In
+ * a test, it prints the line to standard error.
+ */
+export function log(
+  attempt: Attempt,
+  text: unknown,
+  level?: "debug" | "info" | "warning" | "error",
+): void;
+
+/** A failed handler, or a failed attempt of a task. */
+export interface Failure {
+  /**
+   * What the code has thrown. If it has thrown nothing, this is a "TimeoutError" for an attempt
+   * that has timed out, and otherwise an `Error` with Ovid's reason.
+   */
+  readonly error: unknown;
+  /** Handlers include the steps of workflows. */
+  readonly kind: "task" | "handler";
+  /** The task or the handler, such as "charge" or "Order.pay". */
+  readonly name: string;
+  /** The class of the entity that has the handler, or has started the task. */
+  readonly entityType: string;
+  /** The key of that entity. */
+  readonly key: string;
+  /** It is empty for a handler. */
+  readonly taskId: string;
+  /** It is 0 for a handler. */
+  readonly attempt: number;
+}
+
+/** The options of `serve` that only the workers of a box call. */
+export interface Hooks {
+  /**
+   * Wraps every attempt of every task, and awaits `run()`. What it throws counts as thrown by the
+   * task. It cannot change the result, and catching an error does not make the attempt succeed.
+   * `name` is the task's name in `serve`.
+   */
+  aroundTask?: (attempt: Attempt & { readonly name: string }, run: () => Promise<void>) => unknown;
+  /**
+   * Gets each failed handler or attempt. It may be async, and must not block. For a task, it has
+   * the attempt's asynchronous context. What it throws is only logged.
+   */
+  onFailure?: (failure: Failure) => unknown;
+  /** Runs in each worker that its box stops by plan. It may be async, and has up to 3 s. */
+  onExit?: () => unknown;
 }
 
 /**
@@ -434,7 +486,7 @@ export interface Task<Args extends unknown[] = any, Result = unknown> {
   readonly run: (attempt: Attempt, ...args: Args) => Result | Promise<Result>;
   /** The seconds after which another attempt begins. The late one may still take effect. */
   readonly timeout: number;
-  /** The most attempts that a shard runs at once; 256 by default. */
+  /** The most attempts that a shard runs at once. By default, up to 256; timeouts lower that. */
   readonly concurrency?: number;
   /** It gives up after this many failed attempts. Even 1 does not mean at most once. */
   readonly attempts?: number;
@@ -940,7 +992,7 @@ type Storable<C> = C extends EntityClass
   : unknown;
 
 /** What a program passes to `serve`. */
-export interface Application<Entities> {
+export interface Application<Entities> extends Hooks {
   /** The classes, by the names under which they are served: `{ Stock, Order }`. */
   entities: Entities & { [K in keyof Entities]: Consistent<Entities[K]> & Storable<Entities[K]> };
   /** All tasks that handlers and workflows start, by name: `{ charge }`. */
@@ -1116,6 +1168,11 @@ export interface CallOptions extends StreamOptions {
    * has 1 to 255 bytes, and no control characters. Queries ignore it.
    */
   readonly idempotencyKey?: string | undefined;
+  /**
+   * The W3C header of the caller's span. It passes to the work that the call causes, and tasks read
+   * it as `traceparent`. An invalid one is ignored.
+   */
+  readonly traceparent?: string | null | undefined;
   /**
    * A query that throws `NotYet` waits these seconds for a result. They add to the timeout.
    * `startAndWait` waits as long, and other methods ignore it.

@@ -49,6 +49,6 @@ export {
   withDescription,
 } from "./ovid-library/schema.mjs";
 export { Table } from "./ovid-library/table.mjs";
-export { task } from "./ovid-library/task.mjs";
+export { log, task } from "./ovid-library/task.mjs";
 export { serve } from "./ovid-library/worker.mjs";
 export { Workflow } from "./ovid-library/workflow.mjs";

@@ -38,6 +38,7 @@ import {
   Unstorable,
 } from "./errors.mjs";
 import { installGuards, inThePast } from "./hazards.mjs";
+import { Hooks } from "./hooks.mjs";
 import { Fake, FakedAttempt } from "./outside.mjs";
 import { Placeholders } from "./placeholders.mjs";
 import { Attempt, services, Task } from "./task.mjs";
@@ -66,6 +67,9 @@ export class Application {
     story,
     workload,
     codeVersion = 1,
+    aroundTask,
+    onFailure,
+    onExit,
     ...others
   }) {
     rejectOptions(others, "ovid.serve");
@@ -106,6 +110,7 @@ export class Application {
     );
     if (story && workload) fail("ovid.serve has both a story and a workload; remove one");
     Object.assign(this, { story, workload, codeVersion });
+    this.hooks = new Hooks({ aroundTask, onFailure, onExit }, this.entities);
   }
 
   /** Returns the description for a box with these features, and uses no others from then on. */
@@ -159,6 +164,8 @@ export class Application {
       workload: Boolean(this.workload),
       decodes_arguments: true,
       resumes_attempts: true,
+      reports_failures: this.hooks.reportsFailures,
+      runs_exit_handlers: true,
     };
   }
 
@@ -231,7 +238,9 @@ export class Application {
         case "task":
           return this.#runTask(request);
         case "cancel":
-          for (const attempt of this.#running) if (attempt.id === request.task_id) attempt.cancel();
+          for (const attempt of this.#running) {
+            if (attempt.id === request.task_id) attempt.cancel(request.timed_out);
+          }
           return {};
         case "fake":
           return this.#fakeTask(request);
@@ -243,12 +252,16 @@ export class Application {
           return this.#nextCalls(request);
         case "story":
           return this.#listStory();
+        case "failure":
+          this.hooks.reportForBox(request);
+          return {};
         case "ping":
           return {};
         default:
           return { error: `unknown request ${request.type}` };
       }
     } catch (error) {
+      if (request.type === "task") this.hooks.report(request, error);
       const isInvalid = isInstance(error, Mismatch) && request.type === "handle";
       return isInvalid ? { invalid: reasonOf(error) } : failure(error);
     }
@@ -287,6 +300,7 @@ export class Application {
   }
 
   #handle(request, readTable) {
+    this.hooks.beginHandler(request);
     const method = this.methodOf(request);
     const isFromClient = request.cause === "call" || request.cause === "query";
     if (method.access === (isFromClient ? "internal" : "query") && !request.reply_to) {
@@ -312,14 +326,20 @@ export class Application {
       if (end instanceof Promise) {
         return end
           .then((end) => this.#outcome(step, end))
-          .catch((error) => outcomeOfThrown(method, error, request))
+          .catch((error) => this.#handlerThrew(method, error, request))
           .then((outcome) => this.#completed(step, outcome, choices));
       }
       outcome = step.isQuery ? { result: end.result } : this.#outcome(step, end);
     } catch (error) {
-      outcome = outcomeOfThrown(method, error, request);
+      outcome = this.#handlerThrew(method, error, request);
     }
     return this.#completed(step, outcome, choices);
+  }
+
+  #handlerThrew(method, error, request) {
+    const outcome = outcomeOfThrown(method, error, request);
+    this.hooks.keepError(request, error, outcome);
+    return outcome;
   }
 
   /** Adds what counts however the handler has ended. Returns the reply, or a promise of it. */
@@ -372,6 +392,7 @@ export class Application {
       cancellations: cancelled,
       awaited,
       sends_before_restart: step.sendsBeforeRestart,
+      final_record: step.finalRecord,
     };
   }
 
@@ -407,14 +428,20 @@ export class Application {
   #runTask(request) {
     const attempt = this.#attempt(request);
     const { task, args } = attempt;
+    const body = async () => {
+      for (const each of task.uses ?? []) await services.get(each).prepare();
+      const value = task.run(...args);
+      return { value: unlessThrown(() => value?.then) ? await value : value };
+    };
+    const report = this.hooks.watch(attempt, request);
     const execute = async () => {
       try {
-        for (const each of task.uses ?? []) await services.get(each).prepare();
-        let value = task.run(...args);
-        // `await` alone would take a result whose `then` cannot be read for an exception.
-        if (unlessThrown(() => value?.then)) value = await value;
-        return this.#returned(value, `the result of ${task.name}`);
+        const { value } = await this.hooks.wrap(attempt, body);
+        const reply = this.#returned(value, `the result of ${task.name}`);
+        if (reply.unstorable) report(new Error(reply.unstorable));
+        return reply;
       } catch (error) {
+        if (!isInstance(error, Refused)) report(error);
         return this.#thrown(error, request.level ?? 0);
       }
     };

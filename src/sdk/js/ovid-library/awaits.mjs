@@ -8,6 +8,7 @@ import { promiseHooks } from "node:v8";
 
 import { watch } from "./entity.mjs";
 import { fail, failure, GaveUp, isInstance, Refused } from "./errors.mjs";
+import { stackOf } from "./exemptions.mjs";
 import { noteHazard } from "./hazards.mjs";
 import { placeIn } from "./sources.mjs";
 
@@ -153,7 +154,7 @@ export class Thread {
 
   notePromise(promise, parent) {
     if (this.#state === State.ENDED) return;
-    if (!parent) return void this.#unawaited.set(promise, this.site());
+    if (!parent) return void this.#unawaited.set(promise, siteHere());
     this.#unawaited.delete(parent);
     this.#unheard.delete(parent);
     if (this.isLive) this.#unheard.add(promise);
@@ -250,13 +251,19 @@ export class Thread {
       end.error.message = `${hint}: ${end.error.message}`;
     }
     if (end && "error" in end && !isInstance(end.error, Refused)) throw end.error;
-    if (this.step.hasDeferred || (!end && !open)) {
+    if (this.step.deferral || (!end && !open)) {
       const site = this.#sites.findLast(({ stack }) => placeIn(stack));
       const deed = end || open ? "leaves work to a callback or a timer" : "has a foreign await";
       const hint = "a workflow can await only its own handles, sleep and receive, so use a task";
-      this.#fail(`${deed}${end || open ? "" : this.placeOf(site)}; ${hint}`);
+      const { place, advice = "" } =
+        end || open ? this.step.deferral : { place: this.placeOf(site) };
+      this.#fail(`${deed}${place}; ${hint}${advice}`);
     }
     for (const [wait, site] of this.#unawaited) {
+      if (wait instanceof Promise && stackOf(String(site.stack)).defersLogging) {
+        this.#unawaited.delete(wait);
+        continue;
+      }
       const what = wait instanceof Promise ? "an async helper or a promise" : wait.describe();
       this.#fail(`does not await ${what}${this.placeOf(site)}; write await before it`);
     }

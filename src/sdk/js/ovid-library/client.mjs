@@ -38,7 +38,13 @@ function checkOptions(options, owner, example) {
   if (!isRecord(options)) fail(`${owner} expects an object with options, such as { ${example} }`);
 }
 
-function checkCallOptions({ idempotencyKey, wait = 0, ...others }) {
+/** Drops what could break a request. The box ignores any other invalid header. */
+function traceHeaders(header) {
+  if (typeof header !== "string") fail(`traceparent is ${show(header)}; expected a string`);
+  return /^[!-~]{1,512}$/.test(header.trim()) ? { traceparent: header.trim() } : {};
+}
+
+function checkCallOptions({ idempotencyKey, wait = 0, traceparent, ...others }) {
   if (typeof wait !== "number" || !(wait >= 0)) {
     fail(`wait is ${show(wait)}; expected 0 or more seconds`, RangeError);
   }
@@ -46,7 +52,7 @@ function checkCallOptions({ idempotencyKey, wait = 0, ...others }) {
   if (/[\p{Cc}\p{Cs}]/u.test(idempotencyKey ?? "")) {
     fail(`the idempotency key ${show(idempotencyKey)} has a control character or a lone surrogate`);
   }
-  return [{ idempotencyKey, wait }, others];
+  return [{ idempotencyKey, wait, headers: traceHeaders(traceparent ?? "") }, others];
 }
 
 /** Returns whether a gateway reads a URL's text for this JSON Schema as it is, and not as JSON. */
@@ -229,9 +235,10 @@ class Client {
   #begin(call, options = {}, waitsForEnd = false) {
     const owner = `the call of ${call.type}.${call.method}`;
     checkOptions(options, owner, "timeout: 5");
-    const [{ idempotencyKey, wait }, others] = checkCallOptions(options);
+    const [{ idempotencyKey, wait, headers }, others] = checkCallOptions(options);
     const { timeout, signal, closed } = this.#checked(others, owner);
     const request = { ...requestOf(call, { idempotencyKey }), waitsForEnd };
+    Object.assign(request.headers, headers);
     return [new Exchange(this.#gateways, request, timeout, [closed, signal]), wait];
   }
 

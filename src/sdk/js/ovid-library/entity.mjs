@@ -1,7 +1,6 @@
 // Entities: their stored fields, their handlers, and the step in which a handler runs.
 
 import { createHook } from "node:async_hooks";
-import { inspect } from "node:util";
 
 import { parameterNamesOf } from "./constants.mjs";
 import {
@@ -21,9 +20,11 @@ import {
   unlessThrown,
   Unstorable,
 } from "./errors.mjs";
+import { currentStack } from "./exemptions.mjs";
 import { conform, Signature } from "./schema.mjs";
+import { placeIn } from "./sources.mjs";
 import { keyTypes, OpenTable, Table, TABLE_MARKER, TableSession } from "./table.mjs";
-import { runOf, Task, withoutRun } from "./task.mjs";
+import { logLine, runOf, Task, withoutRun } from "./task.mjs";
 import {
   copyOf,
   decode,
@@ -39,7 +40,6 @@ const KEY_BYTES_MAX = 1024;
 const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 const { MAX_SAFE_INTEGER } = Number;
 const unwatchedRandom = Math.random; // hazards.mjs replaces that function afterwards.
-const LEVELS = ["debug", "info", "warning", "error"];
 
 // What a handler defers would run after its step has ended, and its changes would be lost.
 const DEFERRALS = new Set([
@@ -47,11 +47,22 @@ const DEFERRALS = new Set([
   ...["FSREQCALLBACK", "FSREQPROMISE", "GETADDRINFOREQWRAP", "PROCESSWRAP", "TCPWRAP"],
 ]);
 let running; // This is the Step whose handler runs now.
+/** Whether a logger has ever left work to the event loop. */
+export let hasAsyncLogger = false;
 const deferrals = createHook({
   init(_, type) {
     if (!running || (type === "PROMISE" && running.replay)) return;
     running.hasTicks ||= type === "TickObject";
-    running.hasDeferred ||= DEFERRALS.has(type) || (type === "TickObject" && isOwnTick());
+    if (running.deferral) return;
+    if (!DEFERRALS.has(type) && !(type === "TickObject" && isOwnTick())) return;
+    const stack = currentStack().orCalledBy(running.replay?.declaration);
+    // A package's own timer, as for the expiry of a cache, counts as a use of the clock.
+    const isAcceptable = type === "Timeout" && stack.calledPackage;
+    if (stack.defersLogging) hasAsyncLogger = true;
+    else if (!isAcceptable || !stack.isAccepted("clock")) {
+      const advice = isAcceptable ? `; ${stack.advice("clock")}` : "";
+      running.deferral = { place: placeIn(stack.text), advice };
+    }
   },
 });
 
@@ -104,7 +115,7 @@ export class Step {
   isQuery = false; // This is also true while the handler of a signal runs.
   usedTime = false;
   deletes = false;
-  hasDeferred = false;
+  deferral; // If the handler has deferred work, this has the `place` and the `advice` for its error.
   hasTicks = false; // A stream or a package has asked for a callback, which may use the entity.
   lateUse; // This is the error of the first use of the entity after its handler.
   sends = [];
@@ -118,9 +129,11 @@ export class Step {
   journal;
   codeVersion;
   level;
+  isDryRun = false;
   replay; // This is set while the workflow's function runs.
   mistake; // This error of noteMistake fails a replay, whatever the function catches.
   sendsBeforeRestart; // This is a number if the workflow has restarted.
+  finalRecord; // This is JSON if the workflow has ended.
   awaited; // This describes a new await. It is empty if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
@@ -197,8 +210,7 @@ export class Entity {
   }
 
   log(text, level = "info") {
-    if (!LEVELS.includes(level)) fail(`unknown level ${show(level)}; expected ${show(LEVELS)}`);
-    const line = { severity: level, text: typeof text === "string" ? text : inspect(text) };
+    const line = logLine(text, level);
     stepOf(this, "log", { writes: false }).log.push(line);
   }
 
@@ -403,8 +415,10 @@ export class Method {
     thrown = step.tables.failure ?? thrown;
     if (step.hazard) throw step.hazard;
     if (thrown) throw thrown.error;
-    if (!step.hasDeferred) return value;
-    fail(`${label} leaves work to a callback, a promise or a timer; use this.after or a task`);
+    if (!step.deferral) return value;
+    const { place, advice } = step.deferral;
+    const hint = `use this.after or a task${advice}`;
+    fail(`${label} leaves work to a callback, a promise or a timer${place}; ${hint}`);
   }
 
   resultOf(value) {

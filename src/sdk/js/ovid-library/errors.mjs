@@ -5,6 +5,7 @@ import { inspect } from "node:util";
 
 export const ERROR_LENGTH_MAX = 4096;
 const TRACEBACK_LENGTH_MAX = 16384;
+const CAUSES_MAX = 10;
 export const RESULT_BYTES_MAX = 2 ** 20;
 const DELAY_SECONDS_MAX = 100 * 365 * 86400;
 
@@ -204,9 +205,24 @@ export function stackTrace() {
 export const shortened = (text, length) =>
   text.length > length ? `${text.slice(0, length)}...` : text;
 
+/** Leaves out an error's other properties, since those of an HTTP client have its credentials. */
+function stacksOf(error) {
+  const chain = new Set([error]);
+  for (const each of chain) {
+    if (chain.size >= CAUSES_MAX || !(each instanceof Error)) continue;
+    const members = each instanceof AggregateError ? each.errors.slice(0, CAUSES_MAX) : [];
+    for (const cause of [each.cause, ...members]) if (cause !== undefined) chain.add(cause);
+  }
+  const stackOf = (each) => {
+    if (!(each instanceof Error)) return inspect(each, { depth: 0 });
+    return `${each.stack ?? each}${each.code === undefined ? "" : `\n  code: ${show(each.code)}`}`;
+  };
+  return [...chain].map(stackOf).join("\ncaused by ");
+}
+
 /** Describes any thrown value, and never throws. */
 export function failure(error) {
-  const details = unlessThrown(() => inspect(error));
+  const details = unlessThrown(() => (error instanceof Error ? stacksOf(error) : inspect(error)));
   const summary = unlessThrown(() =>
     error instanceof Error ? `${error.name}: ${error.message}` : undefined,
   );

@@ -2,19 +2,14 @@
 // *hazard* fails a test. A box only warns of it, because earlier releases have accepted it.
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { readFileSync } from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { Server, Socket } from "node:net";
 
 import { runningStep } from "./entity.mjs";
 import { stackTrace, unlessThrown } from "./errors.mjs";
-import { isLibraryFile, placeIn } from "./sources.mjs";
+import { currentStack } from "./exemptions.mjs";
+import { placeIn } from "./sources.mjs";
 
-const LOGGING_WORDS =
-  /^(log|logger|logging|console|pino|winston|bunyan|print|debug|trace|stdout|stderr)$/i;
-// This matches a text that ends with the function which a statement calls.
-const CALLEE = /(?:^|[;{})\n]|=>|\belse)\s*(?:await\s+)?([\w.$#]+)(?<!\.push|\.add|\.set)$/;
-const STATEMENT_LINES_MAX = 20;
 const USE_A_TASK = "only a task may reach the network or other programs, so move that into one";
 const OTHER_TIME =
   "each replay would get another time, so use this.unixTime or this.now, or this.log";
@@ -38,48 +33,16 @@ export function reportHazard(deed, remedy, stack = stackTrace()) {
   noteHazard(runningStep(), `${deed}${placeIn(stack)}`, remedy);
 }
 
-const isLogging = (name) =>
-  name.split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/).some((word) => LOGGING_WORDS.test(word));
-const sourceLines = new Map();
-
-/** Returns whether this place is within a statement that calls a logger. */
-function isInLoggingStatement(path, line, column) {
-  if (!sourceLines.has(path)) {
-    const file = path.startsWith("file:") ? new URL(path) : path;
-    sourceLines.set(path, unlessThrown(() => readFileSync(file, "utf8").split("\n")) ?? []);
-  }
-  const lines = sourceLines.get(path).slice(Math.max(0, line - STATEMENT_LINES_MAX), line);
-  const last = lines.pop() ?? "";
-  const text = [...lines, last.slice(0, last.indexOf("(", column - 1) + 1)].join("\n");
-  const open = [];
-  for (const { 0: bracket, index } of text.matchAll(/[()]/g)) {
-    if (bracket === "(") open.push(index);
-    else open.pop();
-  }
-  return open.some((index) => isLogging(CALLEE.exec(text.slice(0, index))?.[1] ?? ""));
-}
-
-/** Returns whether the application's code has caused this stack, and not for printing or logging. */
-function isAuthors(stack) {
-  const frames = [...stack.matchAll(/^ +at (?:(.*) \()?((?:file:|node:|\/).*):(\d+):(\d+)\)?$/gm)];
-  const callers = frames.filter(([, , path]) => !path.endsWith("/hazards.mjs")).slice(1);
-  const end = callers.findIndex(([, , path]) => path.includes("/ovid-library/"));
-  const own = end < 0 ? callers : callers.slice(0, end);
-  const logs = ([, name = "", path, line, column]) => {
-    if (path.startsWith("node:") || isLibraryFile(path)) {
-      return isLogging(path.replace(/.*\/node_modules\//, ""));
-    }
-    return isInLoggingStatement(path, line, column) || name.includes("Logger.");
-  };
-  return own.some(([, , path]) => !path.startsWith("node:")) && !own.some(logs);
-}
-
-/** Reports the deed if new code of a workflow's function does it. */
-function checkReplay(deed, remedy) {
+/**
+ * Reports the deed if new code of a workflow's function does it. `source` is given for a call that
+ * only yields a value, which a comment can accept.
+ */
+function checkReplay(deed, remedy, source = undefined) {
   const step = runningStep();
   if (!step?.replay?.thread.isLive || step.hazard) return;
-  const stack = stackTrace();
-  if (isAuthors(stack)) reportHazard(deed, remedy, stack);
+  const stack = currentStack().orCalledBy(step.replay.declaration);
+  if (step.isTested && !source ? stack.isInLoggingPackage : stack.isHarmless(source)) return;
+  reportHazard(deed, source ? `${remedy}; ${stack.advice(source)}` : remedy, stack.text);
 }
 
 /** Makes each of these functions call `apply`, as a trap of a Proxy does. */
@@ -92,8 +55,9 @@ function intercept(owner, names, apply) {
   }
 }
 
-const readsClock = (name) => checkReplay(`read the system's clock with ${name}`, OTHER_TIME);
-const draws = (name) => checkReplay(`drawn a random value with ${name}`, OTHER_NUMBER);
+const readsClock = (name) =>
+  checkReplay(`read the system's clock with ${name}`, OTHER_TIME, "clock");
+const draws = (name) => checkReplay(`drawn a random value with ${name}`, OTHER_NUMBER, "random");
 const watch = (owner, names, note) =>
   intercept(owner, names, (name, ...call) => (note(name), Reflect.apply(...call)));
 
@@ -130,6 +94,9 @@ function guardOutside(load) {
     intercept(owner, names, (_, original, self, args) => {
       const [step, attempt] = [runningStep(), tested.getStore()?.attempt];
       if (isHarmless(self)) return Reflect.apply(original, self, args);
+      if ((attempt || step?.isTested) && currentStack().isInLoggingPackage) {
+        return tested.run(undefined, () => Reflect.apply(original, self, args));
+      }
       if (attempt) {
         const hint = "in a test it can reach only the fakes of the services in its uses";
         return instead(self, attempt.reject(`has ${deed}; ${hint}`));

@@ -49,19 +49,6 @@ export function textOf(value, isUnordered = false) {
   return `{${members}}`;
 }
 
-const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
-  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
-  return crc;
-});
-
-/** Returns the CRC-32 of encoded arguments, whatever the order of their maps and sets. */
-export function checksumOf(args) {
-  const text = args.includes('"$ovid"') ? textOf(JSON.parse(args), true) : args;
-  let crc = -1;
-  for (const byte of Buffer.from(text)) crc = CRC_TABLE[(crc ^ byte) & 255] ^ (crc >>> 8);
-  return ~crc >>> 0;
-}
-
 const storable = (text, length) => shortened(text, length).replace(/\p{Cs}/gu, "\ufffd");
 
 /** Returns the context of a task, a call or a timeout. */
@@ -228,10 +215,10 @@ export class Journal {
 
   /**
    * Compares what the code does with the entry at this position, or appends it.
-   * Returns whether it is new. `place` gives the line of the code, for an error. `otherSums` gives
-   * the checksums that earlier code may have had for the same arguments.
+   * Returns whether it is new. `place` gives the line of the code, for an error. `hadSum` tells
+   * whether earlier code may have had a checksum for the same arguments.
    */
-  pass(position, wanted, place, otherSums = () => []) {
+  pass(position, wanted, place, hadSum = () => false) {
     const entry = this.entries[position];
     if (!entry) {
       if (position < ENTRIES_MAX) return Boolean(this.entries.push(wanted));
@@ -242,7 +229,7 @@ export class Journal {
     if (!isSame || entry.key !== wanted.key) {
       this.disagree(position, `has ${described(wanted)}${place()}`);
     }
-    if (entry.sum !== wanted.sum && !otherSums().includes(entry.sum)) {
+    if (entry.sum !== wanted.sum && !hadSum(entry.sum)) {
       this.disagree(position, `passes other arguments${place()}`);
     }
     return false;

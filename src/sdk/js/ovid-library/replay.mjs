@@ -2,6 +2,7 @@
 // effects the new ones have.
 
 import { Thread } from "./awaits.mjs";
+import { addedMembers, checksumOfCall, copiedText, hadChecksum } from "./checksums.mjs";
 import { checkKey, delayUntil, randomOver, typeOf } from "./entity.mjs";
 import {
   copyAdvice,
@@ -15,10 +16,10 @@ import {
   unlessThrown,
 } from "./errors.mjs";
 import { reportHazard } from "./hazards.mjs";
-import { checksumOf, contextOf, outcomeOfRefusal, resultOf, textOf } from "./journal.mjs";
+import { contextOf, outcomeOfRefusal, resultOf, textOf } from "./journal.mjs";
 import { placeIn } from "./sources.mjs";
 import { runOf, Task } from "./task.mjs";
-import { decode, encode, withoutOmitted } from "./values.mjs";
+import { decode } from "./values.mjs";
 
 const LISTED_MAX = 4;
 const SPINS_MAX = 2; // A loop that polls several handles may come to one again in its last round.
@@ -94,36 +95,6 @@ class Handle extends Awaitable {
   }
 }
 
-const copiedText = (value) => encode(value, "", { copies: true });
-const checksumOfFirst = (count, args) =>
-  checksumOf(copiedText(withoutOmitted(args.slice(0, count))));
-
-/** Returns how many arguments remain without the last ones that equal their defaults. */
-function countBeforeDefaults(parameters, args) {
-  const isDefault = (value, at) =>
-    value === undefined || copiedText(value) === copiedText(parameters[at].schema.default);
-  return args.findLastIndex((value, at) => !isDefault(value, at)) + 1;
-}
-
-const hasDefaults = (parameters) => parameters?.some(({ schema }) => "default" in schema);
-
-function checksumOfCall({ parameters }, args, text) {
-  if (!hasDefaults(parameters)) return checksumOf(text);
-  return checksumOfFirst(countBeforeDefaults(parameters, args), args);
-}
-
-/** Returns the checksums that a call has had while fewer of its parameters had defaults. */
-function earlierChecksumsOfCall({ parameters }, args) {
-  if (!hasDefaults(parameters)) return [];
-  const full = parameters.map(({ schema }, at) =>
-    args[at] === undefined ? schema.default : args[at],
-  );
-  const least = countBeforeDefaults(parameters, args);
-  return Array.from({ length: full.length - least + 1 }, (_, more) =>
-    [args, full].map((each) => checksumOfFirst(least + more, each)),
-  ).flat();
-}
-
 /** Returns whether a schema would transform a value again that it has already transformed. */
 function isTransformedTwice([input, current, passed, next]) {
   const all = [input, current, passed, next];
@@ -148,6 +119,7 @@ export class Replay {
     this.#type = type;
     this.#step = step;
     this.#journal = step.journal;
+    this.declaration = type.declaration;
     this.thread = new Thread(step, type.start.label, { replayed: step.journal.awaits, isTraced });
   }
 
@@ -219,13 +191,13 @@ export class Replay {
         fail(`run expects the result of ovid.task, not ${show(task)}${copyAdvice(task, Task)}`);
       }
       const { names, tasks } = this.#step;
-      const start = runOf(task, args);
+      const callee = { encode: (values) => runOf(task, values).args };
       const label = names.nameOf(task);
-      const wanted = { kind: "task", name: names.storedNameOf(task), sum: checksumOf(start.args) };
-      const { entry, position, isNew } = this.#pass(wanted);
+      const wanted = { kind: "task", name: names.storedNameOf(task) };
+      const { entry, position, isNew, encoded } = this.#passWith(wanted, callee, args);
       if (isNew) {
         const next = { method: this.#type.reply, context: contextOf(position, label) };
-        tasks.push({ ...start, position, onResult: next, onRefusal: next });
+        tasks.push({ task, args: encoded, position, onResult: next, onRefusal: next });
       }
       return { entry, position, task, isNew, text: `the task ${label}` };
     });
@@ -380,24 +352,40 @@ export class Replay {
     return { isEvent: true, position: `@${method.storedName}`, describe };
   }
 
-  #pass(wanted, otherSums = undefined) {
+  #pass(wanted, hadSum = undefined) {
     const position = this.#position++;
-    const isNew = this.#journal.pass(position, wanted, placeHere, otherSums);
+    const isNew = this.#journal.pass(position, wanted, placeHere, hadSum);
     return { entry: this.#journal.entries[position], position, isNew };
+  }
+
+  /** Passes an entry that has a checksum. A new one also gives its `encoded` arguments. */
+  #passWith(wanted, callee, args) {
+    const { key, isTested, isDryRun } = this.#step;
+    const { start, verified } = this.#type;
+    const sum = this.#journal.entries[this.#position]?.sum;
+    const maySkip = sum !== undefined && !isTested && !isDryRun;
+    const id = `${this.#position} ${sum} ${wanted.name} ${key}`;
+    if (maySkip && verified.has(id, args)) return this.#pass({ ...wanted, sum });
+    const encoded = callee.encode(args);
+    const passed = this.#pass({ ...wanted, sum: checksumOfCall(callee, args, encoded) }, () => {
+      const text = textOf(this.#journal.arguments);
+      const added = addedMembers(decode(text), start.decodeArguments(text));
+      return hadChecksum(callee, args, sum, added);
+    });
+    if (maySkip) verified.add(id, args, encoded);
+    return { ...passed, encoded };
   }
 
   #message(kind, method, key, given) {
     const { names, sends } = this.#step;
     const { Class } = method.type;
-    const args = method.encodeArguments(given);
+    const callee = { parameters: method.parameters, encode: method.encodeArguments.bind(method) };
     const wanted = {
       kind,
       name: `${names.storedNameOf(Class)}.${method.storedName}`,
       key: checkKey(key),
-      sum: checksumOfCall(method, given, args),
     };
-    const otherSums = () => earlierChecksumsOfCall(method, given);
-    const { entry, position, isNew } = this.#pass(wanted, otherSums);
+    const { entry, position, isNew, encoded: args } = this.#passWith(wanted, callee, given);
     const text = `${names.nameOf(Class)}/${key}/${method.name}`;
     const context = isNew && kind !== "send" ? contextOf(position, text) : undefined;
     if (isNew) sends.push({ method, key, args, context });

@@ -8,6 +8,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 
 import { foldedTokensOf } from "./constants.mjs";
 import { digest32, unlessThrown } from "./errors.mjs";
+import { namedModules } from "./named-modules.mjs";
 
 const IMPORT = /\b(?:from|import|require)(?:[\s(]|\/\*[^*]*\*\/)*(?=(["'`])([^\n]{1,1024}?)\1)/g;
 const PATHS_PER_MODULE_MAX = 8; // Symbolic links may form a cycle.
@@ -46,6 +47,12 @@ function sourceMapOf(path) {
   return sourceMaps.get(path);
 }
 
+/** Returns the `path` and the `line` from which a position was compiled, if it was. */
+export function originalOf({ path, line, column }) {
+  const { originalSource, originalLine } = sourceMapOf(path)?.findEntry(line - 1, column - 1) ?? {};
+  return originalSource && { path: resolve(dirname(path), originalSource), line: originalLine + 1 };
+}
+
 /**
  * Names the innermost line of the application in a stack, such as " (shop.mjs:17)", if any.
  * Without a source map, the first file of a stack that this library has captured is the library's,
@@ -56,12 +63,11 @@ export function placeIn(stack, { isOfError = false } = {}) {
   for (const [, scheme, name, line, column] of places) {
     const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;
     if (!/\.[cm]?[jt]s$/.test(path) || isLibraryFile(path)) continue;
-    const { originalSource, originalLine } =
-      sourceMapOf(path)?.findEntry(line - 1, column - 1) ?? {};
-    if (!originalSource) {
+    const original = originalOf({ path, line, column });
+    if (!original) {
       if (isOfError || name !== places[0][2]) return ` (${basename(path)}:${line})`;
-    } else if (!isLibraryFile(resolve(dirname(path), originalSource))) {
-      return ` (${basename(originalSource)}:${originalLine + 1})`;
+    } else if (!isLibraryFile(original.path)) {
+      return ` (${basename(original.path)}:${original.line})`;
     }
   }
   return "";
@@ -111,7 +117,7 @@ function targetsOf(map, name) {
 }
 
 /**
- * Finds the modules and the packages that a program imports by literal names, early or late.
+ * Finds the modules and the packages that a program may import, early or late.
  * This library and the packages of the workspace count as modules. Their paths are relative to the
  * service's directory, because a release has them in its node_modules wherever they are here.
  */
@@ -121,16 +127,37 @@ export class Sources {
   #packages = new Set();
   #homes = new Map(); // This has the real directory of each such package, by its path.
   #hashed = "";
+  #importedLength; // This much of the hashed text is imported by literal names.
+  #named = []; // Each of these functions adds the modules that one module names.
   texts = []; // These are the application's own modules, without this library.
 
   constructor(main) {
     this.#add(main, realPath(main));
-    for (const [path, source] of this.#files) this.#scan(path, source);
+    const scanned = new Set();
+    const scanRest = () => {
+      for (const [path, source] of this.#files) {
+        if (!scanned.has(path)) this.#scan(path, source);
+        scanned.add(path);
+      }
+    };
+    scanRest();
+    this.#importedLength = this.#hashed.length;
+    while (this.#named.length > 0) {
+      for (const add of this.#named.splice(0)) add();
+      scanRest();
+    }
   }
 
-  describe() {
+  /**
+   * A later worker gets the hash of the named modules from its box, as `sources`. It must be able
+   * to start although a task has written one of those files.
+   */
+  describe(sources) {
+    const named = this.#hashed.slice(this.#importedLength);
+    sources ??= String(named ? digest32(named) : 0);
+    const hash = (digest32(this.#hashed.slice(0, this.#importedLength)) ^ Number(sources)) >>> 0;
     const files = [...this.#files].map(([path, source]) => ({ path, source }));
-    return { code_hash: digest32(this.#hashed), files, packages: [...this.#packages] };
+    return { code_hash: hash, sources, files, packages: [...this.#packages] };
   }
 
   #add(path, source) {
@@ -164,6 +191,7 @@ export class Sources {
       if (/^(\.|\/|file:)/.test(name)) addFile(name);
       else if (targets.length === 0) this.#addPackage(path, source, scope, name);
     }
+    if (!isLibrary) this.#named.push(() => namedModules(text, dirname(source)).forEach(addFile));
   }
 
   /** Node.js resolves a name from the real directory, but a copy has no symbolic links. */

@@ -1,17 +1,21 @@
 // The declaration of a task, and one attempt of it.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { inspect } from "node:util";
 
 import { checkDelay, fail, isDelay, rejectOptions, show } from "./errors.mjs";
 import { attemptArguments, decodeOrdinary, encode, withoutOmitted } from "./values.mjs";
 
 const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
+const LEVELS = ["debug", "info", "warning", "error"];
+const LOG_LENGTH_MAX = 2 ** 16;
+const SEND_LINE = Symbol.for("ovid.sendLine"); // A package may have its own copy of the library.
 
 /** This has the Service of each result of `outside`. */
 export const services = new WeakMap();
 
 export class Task {
-  constructor({ run, timeout, fake, concurrency = 256, storedAs, ...more }) {
+  constructor({ run, timeout, fake, concurrency, storedAs, ...more }) {
     const { attempts, giveUpAfter, uses, ...others } = more;
     rejectOptions(others, "ovid.task");
     if (typeof run !== "function") fail("a task needs a function `run`");
@@ -48,10 +52,25 @@ export const withoutRun = (runs, { task, args, position }) =>
     position === undefined ? each.task !== task || each.args !== args : each.position !== position,
   );
 
+export function logLine(text, level) {
+  if (!LEVELS.includes(level)) fail(`unknown level ${show(level)}; expected ${show(LEVELS)}`);
+  return { severity: level, text: typeof text === "string" ? text : inspect(text) };
+}
+
+export function log(attempt, text, level = "info") {
+  if (typeof attempt !== "object" || attempt === null) {
+    fail('ovid.log expects the first argument of a task, as in ovid.log(task, "paid")');
+  }
+  const line = logLine(text, level);
+  if (attempt[SEND_LINE]) attempt[SEND_LINE]({ ...line, text: line.text.slice(0, LOG_LENGTH_MAX) });
+  else console.error(line.text);
+}
+
 /** One execution of a task. */
 export class Attempt {
   #controller = new AbortController();
   #timer;
+  context; // The failure hook runs in this asynchronous context, which is inside `aroundTask`.
   wait = (seconds) => this.#wait(seconds * 1000); // An attempt against fakes replaces this.
 
   constructor(task, request) {
@@ -64,6 +83,10 @@ export class Attempt {
     // These are hidden, so that a copy of the argument is still JSON.
     Object.defineProperty(first, "signal", { value: this.#controller.signal });
     Object.defineProperty(first, "sleep", { value: sleep });
+    Object.defineProperty(first, "name", { value: task.name ?? "test" });
+    Object.defineProperty(first, "traceparent", { value: request.traceparent });
+    Object.defineProperty(first, "traceId", { value: request.traceparent?.split("-")[1] });
+    Object.defineProperty(first, SEND_LINE, { value: request.sendLine });
     attemptArguments.add(first);
     const args = [first, ...decodeOrdinary(request.arguments)];
     Object.assign(this, { task, id, timeout, args });
@@ -75,8 +98,9 @@ export class Attempt {
     return execute().finally(() => clearTimeout(this.#timer));
   }
 
-  cancel() {
-    this.#abort("the task was cancelled", "AbortError");
+  cancel(hasTimedOut) {
+    if (hasTimedOut) this.#expire();
+    else this.#abort("the task was cancelled", "AbortError");
   }
 
   async #wait(ms) {

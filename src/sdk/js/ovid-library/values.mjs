@@ -134,7 +134,7 @@ export class Encoder {
       members.push(member);
     }
     const all = Reflect.ownKeys(record);
-    if (all.length > keys.length + (attemptArguments.has(record) ? 2 : 0)) {
+    if (all.length > keys.length && !attemptArguments.has(record)) {
       refuse(path, `has the property ${String(all.find((key) => !keys.includes(key)))}`);
     }
     return `{${members.join()}}`;

@@ -1,6 +1,6 @@
 // The process that a box starts: its socket, and its loop over the requests.
 
-import { fstatSync, readSync, realpathSync, writeSync } from "node:fs";
+import { fstatSync, read, readSync, realpathSync, writeSync } from "node:fs";
 import { Socket } from "node:net";
 import { basename, resolve } from "node:path";
 import { StringDecoder } from "node:string_decoder";
@@ -8,7 +8,9 @@ import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { Application } from "./application.mjs";
+import { hasAsyncLogger } from "./entity.mjs";
 import { fail, failure, unlessThrown } from "./errors.mjs";
+import { logError } from "./hooks.mjs";
 import { allowRealServices } from "./outside.mjs";
 import { noteServed } from "./sandbox.mjs";
 import { Sources } from "./sources.mjs";
@@ -18,11 +20,7 @@ const PROTOCOL = 1;
 const DESCRIPTOR = 3;
 const LINE_BYTES_MAX = 64 * 2 ** 20;
 const READS_PER_TURN = 64;
-
-/** Logs an exception or a rejection that nothing has caught, which would end the process. */
-function reportStray(kind, error) {
-  process.stderr.write(`${kind}: ${withOwnFrames(failure(error).traceback)}\n`);
-}
+const PENDING_WRITES_MS = 250; // An idle connection would keep the process from exiting by itself.
 
 /** Returns a function that takes the next bytes of the stream, and returns complete requests. */
 function requestParser() {
@@ -49,13 +47,13 @@ function replyLine({ id }, reply) {
   return replyLine({ id }, { error: "the state, result, effects and log exceed 64 MiB" });
 }
 
-/** Performs a blocking read or write of the socket, and exits if that is closed. */
+/** Performs a blocking read or write of the socket, and returns 0 if that is closed. */
 function transfer(operation, buffer, offset) {
   for (;;) {
     try {
-      return operation(DESCRIPTOR, buffer, offset, buffer.length - offset, null) || process.exit(0);
+      return operation(DESCRIPTOR, buffer, offset, buffer.length - offset, null);
     } catch (error) {
-      if (error.code === "EPIPE" || error.code === "ECONNRESET") process.exit(0);
+      if (error.code === "EPIPE" || error.code === "ECONNRESET") return 0;
       if (error.code !== "EINTR") throw error;
     }
   }
@@ -68,14 +66,27 @@ class BlockingSocket {
   #parse = requestParser();
   #requests = [];
   #answer;
+  #isOpen = true;
 
+  /** Returns undefined once the socket is closed. */
   nextRequest() {
-    while (this.#requests.length === 0) this.#receive();
+    while (this.#isOpen && this.#requests.length === 0) this.#receive();
     return this.#requests.shift();
   }
 
+  /** Lets the event loop run until `nextRequest` would not block. This costs some speed. */
+  async awaitRequest() {
+    while (this.#isOpen && this.#requests.length === 0) {
+      const count = await new Promise((resolve) =>
+        read(DESCRIPTOR, this.#buffer, 0, this.#buffer.length, null, (_, count) => resolve(count)),
+      );
+      if (!count) return; // The blocking read finds the reason.
+      this.#receive(count);
+    }
+  }
+
   write(line) {
-    for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent);
+    for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent) || line.length;
   }
 
   /** Requests that arrive before Ovid's answer wait for their turn. */
@@ -84,31 +95,49 @@ class BlockingSocket {
     if (line.length > LINE_BYTES_MAX) return { error: "the step has changed too many entries" };
     this.#answer = undefined;
     this.write(line);
-    while (!this.#answer) this.#receive();
-    return this.#answer;
+    while (this.#isOpen && !this.#answer) this.#receive();
+    return this.#answer ?? { error: "the worker is stopping" };
   }
 
-  #receive() {
+  #receive(count = transfer(readSync, this.#buffer, 0)) {
     this.reads++;
-    const bytes = this.#buffer.subarray(0, transfer(readSync, this.#buffer, 0));
-    for (const message of this.#parse(bytes)) {
+    this.#isOpen = count > 0;
+    for (const message of this.#parse(this.#buffer.subarray(0, count))) {
       if (message.type === "entries") this.#answer = message;
       else this.#requests.push(message);
     }
   }
 }
 
-function serveTasks(application) {
+/** Returns a promise that is fulfilled when the socket closes. */
+function serveTasks(application, features) {
   allowRealServices();
   const socket = new Socket({ fd: DESCRIPTOR });
   const parse = requestParser();
-  for (const event of ["end", "error"]) socket.on(event, () => process.exit(0));
   socket.on("data", (bytes) => {
     parse(bytes).forEach(async (request) => {
+      if (features?.includes("task_log")) {
+        request.sendLine = (line) => socket.write(replyLine(request, { task_log: line }));
+      }
       socket.write(replyLine(request, await application.reply(request)));
     });
   });
+  return new Promise((resolve) => socket.on("end", resolve).on("error", resolve));
 }
+
+/** Only a box allows `seconds` for exit handlers, and kills the process after them. */
+async function exit(application, seconds) {
+  if (!seconds) process.exit(0);
+  const keepAlive = setInterval(() => {}, 1000); // A hook may await a timer that is unreferenced.
+  await application?.hooks.exit(seconds);
+  clearInterval(keepAlive);
+  setTimeout(() => process.exit(0), PENDING_WRITES_MS).unref();
+}
+
+/** A logger may write from a timer or a stream that it has set up before the first step. */
+const mayHaveBackgroundWork = ({ packages = [] }) =>
+  packages.length > 0 ||
+  process.getActiveResourcesInfo().some((each) => /^(FSReq|TCP|Timeout)/.test(each));
 
 async function work(file, definition) {
   for (const stream of [process.stdout, process.stderr]) {
@@ -117,12 +146,12 @@ async function work(file, definition) {
     stream.on("error", () => {});
   }
   await setImmediate(); // The rest of the main module runs first.
-  process.on("uncaughtException", (error) => reportStray("uncaught exception", error));
-  process.on("unhandledRejection", (error) => reportStray("unhandled rejection", error));
+  process.on("uncaughtException", (error) => logError("uncaught exception", error));
+  process.on("unhandledRejection", (error) => logError("unhandled rejection", error));
 
   let application;
   // Ovid 0.6.0 does not say whether it wants the constants.
-  const greet = ({ features, role, wants_constants: wantsConstants = true }) => {
+  const greet = ({ features, role, sources: kept, wants_constants: wantsConstants = true }) => {
     try {
       application = new Application(definition);
       const description = application.greet(features);
@@ -134,25 +163,35 @@ async function work(file, definition) {
           unlessThrown(() => application.constants(sources.texts)),
         );
       }
-      return { protocol: PROTOCOL, ...sources.describe(), pipelining: true, ...description };
+      return { protocol: PROTOCOL, ...sources.describe(kept), pipelining: true, ...description };
     } catch (error) {
       return { protocol: PROTOCOL, ...failure(error) };
     }
   };
   const socket = new BlockingSocket();
-  for (;;) {
-    const request = socket.nextRequest();
+  let exitSeconds, mayLogLater;
+  for (let request; (request = socket.nextRequest()); ) {
     const isHello = request.type === "hello";
+    if (isHello) exitSeconds = request.exit_seconds;
     const readTable = (read) => socket.readTable(request, read);
     const reply = isHello ? greet(request) : application.reply(request, readTable);
     socket.write(replyLine(request, reply instanceof Promise ? await reply : reply));
-    if (isHello && request.role === "tasks") return serveTasks(application);
+    if (isHello && request.role === "tasks") {
+      await serveTasks(application, request.features);
+      break;
+    }
+    if (isHello) mayLogLater = mayHaveBackgroundWork(reply);
+    const isOnBox = exitSeconds > 0;
+    if (application?.hooks.isBusy || (isOnBox && (mayLogLater || hasAsyncLogger))) {
+      await socket.awaitRequest();
+    }
     // Blocking reads are fastest, but console.log leaves callbacks that only the event loop frees.
     if (socket.reads >= READS_PER_TURN) {
       socket.reads = 0;
       await setImmediate();
     }
   }
+  await exit(application, exitSeconds);
 }
 
 const hasSocket = () => unlessThrown(() => fstatSync(DESCRIPTOR).isSocket());

@@ -1,5 +1,6 @@
 // Workflows: the class that applications extend, and the steps in which their events run.
 
+import { VerifiedArguments } from "./checksums.mjs";
 import {
   Entity,
   EntityType,
@@ -10,7 +11,16 @@ import {
   steps,
   TYPE_CLASS,
 } from "./entity.mjs";
-import { fail, isDelay, own, Refused, RESULT_BYTES_MAX, shortened, show } from "./errors.mjs";
+import {
+  fail,
+  isDelay,
+  own,
+  Refused,
+  RESULT_BYTES_MAX,
+  shortened,
+  show,
+  stackTrace,
+} from "./errors.mjs";
 import { installGuards } from "./hazards.mjs";
 import { abridged, ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
 import { Replay } from "./replay.mjs";
@@ -51,7 +61,15 @@ function refuseUse(workflow, action, hint) {
 const journalOf = (workflow) =>
   steps.get(workflow)?.journal ?? fail("a workflow has no journal while it is being constructed");
 
+/** The stack of a class's first construction shows where that class is declared. */
+const declarations = new WeakMap();
+
 export class Workflow extends Entity {
+  constructor() {
+    super();
+    if (!declarations.has(new.target)) declarations.set(new.target, stackTrace());
+  }
+
   static get [TYPE_CLASS]() {
     return WorkflowType;
   }
@@ -290,6 +308,7 @@ function methodOf(type, property, body) {
 
 /** What is known about a subclass of Workflow. */
 class WorkflowType extends EntityType {
+  verified = new VerifiedArguments();
   isWorkflow = true;
 
   constructor(Class) {
@@ -299,6 +318,7 @@ class WorkflowType extends EntityType {
       fail(`${Class.name}.${name} is a table, which a workflow cannot have, because ${reason}`);
     }
     super(Class, Workflow);
+    this.declaration = declarations.get(Class);
     if (this.storedFields.has(RECORD_NAME)) fail(`the name ${RECORD_NAME} is reserved`);
     this.retention = Class.retention ?? RETENTION_SECONDS;
     if (!isDelay(this.retention)) {
@@ -369,6 +389,7 @@ class WorkflowType extends EntityType {
     const stored = JSON.parse(state);
     const before = JSON.parse(this.encode(workflow));
     journal.pending = journal.members; // Only a real step decides an open first.
+    step.isDryRun = true;
     const after = JSON.parse(await this.proceed(step));
     // A field that the stored state lacks is new, and may have any value.
     for (const { name, storedName } of this.fields.filter((each) => each.storedName in stored)) {
@@ -442,6 +463,7 @@ class WorkflowType extends EntityType {
       });
     }
     dropSignals(step, "has ended");
+    step.finalRecord = step.journal.encode();
     step.journal.finish(outcome);
     step.awaited = "";
     this.forgetIn(step, this.retention);
