@@ -14,7 +14,8 @@ namespace {
 /// So small that a simulated node fills many segments.
 constexpr store::Settings kSettings{.segment_bytes = 2048, .ahead_bytes = 512};
 constexpr std::size_t kSectorBytes = 512;
-constexpr int kCommitsPerMarkSync = 8;
+/// Removals need no sync, so a slow disk does not prolong them.
+constexpr base::Duration kRemovalTime = std::chrono::microseconds(100);
 constexpr std::uint64_t kEverywhere = std::numeric_limits<std::uint64_t>::max();
 
 store::AgentNumber number_of(agent::AgentId agent) {
@@ -59,7 +60,7 @@ std::optional<std::string> Disk::open() {
   last_transaction_at_ = kEverywhere;  // the log knows what was there when it was opened
   last_file_.clear();
   recovered_ = std::move(contents);
-  commit_.emplace(std::move(log));
+  commit_.emplace(std::move(log), agenda_.now());
   return std::nullopt;
 }
 
@@ -117,7 +118,7 @@ store::GroupCommit& Disk::commit() {
     auto& fresh = std::get<store::Opened>(opened);
     tampered_ = false;
     making_ = std::move(fresh.plan);
-    commit_.emplace(std::move(fresh.log));
+    commit_.emplace(std::move(fresh.log), agenda_.now());
   }
   return *commit_;
 }
@@ -152,7 +153,7 @@ void Disk::sync(std::uint64_t number) {
 /// Reading takes no time. The steps of a plan are carried out when its time is over, or, if the
 /// process ends before, some of them.
 std::optional<std::string> Disk::go_on() {
-  while (auto work = commit_->next_work()) {
+  while (auto work = commit_->next_work(agenda_.now())) {
     if (auto* const plan = std::get_if<store::Plan>(&*work))
       begin(std::move(*plan));
     else if (auto failure = read(std::get<store::ReadFile>(*work).name))
@@ -165,30 +166,44 @@ std::optional<std::string> Disk::read(const std::string& name) {
   const std::vector<store::File> files = folder_.files();
   const auto file = std::ranges::find(files, name, &store::File::name);
   base::check(file != files.end(), "the log knows its files");
-  auto refusal = commit_->file_read(*file);
+  auto refusal = commit_->file_read(*file, agenda_.now());
   return refusal ? std::optional(std::move(refusal->why)) : std::nullopt;
 }
 
 void Disk::begin(store::Plan plan) {
   plan_ = std::move(plan);
-  if (++commits_ % kCommitsPerMarkSync == 0) plan_.push_back(commit_->sync_mark());
   readable_after_ = making_.size() + readable_after(plan_);
   plan_.insert(plan_.begin(), std::make_move_iterator(making_.begin()),
                std::make_move_iterator(making_.end()));
   making_.clear();
-  done_at_ = agenda_.now() + std::max(least_, random_.between(time_.min, time_.max));
+  done_at_ = agenda_.now() + time_of_plan();
+}
+
+/// A sync of the mark takes no time, because a crash can only come before or after its one step.
+base::Duration Disk::time_of_plan() {
+  using Activity = store::GroupCommit::Activity;
+  if (commit_->activity() == Activity::SyncingMark) return {};
+  if (commit_->activity() == Activity::Removing) return kRemovalTime;
+  return std::max(least_, random_.between(time_.min, time_.max));
 }
 
 std::optional<Disk::Done> Disk::report() {
+  using Activity = store::GroupCommit::Activity;
   if (agenda_.now() < done_at()) return std::nullopt;
-  const store::Plan plan = std::exchange(plan_, {});
-  if (auto failure = carry_out(plan, plan.size())) return Done{.failure = std::move(*failure)};
-  const auto* const write = std::get_if<store::WriteBytes>(&plan.front());
-  last_transaction_at_ = write ? write->offset : kEverywhere;
-  last_file_ = write ? write->name : "";
-  const auto synced = commit_->plan_done();
-  if (auto failure = go_on()) return Done{.failure = std::move(*failure)};
-  return synced ? std::optional(Done{synced->number, synced->values}) : std::nullopt;
+  std::optional<Done> done;
+  do {
+    const store::Plan plan = std::exchange(plan_, {});
+    if (auto failure = carry_out(plan, plan.size())) return Done{.failure = std::move(*failure)};
+    if (commit_->activity() == Activity::Committing) {
+      const auto* const write = std::get_if<store::WriteBytes>(&plan.front());
+      last_transaction_at_ = write ? write->offset : kEverywhere;
+      last_file_ = write ? write->name : "";
+    }
+    if (const auto synced = commit_->plan_done(agenda_.now()))
+      done = Done{synced->number, synced->values};
+    if (auto failure = go_on()) return Done{.failure = std::move(*failure)};
+  } while (commit_->activity() == Activity::SyncingMark);
+  return done;
 }
 
 std::optional<std::string> Disk::carry_out(const store::Plan& plan, std::size_t steps) {

@@ -40,6 +40,7 @@ class Disk final : public node::Store {
 
   node::Recovery recover(agent::AgentId agent) override;
   std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override;
+  bool purge(std::uint64_t sync) override { return commit().purge(sync); }
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;
@@ -48,7 +49,7 @@ class Disk final : public node::Store {
   void takes(const SyncTime& time) { time_ = time; }
   /// Each takes at least so long.
   void slow_by(base::Duration least) { least_ = least; }
-  /// When the sync under way is over; kNever if there is none.
+  /// When the plan under way is over; kNever if there is none.
   base::Time done_at() const { return plan_.empty() ? base::kNever : done_at_; }
   struct Done {
     std::uint64_t number = 0;  ///< of the sync
@@ -103,6 +104,7 @@ class Disk final : public node::Store {
   std::optional<std::string> go_on();
   std::optional<std::string> read(const std::string& name);
   void begin(store::Plan plan);
+  base::Duration time_of_plan();
   /// Why one of the first so many steps has failed, if one has.
   std::optional<std::string> carry_out(const store::Plan& plan, std::size_t steps);
   void forget_process();
@@ -116,7 +118,6 @@ class Disk final : public node::Store {
   Folder copy_{512};
   bool damaged_ = false;
   bool tampered_ = false;  // the log was cut or exchanged since the store last opened
-  int commits_ = 0;
   /// Damage of the last transaction alone looks like the torn end of a crash, and is allowed to
   /// lose it. So only what comes before it is ever damaged: this is where it begins in the last
   /// file.
@@ -128,7 +129,7 @@ class Disk final : public node::Store {
   store::Plan making_;              // what is still to be done before the log's first plan
   Files files_;                     // until the first sync
   store::Contents recovered_;       // views into them
-  store::Plan plan_;                // empty: no sync is under way
+  store::Plan plan_;                // empty: none is under way
   std::size_t readable_after_ = 0;  // so many of its steps
   base::Time done_at_{};
 };

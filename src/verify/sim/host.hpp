@@ -142,6 +142,7 @@ class Host final : private link::Transport,
   std::vector<std::string> read_back(agent::AgentId agent, std::size_t part) override {
     return disk_.read_back(agent, part);
   }
+  bool purge(std::uint64_t sync) override { return disk_.purge(sync); }
   void append(agent::AgentId agent, std::string_view value) override;
   void checkpoint(agent::AgentId agent, std::string_view value) override;
   void sync(std::uint64_t number) override;

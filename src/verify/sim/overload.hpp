@@ -8,7 +8,7 @@
 // - a leader's queue is so short that it drops calls;
 // - steps or handlers are slow, so that the calls behind them must be sent again.
 //
-// The last two occur only if harness::Scenario::may_overload().
+// The last two occur only if service_sim::Scenario::may_overload().
 
 #include <cstddef>
 

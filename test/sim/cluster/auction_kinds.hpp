@@ -25,8 +25,8 @@
 #include "agents/entities/call.hpp"
 #include "agents/entities/kind.hpp"
 #include "agents/entities/observation.hpp"
-#include "agents/entities/workflow_record.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "verify/sim/service/checkers/group_checker.hpp"
 
@@ -133,7 +133,7 @@ class AuctionStep {
     Json& queued = record_["signals"];
     const bool is_awaited = entities::OpenWait(state_.dump()).may_end_with("@" + name);
     if (has_bugs_ && cents % 17 == 0) {
-      outcome_ = {Outcome::End::Refused, harness::kExpectedException};
+      outcome_ = {Outcome::End::Refused, service_sim::kExpectedException};
     } else if (is_awaited || queued.size() < kQueuedMax) {
       queued.push_back({{"name", name}});
       if (is_awaited) resolve(cents, pending_);
@@ -145,7 +145,7 @@ class AuctionStep {
   }
 
   void end_round(int number) {
-    if (has_bugs_ && number % 7 == 0) throw std::runtime_error(harness::kExpectedException);
+    if (has_bugs_ && number % 7 == 0) throw std::runtime_error(service_sim::kExpectedException);
     outcome_.timers.push_back({entities::kTimeoutMethod, context()});
     outcome_.cancellations.push_back({"appraise", "[]"});
     outcome_.tasks.clear();
@@ -158,7 +158,9 @@ class AuctionStep {
   void begin_round() {
     if (round() == kRounds) {
       record_ = {{"end", {{"result", nullptr}}}};
-      outcome_.timers.push_back({entities::kForgetMethod, "[]", std::chrono::seconds(1)});
+      // A retention of 1 s awaits a round of clock readings, and one of 2 s may be provisional.
+      const std::chrono::seconds retention(state_["name"].get<int>() % 300 == 0 ? 1 : 2);
+      outcome_.timers.push_back({entities::kForgetMethod, "[]", retention});
       outcome_.awaited = "";
       return;
     }

@@ -142,8 +142,8 @@ class Bank final : public entities::Application {
     using End = entities::TaskResult::End;
     const std::uint32_t mishap = attempt.number <= 4 ? environment.choose(32) : 32;
     if (mishap < (attempt.has_crashed ? 24U : 1U))
-      return {End::Crashed, harness::kExpectedException};
-    if (mishap == 1) return {End::Unstorable, harness::kExpectedException};
+      return {End::Crashed, service_sim::kExpectedException};
+    if (mishap == 1) return {End::Unstorable, service_sim::kExpectedException};
     if (mishap <= 4) return {End::Failed, "busy", some_time(environment)};
     if (mishap <= 9 && attempt.name == "audit") return {End::Failed, "busy", std::chrono::hours(1)};
     return {environment.choose(4) == 0 ? End::Refused : End::Returned,
@@ -163,7 +163,7 @@ class Bank final : public entities::Application {
     return std::chrono::milliseconds(environment.choose(3000));
   }
   void fail_early_version_at(std::int64_t cents) const {
-    if (version_ == 1 && cents % 23 == 0) throw std::runtime_error(harness::kExpectedException);
+    if (version_ == 1 && cents % 23 == 0) throw std::runtime_error(service_sim::kExpectedException);
   }
 
   /// Starts, restarts or cancels one of an account's two audits, or does nothing.
@@ -196,7 +196,7 @@ class Bank final : public entities::Application {
     const std::string to = std::to_string(arguments.empty() ? 0 : arguments[0]);
     if (method == "transfer" || method == "deposit") {
       const std::int64_t cents = arguments.at(1);
-      if (cents % 31 == 0) throw std::runtime_error(harness::kExpectedException);
+      if (cents % 31 == 0) throw std::runtime_error(service_sim::kExpectedException);
       if (own.cents < -150) outcome.end = Outcome::End::Refused;
       outcome.text = std::to_string(own.cents -= cents);
       if (method == "deposit") {

@@ -5,37 +5,19 @@ at least five, and only two with OVID_QUICK=1. With OVID_LONG=1 it runs whole ba
 named rare states have been reached, so that no state depends on a particular seed. The short
 form of a costly campaign does the same with batches of one seed.
 """
-import configparser
 import os
 import pathlib
 import re
 import subprocess
 import sys
 
+from campaigns import REPOSITORY, is_skipped, read_campaign
 from support.seeds import reach
 
-HERE = pathlib.Path(__file__).resolve().parent
-REPOSITORY = HERE.parents[2]
 OPERATIONS_PER_SEED_MIN = 20
 SEEDS_MIN = 5
 QUICK_SEEDS = 2
 BATCHES_MAX = 12
-
-
-def read_campaign(name):
-    campaigns = configparser.ConfigParser()
-    campaigns.read(HERE / "campaigns.ini")
-    return campaigns[name]
-
-
-def is_skipped(program, name):
-    """Says so if the program lacks the feature that the campaign needs."""
-    feature = read_campaign(name).get("needs")
-    if not feature or re.search(rf"(?m)^{feature} +yes", subprocess.check_output(
-            [pathlib.Path(program).resolve(), "features"], text=True)):
-        return False
-    print(f"skipped: campaign {name} needs a build with {feature}")
-    return True
 
 
 def simulate(program, campaign, seeds):

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from campaign_test import REPOSITORY, is_skipped, read_campaign
+from campaigns import REPOSITORY, is_skipped, read_campaign
 
 BATCH = 20
 HANG_S = 1200

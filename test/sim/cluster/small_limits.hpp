@@ -15,7 +15,7 @@ namespace ovid::test {
 /// The simulated operator raises the capacity with `ovid apply` when a shard needs that.
 inline void add_small_limits(app::AgentKind& kind) {
   using entities::Limits;
-  kind.rare_states.emplace_back(harness::kOverloadState);
+  kind.rare_states.emplace_back(service_sim::kOverloadState);
   kind.randomize = [others = std::move(kind.randomize)](config::Configuration& grid,
                                                         config::PhysicalId id,
                                                         const app::RandomBelow& random) {
@@ -23,6 +23,7 @@ inline void add_small_limits(app::AgentKind& kind) {
     if (random(2) == 0) return;
     config::Attributes& attributes = grid.agents.at(id).attributes;
     attributes.set(Limits::kCapacity, std::int64_t{1000} << random(3));
+    attributes.set(Limits::kHistories, attributes.number(Limits::kCapacity) / 4);
     attributes.set(Limits::kMargin, std::int64_t{250} << random(6));
     for (const char* name : {Limits::kBacklog, Limits::kParked, Limits::kReplies})
       if (random(3) == 0) attributes.set(name, std::int64_t{400} << random(3));

@@ -41,7 +41,8 @@ class Counting final : public agent::Agent, public agent::Shardable {
     for (std::uint64_t left = words.number(); left > 0; --left)
       effects.send(agent::Route{{1}},
                    fmt::format("sink{} 0 {} {}.{}", left % 3, key, number, left));
-    if (request->contents.ends_with("throw")) throw std::runtime_error(harness::kExpectedException);
+    if (request->contents.ends_with("throw"))
+      throw std::runtime_error(service_sim::kExpectedException);
     if (request->port.value >= agent::kFirstCallPort)
       effects.send(agent::Route{{request->port.value}}, std::to_string(number));
   }

@@ -9,7 +9,7 @@
 #include "replication/cluster/machine/tracer.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr std::size_t kInputBytesMax = 200;
@@ -69,4 +69,4 @@ std::unique_ptr<Plugin> make_agent_trace(ServiceRun& run) {
   return std::make_unique<AgentTracePlugin>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -6,10 +6,10 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
 std::unique_ptr<Plugin> make_agent_trace(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 #include "verify/sim/service/faults/planned_restarts.hpp"
 #include "verify/sim/service/mesh_gate.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr agent::TimerId kCollectTimer{16};
@@ -178,4 +178,4 @@ std::optional<std::string> BoxServices::pending() const {
   return std::nullopt;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "verify/sim/service/clients/operator_network.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class BoxServices final : public Plugin {
  public:
@@ -40,4 +40,4 @@ class BoxServices final : public Plugin {
   std::set<cluster::BoxNumber> restarting_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

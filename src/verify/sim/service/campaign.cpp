@@ -19,7 +19,7 @@
 #include "verify/sim/service/judged.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Each agent runs directly on the node of its box.
@@ -154,4 +154,4 @@ std::string simulate(std::vector<config::Configuration> files, const app::AgentK
   return simulate_service({std::move(files), kinds, campaign, *service}, campaign, *service);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -8,7 +8,7 @@
 #include "ovid/app/agent_kinds.hpp"
 #include "verify/sim/campaign.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Why one file cannot follow the other in a rehearsal; empty if they can, or if there is only one.
 std::string rehearsal_obstacle(const std::vector<config::Configuration>& files);
@@ -22,4 +22,8 @@ std::string rehearsal_obstacle(const std::vector<config::Configuration>& files);
 std::string simulate(std::vector<config::Configuration> files, const app::AgentKinds& kinds,
                      sim::CampaignOptions& campaign);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim
+
+namespace ovid {
+namespace harness = service_sim;  // box_simulation_test.cpp uses this name.
+}

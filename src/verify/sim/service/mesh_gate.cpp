@@ -6,7 +6,7 @@
 
 #include "core/base/fields.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr std::string_view kAdmission = "admission";
@@ -68,4 +68,4 @@ void MeshGate::set_up(cluster::BoxNumber box, bool is_up, agent::Effects& effect
     supervisor_.step(agent::PeerDown{{box}}, effects);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

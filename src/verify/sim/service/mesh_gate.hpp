@@ -10,7 +10,7 @@
 
 #include "replication/cluster/box/supervisor.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class MeshGate {
  public:
@@ -42,4 +42,4 @@ class MeshGate {
   std::uint64_t last_admission_ = 0;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

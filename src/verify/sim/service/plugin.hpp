@@ -11,7 +11,7 @@
 
 #include "replication/cluster/replica/context.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class SimulatedBox;
 
@@ -75,4 +75,4 @@ class Plugin {
   virtual std::string describe() const { return {}; }
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

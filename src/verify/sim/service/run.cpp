@@ -18,7 +18,7 @@
 #include "verify/sim/network/seeded_random.hpp"
 #include "verify/sim/service/judged.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 box::Scripted::NextLine each_of(std::vector<std::string> all) {
@@ -208,4 +208,4 @@ std::string Run::describe() const {
   return lines;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -16,7 +16,7 @@
 #include "verify/sim/campaign.hpp"
 #include "verify/sim/service/clients/scripted.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 inline constexpr base::Duration kThinkTimeMax = std::chrono::milliseconds(300);
 
@@ -58,7 +58,7 @@ class Run {
   virtual bool defers_liveness(const std::string& /*type*/) const { return false; }
   /// Runs the final checks, and returns the first violation.
   virtual std::optional<std::string> finish();
-  /// What the harness itself checks of this agent; may be empty.
+  /// What the simulator itself checks of this agent; may be empty.
   virtual std::string builtin_check(config::PhysicalId agent) const;
   /// Whether the agent runs now, if its box does.
   virtual bool is_deployed(config::PhysicalId /*agent*/) const { return true; }
@@ -84,4 +84,4 @@ class Run {
   std::set<std::string> deferred_;  // the types whose liveness finish() decides
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

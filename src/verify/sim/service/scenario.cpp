@@ -8,7 +8,7 @@
 #include "agents/kinds/service_spec.hpp"
 #include "replication/cluster/layout/planner.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 cluster::Spec simulated_spec(const Scenario& scenario, const config::Configuration& file) {
@@ -17,11 +17,12 @@ cluster::Spec simulated_spec(const Scenario& scenario, const config::Configurati
   spec.max_versions.clear();  // no operator would raise them
   for (auto& [name, number] : spec.boxes) number = scenario.boxes.at(name);
   if (scenario.mix != sim::Mix::Releases) return spec;
-  // The earlier release may not know the margin's attribute.
+  // The earlier release may not know the attributes of level 7.
   for (auto& [name, agent] : spec.agents) {
     const config::Attributes given = std::exchange(agent.attributes, {});
     for (const auto& [attribute, value] : given.all())
-      if (agent.logging != cluster::Logging::Keyed || attribute != cluster::kMarginAttribute)
+      if (agent.logging != cluster::Logging::Keyed ||
+          (attribute != cluster::kMarginAttribute && attribute != cluster::kHistoryAttribute))
         agent.attributes.set(attribute, value);
   }
   return spec;
@@ -78,4 +79,4 @@ config::Configuration Scenario::united() const {
   return all;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

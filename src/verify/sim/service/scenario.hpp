@@ -1,6 +1,6 @@
 #pragma once
 
-// The files of a service's campaign, and the options that concern its harness.
+// The files of a service's campaign, and the options that concern its simulation.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include "replication/cluster/layout/layout.hpp"
 #include "verify/sim/campaign.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Some seeds shed load early if the kind of an application has this among its rare states.
 inline constexpr const char* kOverloadState = "call rejected by an overloaded shard";
@@ -48,4 +48,4 @@ struct Scenario {
   bool restarts_agents;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -18,6 +18,7 @@
 #include "verify/sim/service/checkers/message_checker.hpp"
 #include "verify/sim/service/checkers/placement_checker.hpp"
 #include "verify/sim/service/checkers/progress_checker.hpp"
+#include "verify/sim/service/checkers/purge_checker.hpp"
 #include "verify/sim/service/checkers/salvage_checker.hpp"
 #include "verify/sim/service/clients/caller.hpp"
 #include "verify/sim/service/clients/operator.hpp"
@@ -37,7 +38,7 @@
 #include "verify/sim/service/faults/zone_outage.hpp"
 #include "verify/sim/service/judged.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr agent::TimerId kClientTick{2};
@@ -79,6 +80,10 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_redis_workers(*this));
   plugins_.push_back(make_expiry_checker(*this));
   plugins_.push_back(make_salvage_checker(*this));
+  // A purge says nothing about the code of a user's agent, so plain runs of such agents have none.
+  if (scenario.randomize && !scenario.checks_progress && seed % 4 == 3 &&
+      (scenario.files.size() > 1 || !redis_stores(*this).empty()))
+    plugins_.push_back(make_purge_checker(*this));
   plugins_.push_back(std::make_unique<AgentNetwork>(*this));
   network_ = find<AgentNetwork>();
   if (!scenario.is_unreliable) plugins_.push_back(make_message_checker(*this));
@@ -132,6 +137,9 @@ cluster::Settings ServiceRun::settings_of(const std::string& box, cluster::Obser
   if (scenario.randomize && seed % 8 == 0) settings.tuning.snapshot_cost = cluster::kStepsCostMax;
   // Most runs are too short for the default to let leadership return between their faults.
   if (scenario.randomize && seed % 5 != 0) settings.tuning.settling_time = std::chrono::seconds(1);
+  // A busy application that uses the time would otherwise never see a stale timestamp.
+  if (scenario.randomize && scenario.may_overload() && seed % 3 == 1)
+    settings.tuning.anticipates_rounds = false;
   const auto expects_overload = [this](const auto& each) {
     return std::ranges::count(kind_of(each.first).rare_states, kOverloadState) > 0;
   };
@@ -173,7 +181,7 @@ void ServiceRun::check_invariants(const std::string& name, const agent::Event& e
   if (const auto what = inspection_.check()) fail(name + ": " + *what);
 }
 
-/// Not applications, those of other languages, or those that the harness wraps in a terminal
+/// Not applications, those of other languages, or those that the simulator wraps in a terminal
 /// client.
 bool ServiceRun::is_inspected(const std::string& agent) const {
   if (inspection_.empty() || !ids_.contains(agent)) return false;
@@ -313,4 +321,4 @@ void SimulatedBox::stepped(const cluster::Machine& machine, const cluster::Input
   for (const auto& plugin : run_.plugins_) plugin->stepped(*this, machine, input, step, is_read);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

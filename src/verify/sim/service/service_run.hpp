@@ -20,7 +20,7 @@
 #include "verify/sim/service/run.hpp"
 #include "verify/sim/service/scenario.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class AgentNetwork;
 
@@ -161,4 +161,4 @@ class SimulatedBox final : public agent::Agent, private cluster::Observer {
   bool is_refused_ = false;  // its program is too old, and the process is about to end
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -179,6 +179,33 @@ TEST_F(ADisk, DoesNotSyncValuesOfATurnThatHasNotEnded) {
   EXPECT_EQ(kept(disk_), "a");
 }
 
+TEST_F(ADisk, CanCrashBetweenTheRemovalsOfObsoleteSegments) {
+  const std::string value(1500, 'x');
+  for (int i = 0; i < 10; ++i) {
+    disk_.append(kFirstOwner, value);
+    EXPECT_EQ(sync(disk_), "");
+  }
+  disk_.checkpoint(kFirstOwner, value);
+  EXPECT_EQ(sync(disk_), "");
+  const std::size_t files = disk_.files().size();
+  ASSERT_GT(files, 5u);
+  agenda_.advance(disk_.done_at());
+  EXPECT_FALSE(disk_.report());
+  EXPECT_EQ(disk_.files().size(), files - 1);
+  EXPECT_EQ(kept(disk_), value + "|");
+  EXPECT_EQ(disk_.files().size(), 2u);
+}
+
+TEST_F(ADisk, SyncsTheMarkWhenItIsDueWithoutAnEventOfItsOwn) {
+  disk_.takes({1s, 1s});
+  disk_.append(kFirstOwner, "a");
+  EXPECT_EQ(sync(disk_), "");
+  EXPECT_EQ(disk_.done_at(), base::kNever);
+  disk_.crash();
+  disk_.lose_power();
+  EXPECT_EQ(store::mark_in(disk_.files()).value().transaction, 1u);
+}
+
 TEST_F(ADisk, SaysWhyItFails) {
   disk_.append(kFirstOwner, "a");
   EXPECT_EQ(sync(disk_), "");

@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "verify/sim/service/faults/late_handlers.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using entities::Space;
@@ -217,4 +217,4 @@ void AdmissionChecker::check_growth() const {
         before, after, limit));
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 #include "agents/entities/limits.hpp"
 #include "verify/sim/service/checkers/entity_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Returns the bytes that count towards `capacity`.
 std::size_t counted_bytes(const table::Table& table, const entities::Limits& limits);
@@ -49,4 +49,4 @@ class AdmissionChecker {
   std::size_t freed_bytes_ = 0;  // of the delivered sends that are still in this shard's outbox
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

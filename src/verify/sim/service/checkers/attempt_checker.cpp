@@ -16,7 +16,7 @@
 #include "verify/sim/service/faults/planned_restarts.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr base::Duration kSignalWithin = std::chrono::seconds(1);
@@ -165,4 +165,4 @@ std::unique_ptr<Plugin> make_attempt_checker(ServiceRun& run) {
   return std::make_unique<AttemptChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

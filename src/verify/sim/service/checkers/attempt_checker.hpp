@@ -13,11 +13,11 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
 /// Needs the plugins FakeTasks and EntityChecker.
 std::unique_ptr<Plugin> make_attempt_checker(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -8,7 +8,7 @@
 #include "agents/kinds/service_spec.hpp"
 #include "agents/kvs/store_operation.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// In histories.
@@ -121,4 +121,4 @@ void BackupChecker::finish() {
               ") lacks an acknowledged write; " + *what);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -14,7 +14,7 @@
 #include "analysis/history/operation.hpp"
 #include "verify/sim/service/clients/caller.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class BackupChecker {
  public:
@@ -66,4 +66,4 @@ class BackupChecker {
   std::set<std::string> lost_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

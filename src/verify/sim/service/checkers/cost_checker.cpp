@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr std::size_t kOpenFetchesMax = 32;
@@ -76,4 +76,4 @@ void CostChecker::disconnected(cluster::BoxNumber peer) {
   std::erase_if(repairs_, [peer](const auto& each) { return each.second.from == peer; });
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -15,7 +15,7 @@
 
 #include "replication/cluster/replica/message.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class CostChecker {
  public:
@@ -45,4 +45,4 @@ class CostChecker {
   std::map<cluster::GroupId, Repair> repairs_;  // whose snapshot is incomplete
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

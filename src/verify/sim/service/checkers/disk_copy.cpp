@@ -4,7 +4,7 @@
 
 #include "replication/cluster/box/box_store.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 DiskCopy::DiskCopy(std::string box, std::span<const store::File> files) : box_(std::move(box)) {
   for (const store::File& file : files) files_.emplace_back(file.name, file.bytes);
@@ -46,4 +46,4 @@ void DiskCopy::zero(std::size_t bytes_max, const app::RandomBelow& random) {
   std::fill_n(&bytes[at], std::min(1 + random(bytes_max), used - at), '\0');
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

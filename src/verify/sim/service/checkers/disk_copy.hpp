@@ -13,7 +13,7 @@
 #include "ovid/app/agent_kinds.hpp"
 #include "runtime/operator/salvage/directories.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class DiskCopy {
  public:
@@ -32,4 +32,4 @@ class DiskCopy {
   std::vector<std::pair<std::string, std::string>> files_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -15,18 +15,19 @@
 #include "agents/entities/requests.hpp"
 #include "agents/entities/trace.hpp"
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "agents/entities/workload.hpp"
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/liveness.hpp"
 #include "verify/sim/service/checkers/admission_checker.hpp"
+#include "verify/sim/service/checkers/history_checker.hpp"
 #include "verify/sim/service/faults/fake_tasks.hpp"
 #include "verify/sim/service/faults/late_handlers.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// The first lookahead comes after so many steps, which then fill the last events of a report.
@@ -66,7 +67,9 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
                          .version = machine.state().version,
                          .elapsed = machine.state().timestamp.time.elapsed,
                          .before = machine.table(),
-                         .level = machine.state().level};
+                         .level = machine.state().level,
+                         .has_fresh_time = follows_round(machine.state().timestamp),
+                         .asked_time = step.asked_time};
   for (const cluster::Operation& each : step.operations) {
     if (each.kind == Kind::Reply && each.id == table::kObservers.value)
       done.observations.push_back(cluster::decode_stored<entities::Observation>(each.text));
@@ -155,11 +158,12 @@ void count_table_states(ServiceRun& run, const EntityModel& model, const EntityM
 /// Warns of each method with a timer that outlasts the run, because no call or fault races with it.
 /// That is the normal case for the waits of a workflow.
 void note_long_timers(ServiceRun& run, const entities::Schema& schema,
-                      const entities::Observation& seen) {
+                      const entities::Observation& seen, entities::HandlerCoverage& covered) {
   const entities::EntityId& entity = seen.message.event.entity;
   for (const entities::TimerChange& timer : seen.outcome.timers) {
-    if (!timer.delay || *timer.delay <= run.scenario.length || entities::is_hidden(timer.method))
-      continue;
+    if (!timer.delay || *timer.delay <= run.scenario.length) continue;
+    covered.has_long_timer |= timer.method != entities::kForgetMethod;
+    if (entities::is_hidden(timer.method)) continue;
     const std::string text =
         fmt::format("a timer of {}.{} is too long to fire in a run; `ovid explore` fires it",
                     schema.shown(entity).type, schema.shown_method(entity.type, timer.method));
@@ -260,6 +264,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   done.inputs = &inputs_;
   done.offers = check_limits(application, wiring, call, step, done);
   complete_terminations(run_, done);
+  check_histories(done, wiring.served_slots, entities::Limits(wiring.agent.attributes).histories);
   count_task_states(run_, done);
   count_table_states(run_, application.model, done);
   for (const entities::Observation& seen : done.observations)
@@ -273,7 +278,7 @@ void EntityChecker::follow(Checked& application, const cluster::Machine& machine
   application.explorer.follow(done, application.model);
   if (call) check_call(application, wiring, call->contents, step, &done);
   for (const entities::Observation& seen : done.observations) {
-    note_long_timers(run_, application.schema, seen);
+    note_long_timers(run_, application.schema, seen, application.coverage);
     show_step(application, wiring.plan.agent, seen, done.version);
   }
   check_loops(application, wiring.plan.agent);
@@ -584,4 +589,4 @@ void EntityChecker::finish() {
     run_.coverage.warnings[entities::refused_calls_warning()] = 1;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -20,7 +20,7 @@
 #include "verify/sim/service/checkers/lookahead.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class FakeTasks;
 
@@ -54,6 +54,9 @@ class EntityChecker final : public Plugin {
   /// The final checks do not run if a permanent fault keeps a story from its end.
   void note_story(const std::string& agent, bool is_unfinished) {
     has_unfinished_story_[agent] = is_unfinished;
+  }
+  entities::StoryCoverage& story_coverage(const std::string& agent) {
+    return applications_.at(agent).coverage.story;
   }
   /// Returns whether a plain entity has started a workflow.
   bool starts_workflows(const std::string& agent) const {
@@ -143,4 +146,4 @@ class EntityChecker final : public Plugin {
   bool has_returned_ = false;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -7,15 +7,16 @@
 #include <fmt/format.h>
 
 #include "agents/entities/check/task_ends.hpp"
-#include "agents/entities/json_parts.hpp"
-#include "agents/entities/task_steps.hpp"
+#include "agents/entities/host/task_steps.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/transaction.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "verify/sim/service/checkers/deadline_checker.hpp"
 #include "verify/sim/service/checkers/workflow_order.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using entities::Observation;
@@ -123,6 +124,7 @@ void EntityModel::follow(const Step& step) {
   WorkflowOrder order(partitions_, queues_);
   forwarded_.clear();
   version_ = step.version;
+  check_timeout_races(step);
   constexpr auto kNoEnd = Observation::Kind::Handled;
   Observation::Kind due_end = follow_request(step).value_or(kNoEnd);
   order.note_kept(step);  // A signal may pass one that has begun to wait in the same step.
@@ -187,8 +189,10 @@ void EntityModel::check_records(const Step& step, std::set<Partition> touched,
   for (const std::string_view key : step.written)
     if (static_cast<Space>(table::space_of(key)) == Space::Entry)
       partitions_[entities::partition_in(key)].entries.note_written(key);
-  for (const Partition partition : touched)
+  for (const Partition partition : touched) {
     history_[partition].emplace_back(step.now, compare(step.table, partition));
+    follow_provisional_deadlines(step, partition, partitions_[partition]);
+  }
 }
 
 void EntityModel::check_input(const Observation& seen, const Step& step) {
@@ -271,7 +275,7 @@ EntityModel::Work EntityModel::take_timer(const Observation& seen, const Step& s
   if (found == timers.end())
     violate("the timer {} has fired twice, or after it was cancelled", event_text(event));
   const EntityPartition::Timer timer = found->second;
-  if (seen.now < timer.deadline)
+  if (seen.now < timer.deadline || timer.provisional_delay)
     violate("the timer {} has fired before its deadline", event_text(event));
   if (const base::Duration early = timer.not_before - step.now; early > step.tolerance)
     violate("the timer {} has fired {:.3f} ms early", event_text(event), base::in_ms(early));
@@ -446,6 +450,7 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, const 
         partition_of(entity).tasks[sequence++] = {delayed_work(work, step, {}), {open}};
     task.restart(time_of(step.table, entities::partition_of(entity.key), step.elapsed),
                  cause.not_before);
+    task.is_provisional = !step.may_start_deadlines();
   }
 }
 
@@ -474,6 +479,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     const base::Duration delay = *timer.delay;
     partition.timers[event] = {delayed_work(cause, step, delay),
                                seen.now.value_or(base::Duration()) + delay};
+    if (!step.may_start_deadlines()) partition.timers[event].provisional_delay = delay;
     partition.timers[event].is_awaited &= timer.method != entities::kForgetMethod;
   }
 }
@@ -599,9 +605,14 @@ void EntityModel::restore(const Images& images, base::Time now,
       timer.is_awaited =
           timer.deadline <= reached + kAwaitedDelayMax && event.method != entities::kForgetMethod;
       if (!timer.is_parked) timer.not_before = taken + (timer.deadline - reached);
+      if (event.method == entities::kForgetMethod && !timer.is_parked)
+        timer.provisional_delay = provisional_in(table, event.entity).retention;
     }
     for (auto& [sequence, result] : partition.results) result.was_parked = true;
-    for (const auto& [sequence, task] : partition.tasks) started_.at(task.open.id).ended.reset();
+    for (auto& [sequence, task] : partition.tasks) {
+      started_.at(task.open.id).ended.reset();
+      task.is_provisional = provisional_in(table, task.open.entity).has_task(sequence);
+    }
     // A partition without a header has never seen the time, and takes that of any shard.
     if (table.find(prefix_of(Space::Header, at)))
       partition.time = reached + (aged_until.value_or(taken) - taken);
@@ -635,4 +646,4 @@ std::optional<std::string> EntityModel::pending() const {
   return std::nullopt;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

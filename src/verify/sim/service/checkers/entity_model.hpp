@@ -18,7 +18,7 @@
 #include "replication/cluster/layout/settings.hpp"
 #include "verify/sim/service/checkers/entity_partition.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Returns a hash of what a handler is shown. `sample` is sample_of() the state's tables.
 std::uint64_t digest_of_input(const entities::Event& event, const entities::StoredState* state,
@@ -62,7 +62,10 @@ class EntityModel {
     table::Table before{};
     agent::Level level = agent::kFirstLevel;
     std::vector<Offer> offers{};
+    bool has_fresh_time = true;
+    bool asked_time = false;  ///< The group then never counts how stale the time was.
 
+    bool may_start_deadlines() const { return has_fresh_time || asked_time; }
     /// Returns the version of the state that an observation stores.
     std::uint32_t version_of(const entities::Observation& seen) const;
   };
@@ -160,4 +163,4 @@ class EntityModel {
   std::map<entities::Partition, std::vector<std::pair<base::Time, std::uint64_t>>> history_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -6,9 +6,9 @@
 
 #include "agents/entities/trace.hpp"
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using entities::Space;
@@ -142,6 +142,13 @@ base::Duration time_of(const table::Table& table, entities::Partition partition,
   return header ? elapsed + header->clock_offset : elapsed;
 }
 
+entities::ProvisionalDeadlines provisional_in(const table::Table& table,
+                                              const entities::EntityId& entity) {
+  using entities::ProvisionalDeadlines;
+  return entities::read_record<ProvisionalDeadlines>(table, prefix_of(Space::Provisional, entity))
+      .value_or(ProvisionalDeadlines{});
+}
+
 bool is_host_timer(const entities::Event& timer) {
   return timer.method == entities::kAdmitMethod || timer.method == entities::kExpectMethod;
 }
@@ -157,4 +164,4 @@ std::optional<base::Duration> timeout_of(const table::Table& table,
   return cluster::decode_stored<entities::StoredTimer>(timer->value).deadline;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -13,7 +13,7 @@
 #include "verify/sim/service/checkers/table_model.hpp"
 #include "verify/sim/service/checkers/task_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 struct EntityPartition {
   /// Something that has yet to take effect.
@@ -34,6 +34,8 @@ struct EntityPartition {
     bool is_parked = false;
     /// A timeout has waited for an expected event up to this time.
     base::Duration held_until = base::Duration::min();
+    /// It was set with a stale timestamp, and this delay has yet to count from a fresh one.
+    std::optional<base::Duration> provisional_delay{};
   };
   struct Task : Work, TaskModel {};
   /// A send, or the end of a task.
@@ -83,6 +85,8 @@ std::map<entities::Partition, std::uint64_t> read_lanes(const table::Table& tabl
                                                         entities::Space space);
 base::Duration time_of(const table::Table& table, entities::Partition partition,
                        base::Duration elapsed);
+entities::ProvisionalDeadlines provisional_in(const table::Table& table,
+                                              const entities::EntityId& entity);
 /// Returns whether the host has set this timer for itself. The model has no such timers.
 bool is_host_timer(const entities::Event& timer);
 bool has_expected_event(const table::Table& table, const entities::EntityId& workflow);
@@ -93,4 +97,4 @@ std::optional<base::Duration> timeout_of(const table::Table& table,
 /// Returns "Order/17 place(item="tea")", with the stored names.
 std::string event_text(const entities::Event& event);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "verify/sim/service/clients/checked_calls.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kKeyExpired = "untouched key expired";
@@ -117,4 +117,4 @@ std::unique_ptr<Plugin> make_expiry_checker(ServiceRun& run) {
   return std::make_unique<ExpiryChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -7,8 +7,8 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 std::unique_ptr<Plugin> make_expiry_checker(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

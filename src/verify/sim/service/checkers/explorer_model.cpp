@@ -11,7 +11,7 @@
 
 #include "core/base/shown.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using StateItem = entities::ApplicationState::Item;
@@ -185,4 +185,4 @@ void ExplorerModel::restore(const EntityModel& model) {
   orders_.clear();
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 #include "agents/entities/check/application_state.hpp"
 #include "verify/sim/service/checkers/entity_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// States, samples of their tables, timers and tasks are compared with the host's table. No single
 /// table shows whether a send has taken effect, so sends are compared with the EntityModel, which
@@ -41,4 +41,4 @@ class ExplorerModel {
   std::map<entities::EntityId, entities::TimerOrder> orders_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

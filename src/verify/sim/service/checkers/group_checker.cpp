@@ -8,7 +8,7 @@
 #include "core/base/text_hash.hpp"
 #include "replication/cluster/layout/controller.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 using cluster::BoxNumber;
 using cluster::GroupId;
@@ -193,4 +193,4 @@ std::optional<std::string> GroupChecker::unsettled() const {
   return std::nullopt;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

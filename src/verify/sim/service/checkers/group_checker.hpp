@@ -16,7 +16,7 @@
 #include "ovid/agent/promises.hpp"
 #include "replication/cluster/replica/context.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// The text of an exception that a test agent throws on purpose. Any other one fails the run.
 inline constexpr const char* kExpectedException = "an exception that the simulator expects";
@@ -107,4 +107,4 @@ class GroupChecker final : public cluster::Observer, public agent::Promises {
   std::map<std::pair<std::string, std::string>, Text> texts_;  // by agent and text
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "core/base/shown.hpp"
 #include "runtime/gateways/http/parser.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Changes are awaited for this long after the workload, since timers may go on making them.
@@ -108,4 +108,4 @@ std::string HttpChecker::describe() const {
   return "checked: HTTP statuses match what took effect; waiting queries miss no change\n";
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

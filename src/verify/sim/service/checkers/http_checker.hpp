@@ -13,7 +13,7 @@
 #include "agents/entities/call.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class HttpChecker final : public Plugin {
  public:
@@ -65,4 +65,4 @@ class HttpChecker final : public Plugin {
   std::uint64_t moment_ = 0;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

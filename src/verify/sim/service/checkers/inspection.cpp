@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 void Inspection::add(agent::Promises* invariants) {
   if (auto* inspector = dynamic_cast<agent::Inspector*>(invariants))
@@ -38,4 +38,4 @@ std::optional<std::string> Inspection::check() {
   return std::nullopt;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "ovid/agent/explore.hpp"
 #include "replication/cluster/machine/machine.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class Inspection {
  public:
@@ -37,4 +37,4 @@ class Inspection {
   agent::Inspector::Agents shown_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "replication/config/topology.hpp"
 #include "verify/sim/service/faults/planned_restarts.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// A fault or a change may cause an election so much later.
@@ -114,4 +114,4 @@ std::unique_ptr<Plugin> make_leader_checker(ServiceRun& run) {
   return std::make_unique<LeaderChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

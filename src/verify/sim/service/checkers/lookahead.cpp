@@ -11,12 +11,12 @@
 #include <fmt/format.h>
 
 #include "agents/entities/check/task_ends.hpp"
-#include "agents/entities/partition_calls.hpp"
+#include "agents/entities/relay/partition_calls.hpp"
 #include "agents/entities/trace.hpp"
 #include "verify/sim/network/seeded_random.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Later attempts of a task keep this number, so that its state repeats.
@@ -227,4 +227,4 @@ LookaheadResult look_ahead(const LookaheadStart& start, entities::Timers timers,
   return std::move(lookahead.result);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -15,7 +15,7 @@
 #include "agents/entities/check/settle.hpp"
 #include "verify/sim/service/checkers/entity_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Each of these functions may be empty, and may throw an EntityModel::Violation.
 struct LookaheadWatcher {
@@ -50,4 +50,4 @@ struct LookaheadResult {
 LookaheadResult look_ahead(const LookaheadStart& start, entities::Timers timers,
                            const LookaheadWatcher& watcher = {});
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

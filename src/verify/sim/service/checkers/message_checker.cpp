@@ -16,7 +16,7 @@
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kBacklogDuringMove = "slots moved while messages were under way";
@@ -197,4 +197,4 @@ std::unique_ptr<Plugin> make_message_checker(ServiceRun& run) {
   return std::make_unique<MessageChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -11,8 +11,8 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 std::unique_ptr<Plugin> make_message_checker(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// These are the zones or the hosts of a layout. A box without one is alone in its own.
@@ -123,4 +123,4 @@ std::unique_ptr<Plugin> make_placement_checker(ServiceRun& run) {
   return std::make_unique<PlacementChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

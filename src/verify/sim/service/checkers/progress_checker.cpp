@@ -14,7 +14,7 @@
 #include "verify/sim/service/clients/caller.hpp"
 #include "verify/sim/service/faults/zone_outage.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kServedDuringChange = "request answered while slots move";
@@ -190,4 +190,4 @@ std::string ProgressChecker::describe() const {
   return "checked: a store with a healthy majority answers every request within 3 s\n";
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

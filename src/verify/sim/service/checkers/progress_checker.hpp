@@ -15,7 +15,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Makes batches small enough to fill up, but not so small that the leader is overloaded.
 void shrink_batches(cluster::Tuning& tuning, bool may_move_slots);
@@ -58,4 +58,4 @@ class ProgressChecker final : public Plugin {
   std::map<cluster::BoxNumber, base::Time> outside_at_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "core/base/check.hpp"
 #include "core/base/shown.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 std::string on_one_line(std::string_view reply) {
@@ -120,4 +120,4 @@ std::string text_of(const RedisOperation& operation) {
                      operation.reply ? on_one_line(*operation.reply) : "unknown");
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

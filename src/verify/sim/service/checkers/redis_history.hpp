@@ -13,7 +13,7 @@
 #include "analysis/history/checker.hpp"
 #include "verify/sim/service/checkers/redis_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 inline constexpr std::size_t kRedisOperationsMax = 64;
 
@@ -31,4 +31,4 @@ RedisVerdict check_redis_history(const std::vector<RedisOperation>& operations,
 /// On one line, for messages.
 std::string text_of(const RedisOperation& operation);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -13,7 +13,7 @@
 #include "core/base/numbers.hpp"
 #include "core/base/shown.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kNilReply = "$-1\r\n";
@@ -278,4 +278,4 @@ std::string RedisModel::text() const {
   return fmt::format("{}", fmt::join(entries, " "));
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

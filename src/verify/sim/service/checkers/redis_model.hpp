@@ -13,7 +13,7 @@
 
 #include "ovid/base/time.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// The name in capitals, then the arguments. A key is only ever used with commands of one type.
 using RedisCommand = std::vector<std::string>;
@@ -75,4 +75,4 @@ class RedisModel {
   std::map<std::int64_t, std::string> watches_;  // those whose key is unchanged
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

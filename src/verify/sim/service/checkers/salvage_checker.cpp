@@ -26,7 +26,7 @@
 #include "verify/sim/service/clients/checked_calls.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kSalvagedInMove = "directories salvaged during a resharding";
@@ -378,4 +378,4 @@ std::unique_ptr<Plugin> make_salvage_checker(ServiceRun& run) {
   return std::make_unique<SalvageChecker>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -4,7 +4,7 @@
 
 #include "agents/kvs/redis_commands.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 StoreCopy::StoreCopy(std::span<const cluster::Image> images) {
   for (const cluster::Image& image : images) {
@@ -31,4 +31,4 @@ std::vector<std::string> StoreCopy::strings(const resp::Arguments& command) {
   return {elements.begin(), elements.end()};
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -11,7 +11,7 @@
 #include "agents/kvs/resp.hpp"
 #include "replication/cluster/layout/settings.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class StoreCopy {
  public:
@@ -26,4 +26,4 @@ class StoreCopy {
   std::vector<std::pair<cluster::SlotSet, agents::Keyspace>> shards_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

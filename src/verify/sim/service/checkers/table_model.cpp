@@ -13,7 +13,7 @@
 #include "verify/sim/network/seeded_random.hpp"
 #include "verify/sim/service/checkers/task_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using entities::EntityId;
@@ -207,4 +207,4 @@ bool check_salvage_of_tables(std::vector<cluster::Image> images, std::uint64_t s
   return true;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

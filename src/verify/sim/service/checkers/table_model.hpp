@@ -14,7 +14,7 @@
 #include "agents/entities/records.hpp"
 #include "replication/cluster/layout/settings.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// The entries of one partition. Each check throws an EntityViolation if the records differ.
 class TableModel {
@@ -70,4 +70,4 @@ std::uint64_t sample_of(const entities::Tables& tables);
 /// other entries must stay as they were, and be readable. Returns false if it has no entries.
 bool check_salvage_of_tables(std::vector<cluster::Image> images, std::uint64_t seed);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

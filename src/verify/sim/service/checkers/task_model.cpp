@@ -8,7 +8,7 @@
 #include "core/base/shown.hpp"
 #include "verify/sim/service/checkers/group_checker.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// The upper half of cluster::code_id() is the version, and no two simulated releases share one.
@@ -56,7 +56,7 @@ const FakedAttempt& TaskModel::attempt_behind(const Report& report) const {
 
 bool TaskModel::has_expired(const Report& report) const {
   const std::optional<base::Duration>& limit = report.declared.give_up_after;
-  if (!limit || progress.is_unstorable ||
+  if (!limit || progress.is_unstorable || is_provisional ||
       report.time < progress.since.value_or(report.time) + *limit)
     return false;
   if (const base::Duration early = limits_from + *limit - report.latest; early > base::Duration())
@@ -107,4 +107,4 @@ std::string TaskModel::text() const {
   return fmt::format("the task {} of {}", open.task.name, text_of(open.entity));
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

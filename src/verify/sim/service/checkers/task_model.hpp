@@ -12,7 +12,7 @@
 #include "agents/entities/requests.hpp"
 #include "verify/sim/service/faults/faked_task.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// A guarantee of applications is broken.
 struct EntityViolation : std::runtime_error {
@@ -52,6 +52,7 @@ struct TaskModel {
   base::Time limits_from{};  ///< `progress.since` is no earlier in true time.
   base::Time retried{};      ///< by an operator
   std::optional<Delay> delay{};
+  bool is_provisional = false;  ///< `progress.since` has yet to be taken from a fresh timestamp.
 
  private:
   const FakedAttempt& attempt_behind(const Report& report) const;
@@ -59,4 +60,4 @@ struct TaskModel {
   bool fails_for_good(const Report& report, const FakedAttempt& attempt);
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

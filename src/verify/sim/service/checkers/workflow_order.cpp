@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using Cause = entities::Event::Cause;
@@ -95,7 +95,10 @@ void WorkflowOrder::note_offers(const Step& step) {
     if (event.has_caller() && counts) partition.turned_away_calls[event.entity][event.method] = now;
     if (event.has_caller() && !is_turned_away)
       partition.turned_away_calls[event.entity].erase(event.method);
-    EntityPartition::Work* work = find_message(message);
+    EntityPartition::Message* const known = find_message(message);
+    // This may be a duplicate of a send that the shard has kept below level 7.
+    if (known && !known->offered) known->offered = known->reached;
+    EntityPartition::Work* work = known;
     if (event.cause == Cause::Result && partition.tasks.contains(message.sequence))
       work = &partition.tasks.at(message.sequence);
     if (work && !work->offered) work->offered = now;
@@ -257,4 +260,4 @@ bool WorkflowOrder::may_pass(const entities::Schema& schema, const entities::Obs
          (wait.may_end_with(send.event) && send.event.method != earlier.message.event.method);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -1,17 +1,17 @@
 #pragma once
 
 // Checks in which order a workflow gets its events. The host orders them by sequence numbers
-// (agents/entities/event_order.hpp), and this model by the time of the partition.
+// (agents/entities/workflows/event_order.hpp), and this model by the time of the partition.
 
 #include <map>
 #include <optional>
 #include <set>
 #include <vector>
 
-#include "agents/entities/workflow_record.hpp"
+#include "agents/entities/workflows/workflow_record.hpp"
 #include "verify/sim/service/checkers/entity_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// It borrows the partitions and the queues of an EntityModel, and lives for one step.
 class WorkflowOrder {
@@ -63,4 +63,4 @@ class WorkflowOrder {
   std::set<entities::EntityId> with_new_wait_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

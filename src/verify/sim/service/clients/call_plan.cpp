@@ -5,7 +5,7 @@
 
 #include "verify/sim/service/faults/message_faults.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 std::vector<std::vector<CallSlot>> plan_calls(const Scenario& scenario, std::size_t callers,
                                               std::uint64_t seed) {
@@ -37,4 +37,4 @@ std::vector<std::vector<CallSlot>> plan_calls(const Scenario& scenario, std::siz
   return slots;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

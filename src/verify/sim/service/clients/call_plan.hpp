@@ -8,7 +8,7 @@
 
 #include "verify/sim/service/scenario.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// A caller that still waits for a reply, or whose box is down, lets its slot pass.
 struct CallSlot {
@@ -20,4 +20,4 @@ struct CallSlot {
 std::vector<std::vector<CallSlot>> plan_calls(const Scenario& scenario, std::size_t callers,
                                               std::uint64_t seed);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

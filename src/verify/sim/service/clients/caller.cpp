@@ -23,7 +23,7 @@
 #include "verify/sim/service/clients/http_client.hpp"
 #include "verify/sim/service/faults/late_handlers.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr base::Duration kSlotLatenessMax = std::chrono::milliseconds(500);
@@ -191,8 +191,11 @@ class Callers::Caller final : public Client {
   void complete_in_story(const cluster::Result& result) {
     story_->is_waiting = false;
     if (result.outcome != cluster::Outcome::Replied) return;
+    entities::StoryCoverage& covered = run_.find<EntityChecker>()->story_coverage(agent_);
+    covered.note_reply(*story_->story, story_->progress.position, result.text);
     story_->progress =
         story_->story->after(story_->progress, story_->progress.position, result.text);
+    covered.note_skipped(*story_->story, story_->progress);
     run_.world().note_progress();
     note_story();
   }
@@ -239,7 +242,7 @@ class Callers::Caller final : public Client {
     if (!call) return false;
     if (!call->idempotency_key.empty()) return true;
     if (!story_ && base::text_hash("idempotency", run_.seed + slot) % 4 == 0) return false;
-    call->idempotency_key = fmt::format("{}{}", story_ ? "ovid-story-" : "k", slot);
+    call->idempotency_key = fmt::format("{}{}", story_ ? "ovidStory" : "k", slot);
     request = text_of(*call);
     return true;
   }
@@ -375,4 +378,4 @@ void Callers::finish() {
   if (auto what = history.violation()) run_.fail(*std::move(what));
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -18,7 +18,7 @@
 #include "verify/sim/service/clients/call_plan.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Whether the agent is a key-value store that only simulated clients write to.
 bool is_checked_store(const Run& run, config::PhysicalId agent);
@@ -68,4 +68,4 @@ class Callers final : public Plugin {
   std::map<std::string, std::vector<std::string>> final_reads_;  // by store: of keys used only once
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

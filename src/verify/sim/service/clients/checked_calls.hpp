@@ -16,7 +16,7 @@
 #include "verify/sim/service/clients/caller.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Shows every call and its result to the checkers, and shortens the reply timeout to fit a
 /// run. Owned by a Client.
@@ -110,4 +110,4 @@ class CheckedCalls final : public cluster::Calls {
   bool detached_ = false;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

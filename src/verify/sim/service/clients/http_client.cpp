@@ -10,12 +10,12 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "core/base/shown.hpp"
 #include "runtime/gateways/http/openapi.hpp"
 #include "verify/sim/service/checkers/entity_checker.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 namespace http = gateways::http;
@@ -378,4 +378,4 @@ std::optional<std::string> HttpClient::pending() const {
   return std::nullopt;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

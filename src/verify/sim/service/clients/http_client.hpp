@@ -14,7 +14,7 @@
 #include "verify/sim/service/checkers/http_checker.hpp"
 #include "verify/sim/service/clients/recorded_reads.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// It splits and pipelines its requests, and loses connections. A query that has no result yet is
 /// repeated on a connection of its own, where it waits. Some queries are repeated as streams, whose
@@ -83,4 +83,4 @@ class HttpClient {
   std::list<Connection> waiting_;  // each has one query
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

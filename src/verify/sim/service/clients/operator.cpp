@@ -26,7 +26,7 @@
 #include "verify/sim/service/checkers/entity_checker.hpp"
 #include "verify/sim/service/faults/upgrades.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// The odds below are per interval.
@@ -586,4 +586,4 @@ std::unique_ptr<Plugin> make_operator(ServiceRun& run) {
   return std::make_unique<Operator>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -6,7 +6,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Runs the code of the real commands. It applies the later files of the scenario, and draws
 /// backups, restores, upgrades, aborts, drops of sends and timers, and the loss of a majority. It
@@ -14,4 +14,4 @@ namespace ovid::harness {
 /// its margin. Needs the plugins Callers, BoxServices, EntityChecker and Upgrades.
 std::unique_ptr<Plugin> make_operator(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -7,7 +7,7 @@
 
 #include "verify/sim/faults/schedule.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr std::uint64_t kOperatorStallMsMax = 600;
@@ -92,4 +92,4 @@ void OperatorNetwork::close(const std::string& box) {
                                app::rpc::Delivery{.id = id, .box = box, .error = kConnectionLost});
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -14,7 +14,7 @@
 #include "runtime/operator/operator_server.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class OperatorNetwork {
  public:
@@ -63,4 +63,4 @@ class OperatorNetwork {
   std::uint64_t last_id_ = 0;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

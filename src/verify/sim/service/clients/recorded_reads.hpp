@@ -15,7 +15,7 @@
 
 #include "replication/cluster/layout/calls.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class RecordedReads final : public cluster::Calls {
  public:
@@ -71,4 +71,4 @@ class RecordedReads final : public cluster::Calls {
   std::map<base::ClientId, std::shared_ptr<Read*>> latest_reads_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

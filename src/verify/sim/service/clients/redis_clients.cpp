@@ -22,7 +22,7 @@
 #include "verify/sim/service/clients/redis_workload.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kCommitted = "Redis transaction committed";
@@ -379,4 +379,4 @@ std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run) {
   return std::make_unique<RedisClients>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -9,7 +9,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Gives every box a client of each built-in store that has a Redis gateway, and checks their
 /// history. Their keys begin with "r:".
@@ -17,4 +17,4 @@ namespace ovid::harness {
 std::set<std::string> redis_stores(ServiceRun& run);
 std::unique_ptr<Plugin> make_redis_clients(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -16,7 +16,7 @@
 #include "verify/sim/service/clients/checked_calls.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kJobTaken = "Redis job taken by a blocking pop";
@@ -279,4 +279,4 @@ std::unique_ptr<Plugin> make_redis_waiters(ServiceRun& run) {
   return std::make_unique<RedisWaiters>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

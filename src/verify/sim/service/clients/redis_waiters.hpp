@@ -9,8 +9,8 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 std::unique_ptr<Plugin> make_redis_waiters(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

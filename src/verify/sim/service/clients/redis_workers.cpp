@@ -16,7 +16,7 @@
 #include "verify/sim/service/clients/checked_calls.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kJobDelivered = "job delivered by a consumer group";
@@ -210,4 +210,4 @@ std::unique_ptr<Plugin> make_redis_workers(ServiceRun& run) {
   return std::make_unique<RedisWorkers>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,8 +12,8 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 std::unique_ptr<Plugin> make_redis_workers(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using RedisCommands = std::vector<RedisCommand>;
@@ -137,4 +137,4 @@ RedisCommands RedisKeys::rebuild_from(StoreCopy& store) const {
   return writes;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "verify/sim/service/checkers/redis_model.hpp"
 #include "verify/sim/service/checkers/store_copy.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Three keys with one hash tag, and of one type.
 struct RedisKeys {
@@ -33,4 +33,4 @@ struct RedisKeys {
   bool has_deadlines = false;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 #include "replication/cluster/machine/tracer.hpp"
 #include "replication/cluster/replica/term.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr base::Duration kDatagramLatency = std::chrono::milliseconds(1);
@@ -366,4 +366,4 @@ void AgentNetwork::turn_ends(SimulatedBox& box) {
   }
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

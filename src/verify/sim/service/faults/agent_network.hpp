@@ -19,7 +19,7 @@
 #include "verify/sim/service/faults/message_faults.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 base::Finding unconnected_route_warning(const std::string& agent, std::uint64_t route);
 /// The text has no number of messages, so that equal findings of several runs can be counted.
@@ -96,4 +96,4 @@ class AgentNetwork final : public Plugin {
   std::map<std::string, std::size_t> step_bytes_;  // That step has sent so much to each agent.
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -15,7 +15,7 @@
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "verify/sim/service/checkers/entity_checker.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// The operator leaves a process alone for so long.
@@ -173,4 +173,4 @@ std::unique_ptr<Plugin> make_agent_releases(ServiceRun& run) {
   return std::make_unique<AgentReleases>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

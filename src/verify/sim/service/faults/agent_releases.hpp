@@ -9,10 +9,10 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
 std::unique_ptr<Plugin> make_agent_releases(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -11,7 +11,7 @@
 
 #include "replication/config/topology.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kLongResharding = "resharding in steps of at most 256 slots";
@@ -98,4 +98,4 @@ std::unique_ptr<Plugin> make_change_stress(ServiceRun& run) {
   return std::make_unique<ChangeStress>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -15,7 +15,7 @@
 #include "replication/paxos/message.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using cluster::BoxIdentity;
@@ -138,4 +138,4 @@ std::unique_ptr<Plugin> make_disk_losses(ServiceRun& run) {
   return std::make_unique<DiskLosses>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

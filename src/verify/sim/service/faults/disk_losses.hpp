@@ -8,10 +8,10 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
 std::unique_ptr<Plugin> make_disk_losses(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,12 +10,12 @@
 
 #include "agents/entities/check/determinism.hpp"
 #include "agents/entities/check/task_ends.hpp"
-#include "agents/entities/relay.hpp"
+#include "agents/entities/relay/relay.hpp"
 #include "agents/entities/trace.hpp"
 #include "verify/sim/faults/schedule.hpp"
 #include "verify/sim/service/faults/wrong_clocks.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using TaskEnd = entities::TaskResult::End;
@@ -388,4 +388,4 @@ std::optional<base::Time> FakeTasks::last_busy(const std::string& box) const {
   return last;
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -26,7 +26,7 @@
 #include "verify/sim/service/faults/faked_task.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class FakeTasks final : public Plugin {
  public:
@@ -101,4 +101,4 @@ class FakeTasks final : public Plugin {
   std::list<LateAttempt> late_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -9,7 +9,7 @@
 
 #include "agents/entities/application.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 struct FakedAttempt {
   /// The clock of a box gains less than a duration divided by this.
@@ -35,4 +35,4 @@ struct FakedTask {
   std::uint32_t exceptions = 0;  ///< how often in a row its body has raised one
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

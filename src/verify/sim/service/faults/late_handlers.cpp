@@ -14,13 +14,13 @@
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/kind.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "runtime/workers/supervision/gathered_reply.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"
 #include "verify/sim/faults/schedule.hpp"
 #include "verify/sim/service/checkers/group_checker.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Gives a handler what a request to a worker would: the time and the level, but not the step.
@@ -346,4 +346,4 @@ bool has_had_worker_fault(const ServiceRun& run) {
   return run.find<LateHandlers>()->has_had_fault();
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// By these two texts, checkers recognize the replies that a simulated worker has caused.
 inline constexpr const char* kWorkerOutage = "the worker is restarting";
@@ -21,4 +21,4 @@ std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run);
 /// Returns whether any of these faults has begun.
 bool has_had_worker_fault(const ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -5,7 +5,7 @@
 #include <bit>
 #include <chrono>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -142,4 +142,4 @@ std::vector<MessageFault> plan_message_faults(const MessageFaultOptions& options
   return FaultPlanner(options, seed).plan();
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -12,7 +12,7 @@
 #include "ovid/base/time.hpp"
 #include "verify/sim/network/seeded_random.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 /// Affects the messages that are sent while it lasts.
 struct MessageFault {
@@ -66,4 +66,4 @@ inline bool is_turbulent(std::uint64_t seed) {
 /// A duration whose logarithm is about uniform. Precondition: 0 < min <= max.
 base::Duration log_uniform(sim::SeededRandom& random, base::Duration min, base::Duration max);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

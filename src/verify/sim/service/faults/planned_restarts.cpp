@@ -11,11 +11,12 @@
 
 #include "replication/cluster/layout/relay.hpp"
 #include "replication/config/topology.hpp"
+#include "runtime/operator/shutdown.hpp"
 #include "verify/sim/service/faults/fake_tasks.hpp"
 #include "verify/sim/service/faults/late_handlers.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kHandedOver = "leadership handed over at a shutdown";
@@ -89,40 +90,58 @@ class PlannedRestarts final : public Plugin {
     base::Duration lasting;  // 0: the box stays down
   };
 
-  class Process final : public Client {
+  class Process final : public Client, private app::Shutdown::Host {
    public:
     Process(PlannedRestarts& all, SimulatedBox& box) : all_(all), run_(all.run_), box_(box) {}
     void tick() override {}
 
     bool intercept(const agent::Event& event, agent::Effects& /*effects*/) override {
       const auto* timer = std::get_if<agent::Timer>(&event);
-      if (timer && timer->id == agent::kTurnEnd && !box_.stopping_since &&
-          all_.signals_.contains(box_.number))
-        drain();
+      if (!timer || timer->id != agent::kTurnEnd) return false;
+      // The operator waits for the exit, so a box gets only its first signal.
+      if (const auto signal = all_.signals_.find(box_.number); signal != all_.signals_.end())
+        shutdown_.signal(signal->second.at);
+      shutdown_.begin_turn(run_.world().now());
       return false;
     }
 
     void turn_ended() override {
-      if (!box_.stopping_since) return;
+      if (shutdown_.accepts_requests()) return;
       const base::Time now = run_.world().now();
-      const Signal signal = all_.signals_.at(box_.number);
-      const base::Time since = signal.at - kFaultEffects;
-      if (now > signal.at + drained_for_ + kExitWithin &&
+      const base::Time signalled_at = all_.signals_.at(box_.number).at;
+      const base::Time since = signalled_at - kFaultEffects;
+      if (now > signalled_at + drained_for_ + kExitWithin &&
           run_.world().last_fault({box_.number}) < since && !may_snapshot())
         fail("has not exited after a second");
-      if (!box_.supervisor().may_exit()) return;
+      const bool was_handing_over = shutdown_.state() == State::HandingOver;
+      shutdown_.end_turn(now);
+      // The supervisor's own timers must end the handover, so polls get no turns before that.
+      if (shutdown_.state() == State::HandingOver) return;
       if (box_.open_calls > 0) fail("exits with unanswered calls");
-      if (is_grid_healthy(since)) check_handover();
+      if (was_handing_over && is_grid_healthy(since)) check_handover();
+      run_.world().wake_at({box_.number}, shutdown_.deadline());
+    }
+
+   private:
+    using State = app::Shutdown::State;
+
+    // Simulated clients have no sockets, and get each result at once.
+    bool is_delivering(base::Time /*now*/) override { return false; }
+    void stop_reading() override {}
+    void log(const std::string& /*text*/) override {}
+    bool may_exit() const override { return box_.supervisor().may_exit(); }
+
+    void stop() override {
+      const Signal signal = all_.signals_.at(box_.number);
       const base::Duration downtime =
           signal.lasting == base::Duration()
               ? signal.lasting
-              : std::max<base::Duration>(signal.at + signal.lasting - now,
+              : std::max<base::Duration>(signal.at + signal.lasting - run_.world().now(),
                                          std::chrono::microseconds(50));
       all_.note_exit(box_.number);
       run_.world().inject(sim::action_at({box_.number}, sim::Verb::Crash, downtime));
     }
 
-   private:
     void fail(const std::string& what) {
       run_.fail(fmt::format("box {} is shutting down, and {}", box_.name, what));
     }
@@ -135,12 +154,17 @@ class PlannedRestarts final : public Plugin {
       });
     }
 
-    void drain() {
-      const base::Time now = run_.world().now();
-      draining_since_ = std::min(draining_since_, now);
-      drained_for_ = now - draining_since_;
+    void begin_drain() override { draining_since_ = run_.world().now(); }
+
+    bool drain() override {
+      drained_for_ = run_.world().now() - draining_since_;
       box_.is_draining = !box_.supervisor().drain();
-      if (!box_.is_draining) return begin();
+      if (box_.is_draining) check_drain();
+      return !box_.is_draining;
+    }
+
+    void check_drain() {
+      const base::Time now = run_.world().now();
       base::Duration limit{};
       for (const auto& [name, agent] : box_.supervisor().layout().spec.agents)
         if (agent.logging == cluster::Logging::Keyed)
@@ -153,7 +177,7 @@ class PlannedRestarts final : public Plugin {
         fail("drains long after its last attempt has ended");
     }
 
-    void begin() {
+    void begin_handover() override {
       box_.stopping_since = run_.world().now();
       box_.supervisor().shut_down({});
       const cluster::Layout& layout = box_.supervisor().layout();
@@ -193,6 +217,7 @@ class PlannedRestarts final : public Plugin {
     PlannedRestarts& all_;
     ServiceRun& run_;
     SimulatedBox& box_;
+    app::Shutdown shutdown_{*this};
     base::Time draining_since_ = base::kNever;
     base::Duration drained_for_{};
     std::optional<cluster::Version> steady_version_;  // if every replica could lead after that
@@ -219,4 +244,4 @@ bool has_only_planned_changes(const ServiceRun& run, base::Time since) {
   return run.find<PlannedRestarts>()->has_only_planned_changes(since);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

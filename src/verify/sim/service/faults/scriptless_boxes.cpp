@@ -16,7 +16,7 @@
 #include "verify/sim/service/clients/redis_clients.hpp"
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kStartedWithLua = "box with Lua started beside a store without scripts";
@@ -119,4 +119,4 @@ std::unique_ptr<Plugin> make_scriptless_boxes(ServiceRun& run) {
   return std::make_unique<ScriptlessBoxes>(run);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

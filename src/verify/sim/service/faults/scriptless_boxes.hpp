@@ -7,10 +7,10 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
 std::unique_ptr<Plugin> make_scriptless_boxes(ServiceRun& run);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

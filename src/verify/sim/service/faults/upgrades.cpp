@@ -19,7 +19,7 @@
 #include "verify/sim/faults/schedule.hpp"
 #include "verify/sim/service/clients/redis_clients.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 constexpr const char* kBoxUpgraded = "box upgraded";
@@ -252,4 +252,4 @@ std::string Upgrades::describe() const {
       lowest_level_, cluster::kLevels.max);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

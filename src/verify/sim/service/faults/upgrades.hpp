@@ -13,7 +13,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class Upgrades final : public Plugin {
  public:
@@ -61,4 +61,4 @@ class Upgrades final : public Plugin {
       steps_;
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -14,7 +14,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Changes its rate or jumps every few seconds, until the faults end.
@@ -197,4 +197,4 @@ base::Time earliest_time(const ServiceRun& run, const std::string& agent,
   return run.find<WrongClocks>()->earliest(agent, input);
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -10,7 +10,7 @@
 
 #include "verify/sim/service/plugin.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ServiceRun;
 
@@ -25,4 +25,4 @@ base::Duration deadline_tolerance(const ServiceRun& run, const std::string& agen
 base::Time earliest_time(const ServiceRun& run, const std::string& agent,
                          const cluster::Input& input);
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

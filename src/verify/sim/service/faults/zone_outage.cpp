@@ -8,7 +8,7 @@
 
 #include "verify/sim/faults/schedule.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 ZoneOutage::ZoneOutage(ServiceRun& run) : run_(run) {
   for (const sim::Verb verb : {sim::Verb::Crash, sim::Verb::PowerCut, sim::Verb::Partition})
@@ -66,4 +66,4 @@ std::set<cluster::BoxNumber> ZoneOutage::dispensable_boxes() const {
   return run_.groups.layout().token == tolerant_change_ ? boxes_ : std::set<cluster::BoxNumber>();
 }
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

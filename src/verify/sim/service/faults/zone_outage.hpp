@@ -8,7 +8,7 @@
 
 #include "verify/sim/service/service_run.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 
 class ZoneOutage final : public Plugin {
  public:
@@ -33,4 +33,4 @@ class ZoneOutage final : public Plugin {
   std::uint64_t tolerant_change_ = 0;  // This is its token.
 };
 
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -149,12 +150,14 @@ class ApplicationRunTest : public testing::Test {
     campaign.faults = std::get<sim::Faults>(sim::parse_faults(faults));
     campaign.links = link::Config::for_grid({}, 1, 1);
     campaign.broadcasts = false;
-    const char* const service = "name = 'x'\nboxes.a = '127.0.0.1:5101'\nagents.app.type = 'app'";
-    harness::simulate({std::get<config::Configuration>(parse_service(service, kinds))}, kinds,
-                      campaign);
+    campaign.draw = draws_settings_;
+    service_sim::simulate({std::get<config::Configuration>(parse_service(service_, kinds))}, kinds,
+                          campaign);
     sim::Verdict verdict;
-    for (std::uint64_t seed = 1; seed <= seeds && !verdict.violation; ++seed)
+    for (std::uint64_t seed = 1; seed <= seeds && !verdict.violation; ++seed) {
       verdict = sim::run_seed(campaign, seed);
+      for (const auto& [state, count] : verdict.coverage.states) reached_.insert(state);
+    }
     return verdict;
   }
   std::string violation(std::uint64_t seeds, const std::string& faults = "none") const {
@@ -169,6 +172,9 @@ class ApplicationRunTest : public testing::Test {
   }
 
   const std::shared_ptr<Counters> code_ = std::make_shared<Counters>();
+  std::string service_ = "name = 'x'\nboxes.a = '127.0.0.1:5101'\nagents.app.type = 'app'";
+  mutable std::set<std::string> reached_;  // by any seed
+  bool draws_settings_ = false;
   AgentKind kind_ = entities::kind_of("app", code_, 1, 1);
   CountersCheck at_end_;
   CountersCheck after_fakes_;
@@ -382,6 +388,32 @@ TEST_F(ApplicationRunTest, ARefusedCallOfAWorkflowCreatesNoEntityAndItsRetention
   const sim::Verdict verdict = run(2);
   EXPECT_EQ(verdict.violation, std::nullopt);
   EXPECT_TRUE(verdict.coverage.warnings.empty());
+}
+
+TEST_F(ApplicationRunTest, NoProvisionalDeadlineEndsEarlyWithAFaultyClock) {
+  draws_settings_ = true;
+  service_ += "\nboxes.b = '127.0.0.1:5102'\nboxes.c = '127.0.0.1:5103'\nagents.app.replicas = 3";
+  kind_.calls = [](const WorkloadContext& context) {
+    return TerminalWorkload{[random = context.random] {
+      return "Counter/" + std::to_string(random(1000)) + "/start []";
+    }};
+  };
+  code_->described.tasks.front().give_up_after = std::chrono::seconds(1);
+  code_->body = [](const Attempt&, const std::string&) {
+    return entities::AttemptRun{{entities::TaskResult::End::Failed, "down", std::chrono::hours(1)}};
+  };
+  int forgotten = 0;
+  code_->handler = [&](const Event& event, int&, Outcome& outcome) {
+    outcome.deletes = event.method == entities::kForgetMethod;
+    if (outcome.deletes) return void(++forgotten);
+    outcome.tasks = {{"work", "[]"}};
+    outcome.timers = {{entities::kForgetMethod, "[]", std::chrono::seconds(2)}};
+  };
+  EXPECT_EQ(violation(4, "drift,crash"), "");
+  EXPECT_GT(forgotten, 0);
+  for (const char* state : {"provisional deadline of a task stamped", "task gave up",
+                            "time used while a box has a wrong clock"})
+    EXPECT_TRUE(reached_.contains(state)) << state;
 }
 
 TEST_F(ApplicationRunTest, AWorkflowLearnsThatItsTaskHasGivenUp) {

@@ -7,7 +7,7 @@
 
 #include "replication/cluster/layout/codec.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// Returns the violation after a call with this outcome, if the host has stored only the state 1.
@@ -95,4 +95,4 @@ TEST(ExplorerModel, AWorkflowIsKeptForItsRetention) {
 }
 
 }  // namespace
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

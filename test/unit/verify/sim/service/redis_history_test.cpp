@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 using history::Verdict;
@@ -101,4 +101,4 @@ TEST(RedisHistory, NoElementGoesToTwoClients) {
 }
 
 }  // namespace
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim

@@ -1,4 +1,4 @@
-// What the harness does with the hooks of a user's kind in a service file.
+// What the simulator does with the hooks of a user's kind in a service file.
 
 #include <filesystem>
 #include <fstream>
@@ -163,7 +163,7 @@ TEST(ProgressTest, SmallBatchesLeaveTheClientsAKibibyteOfLogInFlight) {
   for (const std::size_t slots : {1U, 2U, 8U})
     for (const bool may_move_slots : {false, true}) {
       cluster::Tuning tuning{.chunk_bytes = 256, .pipeline_slots = slots};
-      harness::shrink_batches(tuning, may_move_slots);
+      service_sim::shrink_batches(tuning, may_move_slots);
       EXPECT_LT(tuning.batch_bytes, tuning.chunk_bytes);
       EXPECT_GE(slots * tuning.batch_bytes, may_move_slots ? 2048U : 1024U);
     }

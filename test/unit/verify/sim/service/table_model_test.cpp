@@ -11,7 +11,7 @@
 #include "replication/cluster/layout/codec.hpp"
 #include "verify/sim/service/checkers/entity_model.hpp"
 
-namespace ovid::harness {
+namespace ovid::service_sim {
 namespace {
 
 /// The test plays a host of Box/a, whose table `t` begins with the entry 1.
@@ -98,4 +98,4 @@ TEST_F(ModelOfTables, FindsAHandlerThatWasShownEarlierEntries) {
 }
 
 }  // namespace
-}  // namespace ovid::harness
+}  // namespace ovid::service_sim
