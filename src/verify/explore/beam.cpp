@@ -31,9 +31,11 @@ bool Beam::has_dropped(StateSet::Position position) const {
 }
 
 void Beam::narrow() {
-  const auto middle = level_.begin() + static_cast<std::ptrdiff_t>(width_ / 2);
+  const auto middle = level_.begin() + static_cast<std::ptrdiff_t>((width_ + 1) / 2);
   const auto end = level_.begin() + static_cast<std::ptrdiff_t>(width_);
-  std::ranges::nth_element(level_, middle, {}, [](const Entry& each) {
+  // The earliest successor has the first option of each choice, so its attempts have no faults.
+  std::iter_swap(level_.begin(), std::ranges::min_element(level_, {}, &Entry::races));
+  std::ranges::nth_element(level_.begin() + 1, middle, level_.end(), {}, [](const Entry& each) {
     return std::tie(each.races, each.hash, each.position);
   });
   std::ranges::nth_element(middle, end, level_.end(), {},

@@ -97,6 +97,11 @@ class Deepener {
     search_to_end();
     if (is_story && model_.followed.empty())
       best_.remarks.try_emplace(end_remark("the story", best_));
+    // A postponed search begins anew, so a limit may have ended it with fewer states than before.
+    if (best_.is_at_limit) {
+      best_.states = most_states_;
+      best_.depth = greatest_depth_;
+    }
     for (const auto& [name, held] : sometimes_) model_.coverage.sometimes[name] |= held;
     return std::move(best_);
   }
@@ -198,7 +203,7 @@ class Deepener {
   }
 
   /// Timers can use up all time, although a bug needs only another call. So this tries
-  /// more calls without any timer or jump, and its result counts only if that is a counterexample.
+  /// more calls without any timer or jump, and its result is kept only if that is a counterexample.
   SearchResult sweep(const Bounds& bounds) {
     has_swept_ = true;
     SearchOptions options = options_;
@@ -218,6 +223,8 @@ class Deepener {
   SearchResult search_noting(const SearchOptions& options) {
     SearchResult result = search(model_, options);
     for (const auto& [name, held] : model_.coverage.sometimes) sometimes_[name] |= held;
+    most_states_ = std::max(most_states_, result.states);
+    greatest_depth_ = std::max(greatest_depth_, result.depth);
     return result;
   }
 
@@ -229,7 +236,10 @@ class Deepener {
   SearchResult best_;
   std::uint64_t spent_ = 0;
   bool has_swept_ = false;
-  std::map<std::string, bool> sometimes_;  // over all searches, since each begins without any
+  // These cover all searches, since each begins anew.
+  std::map<std::string, bool> sometimes_;
+  std::uint64_t most_states_ = 0;
+  std::uint32_t greatest_depth_ = 0;
 };
 
 }  // namespace

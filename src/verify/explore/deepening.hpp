@@ -18,7 +18,8 @@ struct Deepening {
 };
 
 /// Returns the first search that finds a counterexample, or else the deepest one that has visited
-/// all its states, or else the first. `options` has the first bound on calls.
+/// all its states, or else the first, with the most states and the greatest depth of any search.
+/// `options` has the first bound on calls.
 SearchResult search_deeper(const Model& model, SearchOptions options, const Deepening& deepening);
 
 }  // namespace ovid::explore

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "core/base/replaced.hpp"
 #include "core/base/shown.hpp"
 #include "replication/cluster/machine/channels.hpp"
 #include "replication/cluster/machine/tracer.hpp"
@@ -45,7 +46,8 @@ std::string older_spelling(std::string_view name) {
       name.remove_prefix(1);
     }
   }
-  return spelled;
+  // Earlier releases did not mention signals in the timeout of a wait for several things.
+  return base::replaced(spelled, "the wait for a signal, a task", "the wait for a task");
 }
 
 }  // namespace
@@ -79,7 +81,7 @@ bool Execution::take(const Step& step) {
   const auto move = find_move(step);
   if (!move) return false;
   const bool substitutes =
-      traced_ && (is_message(step.action) || is_work(step.action)) && !is_exact(step);
+      traced_ && (is_message(step.action) || is_pending(step.action)) && !is_exact(step);
   if (step.action == Action::Crash && state_.left.crashes == 0 && !state_.has_crashed(step.subject))
     state_.left.crashes = 1;  // The bound applies only to random schedulers.
   // A default workload has no order to keep, so its calls stay the same while others are removed.
@@ -270,6 +272,7 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
                  options ? nullptr : &random_);
   apply_counting(move, request);
   step.choices = choices_.options();
+  if (traced_ && move.action == Action::Call) step.reply = base::on_one_line(output_.reply);
   for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
     if (histories_[each].sent) in_flight.push_back(each);
   if (move.action == Action::Deliver) std::erase(state_.messages, move.subject);

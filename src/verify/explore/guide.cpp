@@ -36,8 +36,9 @@ constexpr std::uint64_t kBranchUsesPerPick = 4;
 constexpr std::uint64_t kNewBranchUsesMax = 8;
 /// This fraction of the rollouts runs each new step twice, to find nondeterminism.
 constexpr double kWithRepeatedSteps = 0.1;
-/// The invariants run after this fraction of the steps that have no new feature.
-constexpr double kCheckedSteps = 0.1;
+/// Up to this share, the invariants run after every step. A larger share buys steps but no further
+/// checks, except in states with a new feature.
+constexpr double kCheckedShare = 5;
 
 }  // namespace
 
@@ -67,6 +68,8 @@ class Guide::Rollout {
     take_application_steps(execution_, random_.next(), guide_.generators_,
                            [&] { return reached_.depth < end_; });
     execution_.run_skipped_checks();
+    const bool has_skipped = execution_.skips_checks;
+    if (guide_.checked_fraction_ >= 1) execution_.skips_checks = false;
     ++guide_.recent_rollouts_;
     guide_.recent_discoveries_ += has_discovered_ ? 1 : 0;
     // Settling takes long if timers recur, so it gets no more steps than the rollouts do.
@@ -74,7 +77,7 @@ class Guide::Rollout {
     auto failure = conclude(execution_.violation() || guide_.settling_steps_due_ > 0);
     guide_.settling_steps_due_ -=
         static_cast<std::int64_t>(execution_.schedule().steps.size() - reached_.length);
-    if (!execution_.skips_checks) return failure;
+    if (!has_skipped) return failure;
     guide_.may_skip_checks_ = !failure && !execution_.have_checks_memory();
     if (!failure) return std::nullopt;
     // A check may have failed earlier, or only because it has missed a step.
@@ -116,7 +119,7 @@ class Guide::Rollout {
     const bool is_new = reached_.depth <= kGuidedDepthMax &&
                         (is_of_application_ ? record_step(move) : record_state());
     has_discovered_ |= is_new;
-    if (execution_.skips_checks && (is_new || random_.chance(kCheckedSteps)))
+    if (execution_.skips_checks && (is_new || random_.chance(guide_.checked_fraction_)))
       execution_.run_skipped_checks();
   }
 
@@ -171,9 +174,11 @@ Guide::Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
 }
 
 std::int64_t Guide::take_share() {
-  const std::int64_t share = 4 * kGuidedShareMax * std::exchange(recent_discoveries_, 0) /
-                             (std::exchange(recent_rollouts_, 0) + 1);
-  return std::clamp(share, kGuidedShareMin, kGuidedShareMax);
+  const std::int64_t earned = 4 * kGuidedShareMax * std::exchange(recent_discoveries_, 0) /
+                              (std::exchange(recent_rollouts_, 0) + 1);
+  const std::int64_t share = std::clamp(earned, kGuidedShareMin, kGuidedShareMax);
+  checked_fraction_ = std::min(1.0, kCheckedShare / static_cast<double>(share));
+  return share;
 }
 
 Guide::Table& Guide::table_of(std::uint64_t branch) {

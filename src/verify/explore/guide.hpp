@@ -80,6 +80,7 @@ class Guide {
   std::int64_t recent_rollouts_ = 0;
   std::int64_t recent_discoveries_ = 0;
   std::int64_t settling_steps_due_ = 0;
+  double checked_fraction_ = 1;  // of the steps of applications that have no new feature
   bool may_skip_checks_ = true;  // until a check fails, or turns out to have a memory
 };
 

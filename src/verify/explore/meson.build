@@ -15,6 +15,7 @@ explore_files = files(
   'beam.cpp',
   'deadlines.cpp',
   'deepening.cpp',
+  'end_checks.cpp',
   'execution.cpp',
   'fairness.cpp',
   'guide.cpp',

@@ -36,13 +36,15 @@ void Coverage::add(const Coverage& other) {
   if (nondeterminism.empty()) nondeterminism = other.nondeterminism;
   warnings.insert(other.warnings.begin(), other.warnings.end());
   livelocks.insert(other.livelocks.begin(), other.livelocks.end());
-  for (const auto& [label, calls] : other.story_calls)
-    for (const auto& [name, is_made] : calls) story_calls[label][name] |= is_made;
+  for (const auto& [caller, calls] : other.followed) followed[caller].add(calls);
 }
 
 Model::Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
-             int callers_per_agent, const Releases& previous)
-    : grid(std::move(service)), network(on), kinds_(std::move(kinds)) {
+             int callers_per_agent, const Releases& previous, bool invents_calls)
+    : grid(std::move(service)),
+      network(on),
+      kinds_(std::move(kinds)),
+      invents_calls_(invents_calls) {
   for (const app::AgentKind& kind : kinds_)
     if (auto* found = dynamic_cast<Language*>(kind.loader.get())) language = found;
   const cluster::Spec spec = app::spec_of(grid, kinds_);
@@ -85,7 +87,7 @@ void Model::add_application(Index agent, const Releases& previous, std::vector<d
   const auto make = [&](const auto& application, std::uint32_t version, bool has_workload,
                         const std::string& label) {
     auto made = std::make_shared<Handlers>(application, version, label, coverage);
-    if (!has_workload) made->use_default_workload();
+    if (!has_workload || invents_calls_) made->use_default_workload();
     constants.insert(constants.end(), made->schema().constants.begin(),
                      made->schema().constants.end());
     for (const entities::Schema::Type& type : made->schema().types)
@@ -131,14 +133,6 @@ void Model::add_callers(Index agent, int callers_per_agent) {
     for (auto* const each : {&story, &previous_story})
       if (*each) *each = std::make_shared<entities::Story>();
   }
-}
-
-void Model::follow(const std::vector<std::pair<Index, std::string>>& calls,
-                   bool runs_final_checks) {
-  followed.assign(callers.size(), {});
-  for (const auto& [caller, request] : calls)
-    followed[agents[callers.at(caller)].callers.front()].calls.push_back(request);
-  searches_final_checks = runs_final_checks;
 }
 
 Index Model::agent_named(std::string_view name) const {

@@ -107,14 +107,13 @@ struct Coverage {
   std::string nondeterminism{};  ///< the first that a handler of an application has shown
   /// By a hash of the schedule, this has the verdicts that no process needs to reach again.
   std::map<std::uint64_t, Livelock> livelocks{};
-  /// By Handlers::label and Story::name_of, this is false for a call that was always skipped.
-  std::map<std::string, std::map<std::string, bool>> story_calls{};
+  std::map<Index, entities::StoryCoverage> followed{};  ///< for each of Model::followed
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
                     self.needed_calls, self.has_acted, self.examples, self.nondeterminism,
                     self.has_refused, self.has_returned, self.has_read_clock, self.handlers,
-                    self.livelocks, self.story_calls);
+                    self.livelocks, self.followed);
   }
   void add(const Coverage& other);
   bool has_warning(std::string_view kind) const;
@@ -123,8 +122,9 @@ struct Coverage {
 /// A Model is used by one thread. With a Language, only the newest Execution may take steps.
 class Model {
  public:
+  /// With `invents_calls`, applications get the default workload even if they have their own.
   Model(config::Configuration service, app::AgentKinds kinds, sim::Delivery on,
-        int callers_per_agent, const Releases& previous = {});
+        int callers_per_agent, const Releases& previous = {}, bool invents_calls = false);
   Model(const Model&) = delete;
 
   /// These two lookups return kNone if they find nothing.
@@ -141,9 +141,6 @@ class Model {
   const entities::Story* story_of(Index caller, bool is_old = false) const {
     return (is_old ? previous_stories_ : stories_)[caller].get();
   }
-  /// Makes searches follow these requests as stories. Each has its caller, but an agent's first
-  /// caller makes them all. An Execution still takes its further calls from the workloads.
-  void follow(const std::vector<std::pair<Index, std::string>>& calls, bool runs_final_checks);
   /// Forgets which `sometimes` checks have held, but not their examples.
   void watch_sometimes() const;
   void note_sometimes(const std::string& name, bool holds) const;
@@ -160,7 +157,9 @@ class Model {
   std::vector<Channel> channels;
   std::vector<Index> callers;  ///< the agent that each caller calls
   Language* language = nullptr;
-  std::vector<entities::Story> followed;  ///< by caller; empty unless follow() was called
+  /// Unless this is empty, searches follow one of these for each caller. An Execution still takes
+  /// its further calls from the workloads.
+  std::vector<entities::Story> followed;
   bool searches_final_checks = true;
   /// If set, the timers of one agent fire only in orders that their durations allow.
   bool orders_timers = false;
@@ -200,6 +199,7 @@ class Model {
   void add_callers(Index agent, int callers_per_agent);
 
   const app::AgentKinds kinds_;
+  const bool invents_calls_;
   std::vector<std::shared_ptr<const entities::Story>> stories_, previous_stories_;  // by caller
   std::unique_ptr<Language> own_language_;  // may be null; it borrows from the kinds
 };

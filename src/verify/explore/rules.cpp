@@ -60,8 +60,9 @@ StoryStates* Rules::story_of(Index caller, bool is_old) {
     return &known->second;
   const Handlers* const code = model_.agents[model_.callers[caller]].code(is_old);
   base::check(code != nullptr, "only an application has a story");
-  return &stories_.try_emplace({caller, is_old}, *story, model_.coverage.story_calls[code->label])
-              .first->second;
+  entities::StoryCoverage& covered =
+      follows_ ? model_.coverage.followed[caller] : model_.coverage.handlers[code->label].story;
+  return &stories_.try_emplace({caller, is_old}, *story, covered).first->second;
 }
 
 const std::string* Rules::request_of(const State& state, const Move& call) {
@@ -318,8 +319,8 @@ void Rules::check_unacknowledged(const std::vector<MessageId>& unacknowledged) c
 
 void Rules::warn_of_discard(Index channel, cluster::Discard::Limit limit) const {
   const Channel& ends = model_.channels[channel];
-  model_.coverage.warnings.insert(harness::discard_warning(model_.agents[ends.from].name,
-                                                           {limit, model_.agents[ends.to].name}));
+  model_.coverage.warnings.insert(service_sim::discard_warning(
+      model_.agents[ends.from].name, {limit, model_.agents[ends.to].name}));
 }
 
 void Rules::send(State& state, MessageId id) {
@@ -493,7 +494,7 @@ Rules::Output Rules::output_of(const Performed& performed) {
         output.replies.push_back(static_cast<std::uint32_t>(each.id));
       else
         model_.coverage.warnings.insert(
-            harness::unconnected_route_warning(model_.agents[performed.agent].name, each.id));
+            service_sim::unconnected_route_warning(model_.agents[performed.agent].name, each.id));
       continue;
     }
     Output::Send& send = output.sends.emplace_back();

@@ -26,6 +26,8 @@ constexpr std::array<std::string_view, 15> kVerbs{"start",   "start-disconnected
 constexpr std::string_view kOrderedTimers = "ordered-timers";
 constexpr std::string_view kAttempts = "attempts";
 constexpr std::string_view kPreemptions = "preemptions";
+/// A reply is a comment, so that earlier releases can read the file.
+constexpr std::string_view kReplyComment = "# reply: ";
 
 constexpr std::size_t kReadingsMax = 16;
 constexpr std::string_view kBlanks = " \t\r";
@@ -225,8 +227,12 @@ std::string text_of(const Model& model, const Schedule& schedule) {
   if (model.attempts != kDefaultAttempts) file += fmt::format("{} {}\n", kAttempts, model.attempts);
   if (model.preemptions > 0 && model.uses_fakes())
     file += fmt::format("{} {}\n", kPreemptions, model.preemptions);
-  for (std::size_t i = 0; i < schedule.steps.size(); ++i)
-    file += text_of(model, schedule.steps[i]) + (schedule.cycle == i + 1 ? "\ncycle\n" : "\n");
+  for (std::size_t i = 0; i < schedule.steps.size(); ++i) {
+    const Step& step = schedule.steps[i];
+    file += text_of(model, step) + "\n";
+    if (!step.reply.empty()) file += fmt::format("  {}{}\n", kReplyComment, step.reply);
+    if (schedule.cycle == i + 1) file += "cycle\n";
+  }
   return schedule.settles ? file + "settle\n" : file;
 }
 
@@ -265,6 +271,8 @@ std::variant<Schedule, std::string> parse_schedule(const Model& model, std::stri
     const bool has_no_break_space = line.find("\u00a0") != std::string_view::npos;
     try {
       check_encoding(line);
+      if (line.starts_with(kReplyComment) && !schedule.steps.empty())
+        schedule.steps.back().reply = without_trailing_blanks(line.substr(kReplyComment.size()));
       if (line.empty() || line.starts_with('#')) continue;
       const std::string_view verb = take(line);
       if (schedule.settles) throw std::invalid_argument("nothing may follow settle");

@@ -1,8 +1,6 @@
 #include "verify/explore/search.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <chrono>
 #include <iterator>
 #include <map>
 #include <new>
@@ -15,12 +13,11 @@
 
 #include "core/base/check.hpp"
 #include "core/base/counted.hpp"
-#include "core/base/text_hash.hpp"
 #include "verify/explore/application/clock_jumps.hpp"
 #include "verify/explore/beam.hpp"
+#include "verify/explore/end_checks.hpp"
+#include "verify/explore/execution.hpp"
 #include "verify/explore/state_set.hpp"
-#include "verify/explore/transitions.hpp"
-#include "verify/explore/walk.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -31,22 +28,14 @@ constexpr std::uint64_t kStatesAtFirstCycleCheck = 4096;
 constexpr std::uint64_t kCycleCheckFactor = 4;
 /// A channel with fewer messages does not count as growing.
 constexpr std::uint32_t kGrowingChannelMin = 4;
-/// The search settles a state with its memoized steps first, and only then on live agents. That
-/// trial gets this much fuel, and twice as much whenever it has failed in vain.
-constexpr std::uint64_t kFirstTrialFuel = 1000;
-/// Endless work whose states never repeat makes a search ever deeper. So the first few states with
-/// work at each depth get a trial, and so does each that has doubled the longest queue.
-constexpr int kTrialsPerDepth = 4;
-constexpr std::uint32_t kTriedDepthMax = 32;  ///< Beyond it, only powers of two count.
-constexpr std::size_t kFirstBeamWidth = 16;
+/// The first beam is the plain path: each call waits for the work of the previous one.
+constexpr std::size_t kFirstBeamWidth = 1;
 constexpr std::size_t kBeamFactor = 4;
 
-class Search final : Transitions, public StateSpace {
+class Search final : EndChecks, public StateSpace {
  public:
   Search(const Model& model, const SearchOptions& options, bool keeps_time)
-      : Transitions(model, options.seed, keeps_time), options_(options) {
-    for (Index agent = 0; agent < model.agents.size(); ++agent)
-      if (model.agents[agent].handlers) applications_.push_back(agent);
+      : EndChecks(model, options.seed, keeps_time), options_(options) {
     follows_ = !model.followed.empty();
     if (options.widens) beam_.emplace(kFirstBeamWidth);
     result_.bounds = options.bounds;
@@ -60,10 +49,8 @@ class Search final : Transitions, public StateSpace {
         result_.omissions.try_emplace(result_.constrained
                                           ? "the first state is outside the constraints"
                                           : "the first state exceeds --in-flight");
-      else if (!has_ended_ && language_ && language_->has_final_checks())
-        result_.omissions.try_emplace("messages are always in flight, so no final check has run");
-      else if (!has_ended_ && has_checkers_)
-        result_.remarks.try_emplace("messages are always in flight, so no final check has run");
+      else
+        note_if_never_ended();
     } catch (const Stop&) {
       // result_ says why the search stopped.
     } catch (const std::bad_alloc&) {
@@ -169,9 +156,7 @@ class Search final : Transitions, public StateSpace {
       position_ = *following;
       if (position_ <= level_end) continue;
       level_end = visited_.last();
-      ++depth;
-      // Long chains would otherwise take quadratic time.
-      if (depth <= kTriedDepthMax || std::has_single_bit(depth)) trials_ = 0;
+      begin_depth(++depth);
     }
   }
 
@@ -225,16 +210,6 @@ class Search final : Transitions, public StateSpace {
       longest = std::max(longest, ++lengths_[channel_of(id)]);
     return applications_.empty() ? longest : std::max(longest, longest_queue(state));
   }
-
-  /// Returns whether an application has a pending step for which the predicate holds.
-  bool has_pending(const State& state, const auto& is_wanted) const {
-    for (const Index agent : applications_)
-      for (std::uint32_t i = 0; const Timer* const each = timer(state, agent, i); ++i)
-        if (is_wanted(each->action)) return true;
-    return false;
-  }
-  /// Returns whether an application has a message in flight or an open task.
-  bool has_work(const State& state) const { return has_pending(state, is_work); }
 
   bool exceeds_in_flight(const State& state) override {
     return options_.in_flight != kUnbounded &&
@@ -334,6 +309,8 @@ class Search final : Transitions, public StateSpace {
     return path;
   }
 
+  Schedule current_path() override { return path_to(position_); }
+
   static std::string unfinished_line(const std::string& name) {
     return fmt::format("not checked: {}, because the search did not finish", name);
   }
@@ -408,157 +385,17 @@ class Search final : Transitions, public StateSpace {
     throw Stop();
   }
 
-  /// The final checks apply where a schedule may end: at the bound of the depth, or if no message
-  /// is in flight. An unreliable network may lose them all. A failure counts only if it survives
-  /// settling.
-  void check_end(const State& state, bool is_deepest) {
-    const bool ordered = model_.network == sim::Delivery::Ordered;
-    if (((ordered && !state.messages.empty()) || has_work(state)) && !is_deepest) return;
-    has_ended_ = true;
-    if (!model_.searches_final_checks) return;
-    if (holds_at_end(state) && !(language_ && language_->has_final_checks())) return;
-    if (model_.has_only_applications()) {
-      if (holds_at_end(state) &&
-          (language_holds_at_end(state) ||
-           (state.memory == 0 && settles_in_trial(state, entities::Timers::UntilChecksPass))))
-        return;
-    } else {
-      State rest = state;
-      if (!ordered) rest.messages.clear();
-      std::string key;
-      key.resize(encode(rest, key, 0));
-      if (ended_.insert(key, ended_.hash(key), 0)) return;
-      add_work(kUserCodeWork);
-      if (holds_at_end(state) && language_->holds_at_end(state.memory, state.agents)) return;
-    }
-    settle_live();
-  }
-
-  void watch_work(const State& state) {
-    if (const std::uint32_t length = longest_queue(state); length > 2 * longest_tried_)
-      longest_tried_ = length;
-    else if (trials_ < kTrialsPerDepth && has_work(state))
-      ++trials_;
-    else
-      return;
-    check_work_ends(state);
-  }
-
-  void check_work_ends(const State& state) {
-    if (!settles_in_trial(state, entities::Timers::Never)) settle_live();
-  }
-
-  /// The applications in one state, whose steps are memoized and run no invariant.
-  class MemoizedApplications final : public entities::Settleable {
-   public:
-    MemoizedApplications(Search& search, State& state, bool knows_order)
-        : search_(search), state_(state), knows_order_(knows_order) {}
-
-    /// A state does not say which work is oldest, so that is drawn.
-    std::vector<Pending> pending() override {
-      std::vector<Pending> found;
-      moves_.clear();
-      for (const Index agent : search_.applications_)
-        for (std::uint32_t i = 0; const Timer* const each = search_.timer(state_, agent, i); ++i) {
-          if (each->action == Action::LateAttempt || !each->may_fire) continue;
-          found.push_back({each->action == Action::Timer, random.next(), each->due});
-          moves_.push_back({each->action, agent, i});
-        }
-      return found;
-    }
-    std::optional<Taken> take(std::size_t index) override {
-      ++search_.work_;
-      if ((!knows_order_ && moves_[index].action == Action::Timer &&
-           std::ranges::count(moves_, Action::Timer, &Move::action) > 1) ||
-          !search_.make_unchecked(state_, moves_[index], random))
-        return std::nullopt;
-      return Taken{.has_chosen = !search_.choices_.options().empty()};
-    }
-    std::optional<base::Duration> wait(std::chrono::seconds time) override {
-      return search_.keeps_time_ ? std::optional(state_.now += time) : std::nullopt;
-    }
-    /// The result is a lower bound, and its count of queues and tasks lags by one step.
-    std::size_t backlog() override {
-      return std::max<std::size_t>(
-          search_.longest_queue(state_),
-          static_cast<std::size_t>(std::ranges::count_if(moves_, is_work, &Move::action)));
-    }
-    std::uint64_t digest() override {
-      return base::text_hash(std::string_view(bytes_.data(), encode(state_, bytes_, 0)));
-    }
-    bool passes_final_checks() override { return search_.language_holds_at_end(state_); }
-
-   private:
-    Search& search_;
-    State& state_;
-    const bool knows_order_;
-    std::vector<Move> moves_;
-    std::string bytes_;
-
-   public:
-    sim::SeededRandom random{search_.seed_};
-  };
-
-  /// Returns whether the work ends, and if timers fire, whether the final checks then hold.
-  bool settles_in_trial(State state, entities::Timers timers) {
-    using End = entities::Settled::End;
-    const bool needs_checks = timers != entities::Timers::Never;
-    // A state may lack the deadlines of its timers. The search itself tries the other orders,
-    // unless its bound forbids that.
-    MemoizedApplications trial(*this, state, !needs_checks || keeps_time_ || state.left.timers > 0);
-    state.left = {};
-    if (state.is_old && !make_unchecked(state, {Action::Upgrade}, trial.random)) return false;
-    const End end = entities::settle(trial, timers, trial_fuel_).end;
-    if ((end == End::Finished || end == End::Recurring) &&
-        (!needs_checks || language_holds_at_end(state)))
-      return true;
-    if (end == End::Endless || end == End::Recurring)
-      trial_fuel_ = std::min(2 * trial_fuel_, model_.fuel);
-    return false;
-  }
-
-  /// Settles the current state on live agents, and stops the search if that fails. No limit stops
-  /// the search before that verdict.
-  void settle_live() {
-    work_ += 4 * kPollWork;
-    const Schedule path = path_to(position_);
-    if (model_.language) model_.language->set_searching(false);
-    const Trial trial = run_schedule(model_, with_losses(path));
-    if (model_.language) model_.language->set_searching(true);
-    if (trial.is_endless && !trial.violation)
-      result_.omissions.try_emplace(
-          fmt::format("some states skipped the final checks, because {}", entities::kUnjudgedWork));
-    if (!trial.violation) return;
-    if (!model_.searches_final_checks && trial.schedule.settles && !trial.is_endless) return;
-    result_.counterexample = trial.schedule;
-    throw Stop();
-  }
-
-  Schedule with_losses(const Schedule& path) const {
-    Execution execution(model_, path.seed);
-    execution.take_all(path);
-    for (const MessageId id : std::vector(execution.state().messages))
-      execution.make({Action::Lose, id});
-    return {path.seed, execution.schedule().steps, true};
-  }
-
   const SearchOptions& options_;
-  std::vector<Index> applications_;
 
   std::optional<Beam> beam_;
   std::uint64_t ends_ = 0;  // as in SearchResult, of the current beam
   StateSet visited_;
-  StateSet ended_;              // states, less their messages, whose final checks have run
   Position position_ = 0;       // of the state that is being expanded
   Position last_expanded_ = 0;  // All successors of the states up to this one are in visited_.
   std::uint64_t next_cycle_check_ = kStatesAtFirstCycleCheck;
   std::uint32_t longest_ = 0;  // the most messages in one channel so far
   std::uint32_t depth_of_longest_ = 0;
-  std::uint32_t longest_tried_ = 0;  // the longest queue that has had a trial
-  int trials_ = 0;                   // at the current depth
-  std::uint64_t trial_fuel_ = std::min(kFirstTrialFuel, model_.fuel);
   bool ignores_limits_ = false;
-  bool has_ended_ = false;  // some state has had the final checks
 
   std::optional<std::vector<MessageId>> sent_;  // only in advance()
   // Reused buffers.

@@ -111,7 +111,8 @@ std::string length_text(const Traced& traced, const std::string& origin) {
 
 std::string replay_command(const ExploreOptions& options, const std::string& schedule) {
   return fmt::format(
-      "{} explore {}{}{}{} --replay {}", options.program, shell_word(options.file),
+      "{} explore {}{}{}{}{} --replay {}", options.program, shell_word(options.file),
+      options.default_workload ? " --default-workload" : "",
       options.upgrade_from.empty() ? "" : " --upgrade-from " + shell_word(options.upgrade_from),
       options.callers == ExploreOptions().callers ? ""
                                                   : fmt::format(" --callers {}", options.callers),
@@ -236,8 +237,8 @@ std::vector<observe::AgentEvent> drawn_events(const explore::Execution& executio
   return has_lifeline ? events : execution.events();
 }
 
-ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                              const explore::Schedule& schedule, RunReport& report) {
+Replayed replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                         const explore::Schedule& schedule, RunReport& report) {
   model.watch_sometimes();
   explore::Execution execution(model, schedule.seed, true);
   std::size_t printed = 0;
@@ -245,7 +246,7 @@ ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Mode
     const std::vector<std::string> lines = observe::trace_of(execution.events());
     for (; printed < lines.size(); ++printed) print_result(lines[printed] + "\n");
   };
-  std::size_t skipped = 0;
+  std::size_t skipped = 0, unchanged = 0;
   for (std::size_t i = 0; i < schedule.steps.size() && !execution.violation(); ++i) {
     const explore::Step& step = schedule.steps[i];
     const std::size_t substitutions = execution.substitutions();
@@ -253,9 +254,15 @@ ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Mode
       print_result(fmt::format("not possible: {}\n", explore::text_of(model, step)));
       ++skipped;
     } else if (execution.substitutions() > substitutions) {
+      const bool is_task =
+          step.action == explore::Action::EndTask || step.action == explore::Action::LateAttempt;
+      const char* const kind = is_task ? "task" : "message";
       print_result(fmt::format("another {} stands in for: {}\n",
-                               execution.choices().options() == step.choices ? "message" : "choice",
+                               execution.choices().options() == step.choices ? kind : "choice",
                                explore::text_of(model, step)));
+    } else if (unchanged == i &&
+               (step.reply.empty() || step.reply == execution.schedule().steps.back().reply)) {
+      ++unchanged;
     }
     if (schedule.cycle == i + 1) execution.begin_cycle();
     print_trace();
@@ -280,20 +287,18 @@ ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Mode
     print_result(base::printable_lines(fmt::format("the schedule violates {}: {}\n{}",
                                                    kind_of_check(is_lasso), *violation, notes)));
   else
-    print_result(fmt::format("{} of {} replayed: all invariants held\n",
-                             schedule.steps.size() - skipped,
-                             base::counted(schedule.steps.size(), "step")));
+    print_result(fmt::format("{} of {} replayed{}\n", schedule.steps.size() - skipped,
+                             base::counted(schedule.steps.size(), "step"),
+                             options.strict ? "" : ": all invariants held"));
   if (violation || !options.record.empty())
     print_result(base::printable_lines(save_files(options, execution, {}, report)));
   if (!violation)
     print_result(base::printable_lines(skipped_in_replay(model, schedule, execution)));
-  const bool is_exact = skipped + execution.substitutions() == 0;
-  if (!is_exact)
+  if (skipped + execution.substitutions() > 0)
     print_result(fmt::format("the replay is not exact: {} skipped, {} substituted\n",
                              base::counted(skipped, "step"), execution.substitutions()));
-  if (violation) return ReplayVerdict::Violates;
-  return is_exact && !has_pending_steps(execution) ? ReplayVerdict::Holds
-                                                   : ReplayVerdict::Inconclusive;
+  return {violation.has_value(),
+          unchanged == schedule.steps.size() && !has_pending_steps(execution), unchanged};
 }
 
 std::string save_examples(const ExploreOptions& options, const explore::Model& model,
@@ -386,6 +391,15 @@ entities::HandlerCount count_handlers(const explore::Model& model,
   return count;
 }
 
+std::string refused_story_calls(const explore::Coverage& coverage) {
+  std::string lines;
+  for (const auto& [label, covered] : coverage.handlers)
+    for (const auto& [position, call] : covered.story.calls)
+      if (call.is_made && !call.has_succeeded)
+        lines += fmt::format("{} ({})\n", call.text("the story"), label);
+  return lines;
+}
+
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage) {
   std::vector<std::string> lines;
@@ -400,11 +414,9 @@ std::vector<std::string> coverage_gaps(const explore::Model& model,
     }
   if (coverage.has_warning(explore::kUnjudgedWarning))
     lines.push_back(fmt::format("never settled: in some runs, {}", entities::kUnjudgedWork));
-  for (const auto& [label, calls] : coverage.story_calls)
-    for (const auto& [name, is_made] : calls)
-      if (!is_made)
-        lines.push_back(fmt::format(
-            "never called: {} of the story, because a placeholder had no value ({})", name, label));
+  for (const auto& [label, covered] : coverage.handlers)
+    for (const auto& [position, call] : covered.story.calls)
+      if (!call.is_made) lines.push_back(fmt::format("{} ({})", call.text("the story"), label));
   return lines;
 }
 

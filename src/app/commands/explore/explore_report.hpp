@@ -2,12 +2,12 @@
 
 // What `ovid explore` prints and saves of a schedule.
 
-#include <cstdint>
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "app/commands/explore/explore_command.hpp"
+#include "app/commands/explore/explore_options.hpp"
 #include "app/commands/sim/report.hpp"
 #include "verify/explore/walk.hpp"
 
@@ -26,16 +26,16 @@ std::unique_ptr<explore::Execution> traced_execution(const explore::Model& model
 /// Returns the events for a diagram, in which entities take the place of their application.
 std::vector<observe::AgentEvent> drawn_events(const explore::Execution& execution);
 
-enum class ReplayVerdict : std::uint8_t {
-  Violates,
-  Holds,
-  /// No check has failed, but steps were skipped or replaced, or an application has steps left.
-  Inconclusive,
+struct Replayed {
+  bool has_violation = false;
+  /// No step was skipped or replaced, no reply has changed, and no application has steps left.
+  bool is_conclusive = false;
+  std::size_t unchanged_steps = 0;  ///< those before the first such difference
 };
 
-/// Runs a saved schedule and prints its trace.
-ReplayVerdict replay_schedule(const ExploreOptions& options, const explore::Model& model,
-                              const explore::Schedule& schedule, RunReport& report);
+/// Runs a saved schedule and prints its trace. With --strict, the caller announces a pass.
+Replayed replay_schedule(const ExploreOptions& options, const explore::Model& model,
+                         const explore::Schedule& schedule, RunReport& report);
 
 /// Shrinks and saves the examples of the `sometimes` checks. Returns lines for the summary.
 std::string save_examples(const ExploreOptions& options, const explore::Model& model,
@@ -50,6 +50,8 @@ std::string rejected_workload(const explore::Model& model, const explore::Covera
 /// Counts the handlers of the applications' current code.
 entities::HandlerCount count_handlers(const explore::Model& model,
                                       const explore::Coverage& coverage);
+/// Returns lines for the summary that name the calls of stories that were always refused.
+std::string refused_story_calls(const explore::Coverage& coverage);
 /// Returns the lines, without their ends, that name what the applications have not run.
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage);

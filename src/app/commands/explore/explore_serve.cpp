@@ -18,7 +18,7 @@
 
 #include "agents/entities/table_messages.hpp"
 #include "agents/entities/trace.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "app/commands/explore/explore_report.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"

@@ -2,7 +2,7 @@
 
 // `ovid explore --serve`: the explorer behind the page of src/verify/explore/stepper.
 
-#include "app/commands/explore/explore_command.hpp"
+#include "app/commands/explore/explore_options.hpp"
 #include "verify/explore/schedule.hpp"
 
 namespace ovid::app {

@@ -1,8 +1,10 @@
 #include "app/commands/explore/findings.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <limits>
+#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
@@ -26,10 +28,26 @@ std::uint64_t resident_bytes() {
   return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
-/// Returns for how long this thread has been ready to run without a processor.
-std::uint64_t delayed_ms() {
+/// Returns for how long a thread, given by its directory in /proc, has been ready to run without a
+/// processor.
+std::uint64_t thread_delay_ns(const std::filesystem::path& thread) {
   std::uint64_t nanoseconds = 0;
-  std::ifstream("/proc/thread-self/schedstat") >> nanoseconds >> nanoseconds;
+  std::ifstream(thread / "schedstat") >> nanoseconds >> nanoseconds;
+  return nanoseconds;
+}
+
+/// Returns the delay of this thread, and of the Go and JavaScript programs that take turns with it.
+/// The threads of one program wait at the same time, so only the longest delay counts.
+std::uint64_t delayed_ms() {
+  std::uint64_t nanoseconds = thread_delay_ns("/proc/thread-self");
+  std::ifstream children("/proc/thread-self/children");
+  for (std::string pid; children >> pid;) {
+    std::uint64_t longest = 0;
+    std::error_code ignored;
+    for (const auto& each : std::filesystem::directory_iterator("/proc/" + pid + "/task", ignored))
+      longest = std::max(longest, thread_delay_ns(each.path()));
+    nanoseconds += longest;
+  }
   return nanoseconds / 1'000'000;
 }
 
@@ -134,7 +152,8 @@ std::string ExploreTasks::encoded(ExploreFindings findings) {
   for (const explore::Actor& each : model_.agents)
     if (each.handlers) each.handlers->note_awaits();
   const std::uint64_t delayed_before = std::exchange(delayed_ms_, delayed_ms());
-  findings.delayed_ms = delayed_ms_ - delayed_before;
+  // The total falls when a program exits.
+  findings.delayed_ms = delayed_ms_ - std::min(delayed_before, delayed_ms_);
   findings.coverage = model_.coverage;
   model_.coverage.examples.clear();
   return cluster::encode(findings);

@@ -8,7 +8,7 @@
 #include <string>
 #include <tuple>
 
-#include "app/commands/explore/explore_command.hpp"
+#include "app/commands/explore/explore_options.hpp"
 #include "verify/explore/guide.hpp"
 
 namespace ovid::app {

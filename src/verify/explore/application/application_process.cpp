@@ -10,7 +10,7 @@
 
 #include "agents/entities/check/task_ends.hpp"
 #include "agents/entities/trace.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 #include "verify/explore/choices.hpp"
@@ -496,14 +496,16 @@ entities::Reply ApplicationProcess::apply(Turn& turn, entities::Observation step
       allow_late_attempt(*task);
   model_.coverage.has_refused |= event.cause == Cause::Call && outcome.end == End::Refused;
   model_.coverage.has_returned |= event.cause == Cause::Call && outcome.end == End::Returned;
-  if (event.cause != Cause::Query && outcome.end == End::Returned) run_queries(turn, &event.entity);
+  if (event.cause != Cause::Query && outcome.end == End::Returned)
+    run_queries(turn, &event.entity, outcome.awaited && !outcome.awaited->empty());
   return entities::reply_after(outcome);
 }
 
-void ApplicationProcess::run_queries(Turn& turn, const entities::EntityId* entity) {
+void ApplicationProcess::run_queries(Turn& turn, const entities::EntityId* entity, bool is_open) {
   turn.is_querying = true;
   for (const entities::Event& query : code().default_queries)
-    if (!turn.has_failed() && (!entity || query.entity == *entity))
+    if (!turn.has_failed() && (!entity || query.entity == *entity) &&
+        !(is_open && query.method == entities::kWorkflowResultQuery))
       handle(turn, {.message = {query}});
 }
 

@@ -92,7 +92,8 @@ class ApplicationProcess {
   entities::Reply apply(Turn& turn, entities::Observation step, entities::Outcome given,
                         const Item* message);
   /// Runs the default queries of this entity, or of all if it is null.
-  void run_queries(Turn& turn, const entities::EntityId* entity);
+  /// `is_open` says that the entity is an open workflow, whose result needs no query.
+  void run_queries(Turn& turn, const entities::EntityId* entity, bool is_open = false);
   void trace_handler(const entities::Observation& step) const;
   void trace_attempt(const Item& task, const AttemptEnd& end,
                      const entities::TaskResult& result) const;

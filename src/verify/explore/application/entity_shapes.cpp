@@ -8,10 +8,10 @@
 #include <set>
 #include <utility>
 
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "agents/entities/trace.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "agents/entities/workload.hpp"
 #include "core/base/text_hash.hpp"
 #include "verify/explore/language.hpp"

@@ -19,8 +19,9 @@ class StoryStates {
  public:
   using Story = entities::Story;
 
-  /// Borrows both. `made` records each call that is made as true, and as false if only skipped.
-  StoryStates(const Story& story, std::map<std::string, bool>& made) : story_(story), made_(made) {
+  /// Borrows both.
+  StoryStates(const Story& story, entities::StoryCoverage& covered)
+      : story_(story), covered_(covered) {
     number_of({});
   }
   StoryStates(const StoryStates&) = delete;
@@ -45,7 +46,7 @@ class StoryStates {
   std::uint32_t number_of(const Story::Progress& progress);
 
   const Story& story_;
-  std::map<std::string, bool>& made_;
+  entities::StoryCoverage& covered_;
   std::map<Story::Progress, std::uint32_t> numbers_;
   std::deque<Numbered> states_;
 };

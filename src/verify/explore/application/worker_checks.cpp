@@ -19,10 +19,10 @@
 
 #include "agents/entities/call.hpp"
 #include "agents/entities/decorator.hpp"
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/signature.hpp"
 #include "agents/entities/table_messages.hpp"
-#include "agents/entities/workflow_text.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
@@ -99,6 +99,12 @@ std::string loosely_bound(const entities::Schema& schema, const entities::Event&
     values.push_back(given == "null" ? member(each.value, "default") : given);
   }
   return fmt::format("[{}]", fmt::join(values, ","));
+}
+
+/// A traceback of JavaScript already begins with its error.
+std::string with_traceback(const std::string& error, const nlohmann::json& reply) {
+  const auto traceback = reply_field<std::string>(reply, "traceback");
+  return traceback.starts_with(error) ? traceback : error + '\n' + traceback;
 }
 
 /// No check can read a journal, and without it many states of a workflow are equal.
@@ -217,8 +223,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     if (story_ || !has_story_) return story_;
     const nlohmann::json reply = code_->ask({{"type", "story"}});
     if (const auto error = reply_field<std::string>(reply, "error"); !error.empty())
-      give_up(fmt::format("the story of {}: {}\n{}", agent, error,
-                          reply_field<std::string>(reply, "traceback")));
+      give_up(fmt::format("the story of {}: {}", agent, with_traceback(error, reply)));
     story_ = read_story(reply.dump(), schema());
     if (story_->calls.empty()) give_up(fmt::format("the story of {} makes no call", agent));
     for (const entities::Story::Placeholder& each : story_->placeholders)
@@ -238,8 +243,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
       return choices.emplace_back(static_cast<std::uint32_t>(random(bound)));
     });
     if (const auto error = reply_field<std::string>(reply, "error"); !error.empty())
-      give_up(fmt::format("the workload of {}: {}\n{}", agent, error,
-                          reply_field<std::string>(reply, "traceback")));
+      give_up(fmt::format("the workload of {}: {}", agent, with_traceback(error, reply)));
     std::deque<std::string> calls = calls_in(reply, schema());
     nlohmann::json again = request;
     again["choices"] = choices;

@@ -14,6 +14,7 @@
 
 #include "ovid/agent/peers.hpp"
 #include "runtime/server/options/configuration_file.hpp"
+#include "verify/explore/deepening.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
 #include "verify/sim/network/seeded_random.hpp"
@@ -98,6 +99,43 @@ agents.b = { type = "gambler", routes = { 1 = "a:1" } })",
     EXPECT_EQ(search(model, {{.calls = 0, .restarts = 0, .disconnects = 0}}).omissions,
               odds == 1 ? Reasons() : sampled);
   }
+}
+
+/// Each of its timers repeats for ever, and each order of them gives another state.
+class TimerLog final : public agent::Agent, public agent::Comparable {
+ public:
+  void step(const agent::Event& event, agent::Effects& effects) override {
+    if (const auto* timer = std::get_if<agent::Timer>(&event))
+      fired_ += std::to_string(timer->id.value);
+    for (const unsigned id : {1U, 2U, 3U, 4U, 5U}) effects.timer({id}, 1ms, 1ms);
+  }
+  std::string comparable_state() const override { return fired_; }
+
+ private:
+  std::string fired_;
+};
+
+TEST(Search, KeepsItsCountIfTheTimeEndsAfterItWasPostponed) {
+  const app::AgentKinds kinds{{.type = {.name = "log"}, .make = [](const config::Attributes&) {
+                                 return std::make_unique<TimerLog>();
+                               }}};
+  const Model model(parsed(R"(name = "timers"
+boxes = { x = "127.0.0.1:5401" }
+agents.a = { type = "log" })",
+                           kinds),
+                    kinds, sim::Delivery::Ordered, 1);
+  SearchResult largest;
+  const auto poll = [&](const SearchResult& so_far, std::size_t) -> std::string {
+    if (so_far.work < largest.work) return "the time has ended";
+    largest = so_far;
+    return "";
+  };
+  const SearchResult result =
+      search_deeper(model, {.bounds = {.calls = 2, .restarts = 0, .disconnects = 0}, .poll = poll},
+                    {.raises_calls = true, .raises_timers = true, .work_max = 1'000'000});
+  EXPECT_EQ(result.omissions, (Reasons{{"the time has ended", {}}}));
+  EXPECT_GE(result.states, largest.states);
+  EXPECT_GE(result.depth, largest.depth);
 }
 
 /// It has no state but that of its base class.
@@ -215,7 +253,7 @@ agents.b = { type = "picker", routes = { 1 = "a:1" } })",
                                   .make_agents = {},
                                   .only_faults = {},
                                   .broadcasts = false};
-    harness::simulate({service}, kinds, campaign);
+    service_sim::simulate({service}, kinds, campaign);
     std::set<std::string> walked, simulated;
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       if (const auto why = walk(model, seed).violation) walked.insert(why->substr(3));
@@ -479,7 +517,7 @@ TEST(OrderedNetwork, AllowsEveryOrderThatTheSimulatorProduces) {
   campaign.faults = std::get<sim::Faults>(sim::parse_faults("all"));
   campaign.length = 20s;
   campaign.broadcasts = false;
-  harness::simulate({service}, kinds, campaign);
+  service_sim::simulate({service}, kinds, campaign);
   campaign.links = link::Config::for_grid({}, campaign.nodes, campaign.nodes);
   const Model model(service, kinds, sim::Delivery::Ordered, 1);
   std::set<std::string> verbs;
