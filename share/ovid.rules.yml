@@ -136,6 +136,25 @@ groups:
             Read its error with `ovid entities FILE AGENT parked`. Then correct the code, or retry
             or drop the work. See docs/operating/stuck-work.md.
 
+      # Some refusals are normal business, and cancellations and terminations are deliberate.
+      - alert: WorkflowsFailing
+        expr: >-
+          (sum without (outcome)
+          (increase(ovid_ended_workflows_total{outcome=~"refused|timed_out"}[10m])) >= 5)
+          > 0.5 * sum without (outcome) (increase(ovid_ended_workflows_total[10m]))
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Most workflows of type {{ $labels.type }} in {{ $labels.agent }} end without a result
+          description: >-
+            Of a type's workflows that ended within 10 minutes, over half and at least 5 were
+            refused or timed out.
+          remedy: >-
+            Read their reasons with `ovid entities FILE AGENT workflows --status failed`. See
+            docs/operating/finished-workflows.md.
+
       - alert: TaskOld
         expr: max without (node) (ovid_oldest_task_seconds) > 300
         for: 1m
@@ -148,6 +167,18 @@ groups:
           remedy: >-
             Find it with `ovid entities FILE AGENT tasks`. See
             docs/operating/troubleshooting.md#a-task-does-not-end.
+
+      - alert: TimersLate
+        expr: max without (node) (ovid_timer_lag_seconds) >= 30
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The timers of group {{ $labels.group }} fire {{ $value }} s late
+          description: A timer is at least 30 seconds overdue.
+          remedy: >-
+            List the overdue timers with `ovid entities FILE AGENT timers --until 0s`. See
+            docs/operating/stuck-work.md#late-timers.
 
       - alert: BacklogHigh
         expr: max without (node) (ovid_backlog_bytes) > 16 * 1024 * 1024
@@ -235,15 +266,18 @@ groups:
             For an application, run `ovid resume`. Otherwise `ovid status` shows what the restore
             waits for. See docs/operating/restore.md.
 
+      # A box of version 0.7.0 or earlier reports only the expiry.
       - alert: CertificateExpires
-        expr: ovid_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        expr: >-
+          (ovid_certificate_warning_timestamp_seconds
+            or ovid_certificate_expiry_timestamp_seconds - 21 * 86400) < time()
         labels:
           severity: warning
         annotations:
           summary: >-
-            A TLS certificate on box {{ $labels.node }} expires within 21 days, or has expired; see
+            A TLS certificate on box {{ $labels.node }} expires soon, or has expired; see
             `ovid status`
-          description: A gateway's certificate expires within 21 days, or has expired.
+          description: A gateway's certificate is near the end of its lifetime, or has expired.
           remedy: Renew it. See docs/operating/security.md#rotating-tokens-and-certificates.
 
       # Without a survivor, no node reports an outage. A frozen node keeps its last uptime.

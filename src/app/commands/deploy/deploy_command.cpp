@@ -25,6 +25,7 @@
 #include "platform/os/files.hpp"
 #include "platform/os/invocation.hpp"
 #include "platform/zeromq/resolver.hpp"
+#include "runtime/gateways/tls.hpp"
 #include "runtime/operator/capacities.hpp"
 #include "runtime/server/options/configuration_file.hpp"
 #include "runtime/server/security/certificate.hpp"
@@ -61,6 +62,16 @@ void add_secret(DeployedFiles& secrets, const config::Gateway& gateway, std::str
   if (!warning.empty()) warnings.insert(warning);
 }
 
+/// Throws for files with which no box could open the gateway. Dates cause only a warning, because
+/// the hosts may have renewed their certificates, and the release may be installed at another time.
+void check_tls_files(const config::Gateway& gateway, const std::string& file, Warnings& warnings) {
+  if (!gateways::has_tls() || gateway.listen.empty()) return;
+  const std::string directory = std::filesystem::path(file).parent_path();
+  const auto now = gateways::Validity::now();
+  for (const auto& each : gateways::load_tls(gateway, directory, read_key_text, now).periods)
+    if (const std::string text = each.warning(now); !text.empty()) warnings.insert(text);
+}
+
 std::optional<Exporter> exporter_of(const config::Configuration& service,
                                     const KeyLocation& location) {
   Exporter exporter{"metrics"};
@@ -93,6 +104,8 @@ Deployment deployment_of(const config::Configuration& service, const DeployOptio
         add_secret(secrets.passwords, gateway, key, path, options.file, warnings);
     }
   }
+  for (const config::Gateway& gateway : service.gateways)
+    check_tls_files(gateway, options.file, warnings);
   add_project_files(deployment, options, warnings);
   deployment.drain = longest_drain(service, options.kinds);
   deployment.capacities = capacity_by_box(spec_of(service, options.kinds));
@@ -248,7 +261,7 @@ int run_deploy(const DeployOptions& options) {
   const std::string keys = options.key.empty() ? key_directory(service, options.file) : options.key;
   const Workstation here{own_program_anywhere(), std::filesystem::absolute(options.file),
                          std::filesystem::absolute(keys)};
-  files.merge(kubernetes ? kubernetes_rollout(deployment, here, options.image)
+  files.merge(kubernetes ? kubernetes_rollout(deployment, here, options.image, files)
                          : systemd_rollout(deployment, here));
   const std::string directory = options.output.empty()
                                     ? service.name + (kubernetes ? "-kubernetes" : "-systemd")
@@ -264,10 +277,11 @@ int run_deploy(const DeployOptions& options) {
   const std::string shown = base::on_one_line(directory);
   print_result(
       fmt::format("\nNext: sh {}\n", base::on_one_line(shell_word(directory + "/rollout.sh"))));
-  print_result(kubernetes ? fmt::format("Or by hand: kubectl apply -f {}\n", shown)
-                          : fmt::format("Or by hand: copy {}/BOX to each box's host, and run `sudo "
-                                        "sh BOX/install.sh` there\n",
-                                        shown));
+  print_result(kubernetes
+                   ? fmt::format("Or by hand: kubectl {} -f {}\n", apply_command(files), shown)
+                   : fmt::format("Or by hand: copy {}/BOX to each box's host, and run `sudo "
+                                 "sh BOX/install.sh` there\n",
+                                 shown));
   return 0;
 }
 

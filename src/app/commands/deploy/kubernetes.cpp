@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <sstream>
+#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
@@ -17,6 +18,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/text_hash.hpp"
 #include "ovid/agent/state.hpp"
+#include "platform/os/releases.hpp"
 #include "platform/zeromq/resolver.hpp"
 #include "runtime/server/security/password_file.hpp"
 
@@ -64,6 +66,7 @@ constexpr const char* kStatefulSet = R"(spec:
   template:
     metadata:
       labels: {{{labels}, box: "{box}"}}
+      annotations: {{kubectl.kubernetes.io/default-container: ovid}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -84,7 +87,7 @@ constexpr const char* kStatefulSet = R"(spec:
         runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {{type: RuntimeDefault}}
+        seccompProfile: {{type: RuntimeDefault}}{init}
       containers:
         - name: ovid
           image: {image}
@@ -123,7 +126,7 @@ constexpr const char* kStatefulSet = R"(spec:
           volumeMounts:
             - {{name: config, mountPath: /etc/ovid, readOnly: true}}
             - {{name: data, mountPath: /var/lib/ovid}}
-            - {{name: tmp, mountPath: /tmp}}
+            - {{name: tmp, mountPath: /tmp}}{mount}
       volumes:
         - {{name: tmp, emptyDir: {{}}}}
         - name: config
@@ -141,6 +144,43 @@ constexpr const char* kStatefulSet = R"(spec:
           requests: {{storage: {volume}Gi}}
 )";
 
+// The code also stays in /etc/ovid, because programs may name its files by absolute paths.
+// The arguments may be stale, since a client-side apply after a server-side one removes no field.
+constexpr const char* kCodeContainer = R"(
+      # Whenever a Secret or the service file changes, the kubelet moves all files of /etc/ovid to
+      # another directory. So the box runs a copy of the code, with links to the other files.
+      initContainers:
+        - name: code
+          image: {image}
+          imagePullPolicy: IfNotPresent
+          workingDir: /etc/ovid
+          command:
+            - sh
+            - -ec
+            - |
+              for each; do [ ! -e "$each" ] || cp -RLf -- "$each" {release}; done
+              for each in * .[!.]*; do
+                [ ! -e "$each" ] || [ "$each" = {releases} ] || [ -e "{release}/$each" ] ||
+                  ln -s "../../$each" {release}
+              done
+            - sh
+          args: [{names}]
+          resources:
+            requests: {{cpu: 50m, memory: 64Mi}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {{drop: [ALL]}}
+          volumeMounts:
+            - {{name: config, mountPath: /etc/ovid, readOnly: true}}
+            - {{name: code, mountPath: /etc/ovid/{release}}})";
+
+constexpr const char* kCodeMount = R"(
+            - {{name: code, mountPath: /etc/ovid/{}, readOnly: true}})";
+
+constexpr const char* kCodeVolume = R"(
+        - {name: code, emptyDir: {}})";
+
 constexpr const char* kZoneSelector = R"(
       nodeSelector: {{topology.kubernetes.io/zone: "{}"}})";
 
@@ -151,6 +191,11 @@ constexpr const char* kCodeSource = R"(
 
 constexpr std::chrono::seconds kKubernetesGraceDefault{30};
 constexpr std::size_t kEntryNameBytesMax = 253;
+constexpr std::size_t kSecretBytesMax = std::size_t{1} << 20;
+/// A client-side `kubectl apply` repeats each object in an annotation. The annotations of an object
+/// hold 256 KiB, of which this leaves some to other tools.
+constexpr std::size_t kAnnotationBytesMax = std::size_t{248} << 10;
+constexpr std::size_t kAnnotatedEntriesBytesMax = kAnnotationBytesMax - 1024;
 constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
 
 // Its labels differ from those of the boxes, so that none of their selectors matches it.
@@ -316,16 +361,44 @@ std::string gateway_ports(const config::Configuration& service, const std::strin
   return ports;
 }
 
+/// Returns the size of this YAML in kubectl's annotation, erring on the high side. That is JSON, in
+/// which Go escapes the special characters of HTML.
+std::size_t annotation_bytes(std::string_view yaml) {
+  std::size_t size = 0;
+  char previous = 0;
+  for (const char c : yaml) {
+    // Before Go 1.22, \b and \f took six bytes too.
+    const bool is_long =
+        c == '<' || c == '>' || c == '&' || (previous == '\\' && (c == 'b' || c == 'f'));
+    size += is_long ? 6 : c == '"' || c == '\\' ? 2 : 1;
+    previous = c;
+  }
+  return size;
+}
+
+struct DataEntry {
+  std::string line;
+  bool is_text = false;
+};
+
+/// Text stays readable, unless its escapes would overflow the annotation.
+DataEntry data_entry(const std::string& name, const std::string& contents) {
+  if (const auto text = yaml_string(contents)) {
+    DataEntry entry{fmt::format("  \"{}\": {}\n", name, *text), true};
+    if (annotation_bytes(entry.line) <= kAnnotatedEntriesBytesMax) return entry;
+  }
+  return {fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents))};
+}
+
 /// The contents of a Secret or a ConfigMap, which have separate fields for text and for base64.
 std::string data_fields(const DeployedFiles& entries, const std::string& text_field,
                         const std::string& binary_field) {
   std::string texts;
   std::string binaries;
-  for (const auto& [name, contents] : entries)
-    if (const auto text = yaml_string(contents))
-      texts += fmt::format("  \"{}\": {}\n", name, *text);
-    else
-      binaries += fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents));
+  for (const auto& [name, contents] : entries) {
+    const DataEntry entry = data_entry(name, contents);
+    (entry.is_text ? texts : binaries) += entry.line;
+  }
   return (texts.empty() ? "" : text_field + ":\n" + texts) +
          (binaries.empty() ? "" : binary_field + ":\n" + binaries);
 }
@@ -336,11 +409,11 @@ struct CodeMap {
 };
 
 /// The name of the ConfigMap depends on its contents, so a pod keeps its code until it is deleted.
+/// That includes their encoding, which cannot change in an immutable object.
 CodeMap code_map(const Deployment& deployment, const DeployedFiles& code) {
   const config::Configuration& service = deployment.service;
   DeployedFiles entries;
   std::string items;
-  std::uint64_t hash = 0;
   for (const auto& [path, contents] : code) {
     const std::string key = flat_file_name(path);
     const auto quoted = yaml_string(path);
@@ -350,11 +423,10 @@ CodeMap code_map(const Deployment& deployment, const DeployedFiles& code) {
     entries[key] = contents;
     items += fmt::format("\n                    - {{key: \"{}\", path: {}{}}}", key, *quoted,
                          deployment.executables.contains(path) ? ", mode: 0550" : "");
-    hash = base::text_hash(contents, base::text_hash(path, hash));
   }
-  const std::string part = fmt::format("code-{:016x}", hash);
-  return {object_header(service, "v1", "ConfigMap", part) + "immutable: true\n" +
-              data_fields(entries, "data", "binaryData"),
+  const std::string fields = data_fields(entries, "data", "binaryData");
+  const std::string part = fmt::format("code-{:016x}", base::text_hash(fields));
+  return {object_header(service, "v1", "ConfigMap", part) + "immutable: true\n" + fields,
           fmt::format(kCodeSource, service.name, part) + items};
 }
 
@@ -366,10 +438,12 @@ CodeMap code_maps(const Deployment& deployment) {
   std::vector<DeployedFiles> parts;
   std::size_t size = 0;
   for (const auto& file : deployment.code) {
-    size += entry_bytes(file);
-    if (parts.empty() || size > kConfigMapCodeBytesMax) {
+    const std::size_t added =
+        annotation_bytes(data_entry(flat_file_name(file.first), file.second).line);
+    size += added;
+    if (parts.empty() || size > kAnnotatedEntriesBytesMax) {
       parts.emplace_back();
-      size = entry_bytes(file);
+      size = added;
     }
     parts.back().insert(file);
   }
@@ -382,6 +456,29 @@ CodeMap code_maps(const Deployment& deployment) {
   return all;
 }
 
+/// These parts of a pod give it a copy of the code. All are empty if there is no code.
+struct CodeCopy {
+  std::string container;
+  std::string mount;
+  std::string volume;
+};
+
+/// code_maps() must have accepted the paths.
+CodeCopy code_copy(const DeployedFiles& code, const std::string& image) {
+  if (code.empty()) return {};
+  std::set<std::string> names;
+  for (const auto& [path, contents] : code) {
+    std::string name;  // The kubelet expands $(NAME) in arguments, and reads $$ as $.
+    for (const char c : path.substr(0, path.find('/'))) name.append(c == '$' ? 2 : 1, c);
+    names.insert(yaml_string(name).value());
+  }
+  const std::string release = fmt::format("{}/{}", kReleasesDirectory, kCurrentRelease);
+  return {fmt::format(kCodeContainer, fmt::arg("image", image), fmt::arg("release", release),
+                      fmt::arg("releases", kReleasesDirectory),
+                      fmt::arg("names", fmt::to_string(fmt::join(names, ", ")))),
+          fmt::format(kCodeMount, release), kCodeVolume};
+}
+
 std::string secret_object(const config::Configuration& service, const std::string& owner,
                           const BoxSecrets& secrets) {
   DeployedFiles entries = secrets.keys;
@@ -391,6 +488,12 @@ std::string secret_object(const config::Configuration& service, const std::strin
       throw base::CannotStart("the path of password_file is too long for a Secret: " + path);
     entries[name] = contents;
   }
+  std::size_t size = 0;
+  for (const auto& [name, contents] : entries) size += contents.size();
+  if (size > kSecretBytesMax)
+    throw base::CannotStart(fmt::format(
+        "the keys, passwords and TLS files of box {} have {} bytes, but a Secret holds at most {}",
+        owner, size, kSecretBytesMax));
   return object_header(service, "v1", "Secret", owner) + data_fields(entries, "stringData", "data");
 }
 
@@ -411,13 +514,12 @@ std::string exporter_objects(const config::Configuration& service, const std::st
 
 bool fits_config_maps(const DeployedFiles& code) {
   std::size_t size = 0;
-  std::size_t names = 0;  // A StatefulSet lists each path twice.
+  std::size_t names = 0;
   for (const auto& file : code) {
-    if (entry_bytes(file) > kConfigMapCodeBytesMax) return false;
     size += entry_bytes(file);
-    names += 2 * file.first.size();
+    names += file.first.size();
   }
-  return size <= kPodCodeBytesMax && names <= kConfigMapCodeBytesMax;
+  return size <= kPodCodeBytesMax && names <= kPodPathBytesMax;
 }
 
 std::string with_pod_addresses(const config::Configuration& service) {
@@ -462,20 +564,22 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const auto quoted_image = yaml_string(image);
   if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
   const CodeMap code = code_maps(deployment);
+  const CodeCopy copy = code_copy(deployment.code, *quoted_image);
   std::string objects = shared_objects(service) + code.object;
   std::string secrets;
   for (const config::Box& box : service.boxes) {
     secrets += secret_object(service, box.name, deployment.secrets.at(box.name));
     objects += object_header(service, "apps/v1", "StatefulSet", box.name);
-    objects +=
-        fmt::format(kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
-                    fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
-                    fmt::arg("zone", box.zone.empty() ? "" : fmt::format(kZoneSelector, box.zone)),
-                    fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
-                    fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
-                    fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),
-                    fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source),
-                    fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
+    objects += fmt::format(
+        kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
+        fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
+        fmt::arg("zone", box.zone.empty() ? "" : fmt::format(kZoneSelector, box.zone)),
+        fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
+        fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
+        fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),
+        fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source + copy.volume),
+        fmt::arg("init", copy.container), fmt::arg("mount", copy.mount),
+        fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
   }
   if (const auto& exporter = deployment.exporter) {
     BoxSecrets own;
@@ -484,6 +588,18 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
     objects += exporter_objects(service, exporter->name, *quoted_image);
   }
   return {{"service.toml", service.text}, {"service.yaml", objects}, {"secrets.yaml", secrets}};
+}
+
+std::string apply_command(const DeployedFiles& manifests) {
+  for (const char* name : {"service.yaml", "secrets.yaml"}) {
+    const std::string_view yaml = manifests.at(name);
+    for (std::size_t begin = 0, end = 0; end != yaml.npos; begin = end + 1) {
+      end = yaml.find("\n---\n", begin);
+      if (annotation_bytes(yaml.substr(begin, end - begin)) > kAnnotationBytesMax)
+        return "apply --server-side --force-conflicts";
+    }
+  }
+  return "apply";
 }
 
 }  // namespace ovid::app

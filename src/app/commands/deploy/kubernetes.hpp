@@ -9,9 +9,10 @@
 
 namespace ovid::app {
 
-/// `kubectl apply` repeats an object in an annotation, which holds at most 256 KiB.
-inline constexpr std::size_t kConfigMapCodeBytesMax = std::size_t{160} << 10;
+/// Each StatefulSet lists all paths of the code twice.
+inline constexpr std::size_t kPodPathBytesMax = std::size_t{80} << 10;
 /// The ConfigMaps of each release stay in the cluster's database until somebody deletes them.
+/// This is also what one ConfigMap holds, so any file within this limit fits.
 inline constexpr std::size_t kPodCodeBytesMax = std::size_t{1} << 20;
 
 bool fits_config_maps(const DeployedFiles& code);
@@ -23,5 +24,9 @@ std::string with_pod_addresses(const config::Configuration& service);
 /// For a service that has those addresses.
 DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& image,
                                int volume_gib);
+
+/// Returns the words after `kubectl` that apply these files. They choose a server-side apply if an
+/// object that cannot be split is too large for a client-side one.
+std::string apply_command(const DeployedFiles& manifests);
 
 }  // namespace ovid::app

@@ -1,6 +1,7 @@
 app_commands_deploy_files = files(
   'deploy_command.cpp',
   'install_script.cpp',
+  'install_settings.cpp',
   'kubernetes.cpp',
   'npm_project.cpp',
   'output_directory.cpp',
@@ -10,11 +11,13 @@ app_commands_deploy_files = files(
   'setup_plan.cpp',
   'systemd.cpp',
 )
-sourced = files('scripts/rollout_settings.sh', 'scripts/rollout_steps.sh', 'scripts/sets_secret.sh')
+sourced = files('scripts/credentials.sh', 'scripts/list_files.sh', 'scripts/rollout_settings.sh',
+  'scripts/rollout_steps.sh', 'scripts/sets_secret.sh')
 foreach name, constant : {
   'check_secrets': 'kCheckSecretsScript',
   'install': 'kInstallScript',
   'install_exporter': 'kExporterInstallScript',
+  'list_files': 'kListFilesScript',
   'rollout_kubernetes': 'kKubernetesRolloutScript',
   'rollout_systemd': 'kSystemdRolloutScript',
 }

@@ -207,7 +207,10 @@ class Release {
 
   /// The root of a workspace may declare what its members import, and decides their overrides.
   void inherit(Json& manifest, const Json& workspace) const {
-    if (workspace.contains("overrides")) manifest["overrides"] = workspace.at("overrides");
+    if (workspace.contains("overrides"))
+      manifest["overrides"] = workspace.at("overrides");
+    else
+      manifest.erase("overrides");
     for (const auto& [name, specifier] : field_of(workspace, "dependencies"))
       if (project_.imported.contains(name)) manifest["dependencies"].emplace(name, Json(specifier));
   }
@@ -278,6 +281,10 @@ class Release {
 std::filesystem::path npm_lock_file_of(const std::filesystem::path& directory) {
   std::map<std::filesystem::path, npm::Json> parsed;
   return npm::lock_file_of(directory, parsed);
+}
+
+bool is_npm_workspace_of(const std::filesystem::path& root, const std::filesystem::path& member) {
+  return npm::declares_member(root, member.lexically_relative(root));
 }
 
 void prepare_for_npm(Deployment& deployment, const NpmProject& project) try {

@@ -23,6 +23,9 @@ struct NpmProject {
 /// Returns the lock file of a directory, which may be that of a workspace above it, or nothing.
 std::filesystem::path npm_lock_file_of(const std::filesystem::path& directory);
 
+/// Returns whether the package.json of the first directory lists the second in `workspaces`.
+bool is_npm_workspace_of(const std::filesystem::path& root, const std::filesystem::path& member);
+
 /// Adds the archives that the release depends on. npm empties node_modules, so if it could not
 /// install the copied packages again, the release becomes a workspace that has them as members,
 /// with a lock file for the project's versions. Throws base::CannotStart.

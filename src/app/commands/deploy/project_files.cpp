@@ -12,13 +12,16 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 #include <unistd.h>
 
+#include "app/commands/deploy/install_settings.hpp"
 #include "app/commands/deploy/kubernetes.hpp"
 #include "app/commands/deploy/npm_project.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
+#include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"
 #include "platform/os/releases.hpp"
 #include "platform/os/source_files.hpp"
@@ -140,13 +143,7 @@ class ProjectFiles {
           "agent {} uses files that are left out, because it does not import them from the "
           "directory of {}: {}; move or link them there",
           agent.name, options_.file, brief_list(outside)));
-    if (!files.empty() && !packages.empty())
-      warnings_.insert(fmt::format("agent {} imports packages that {}: {}", agent.name,
-                                   is_for_pods() ? "the image must have"
-                                   : deployment_.service.deploy.setup.empty()
-                                       ? "each host must have, or `[deploy] setup` must install"
-                                       : "`[deploy] setup` must install, unless each host has them",
-                                   brief_list(packages)));
+    if (!files.empty()) imports_.emplace_back(&agent, packages);
     if (is_for_pods() && agent.type.starts_with(workers::kWorkerPrefix) &&
         !workers::is_node_script(program) && !files.empty())
       throw base::CannotStart(fmt::format(
@@ -166,6 +163,41 @@ class ProjectFiles {
   void prepare_setup() {
     if (!is_for_pods() && !deployment_.service.deploy.setup.empty() && !npm_.copied.empty())
       prepare_for_npm(deployment_, npm_);
+  }
+
+  /// Warns of the third-party packages that the release lacks.
+  void name_packages() {
+    const bool has_setup = !deployment_.service.deploy.setup.empty();
+    for (auto& [agent, packages] : imports_) {
+      if (!has_setup) std::erase_if(packages, [this](const auto& each) { return ships(each); });
+      if (!packages.empty())
+        warnings_.insert(
+            fmt::format("agent {} imports packages that {}: {}", agent->name,
+                        is_for_pods() ? "the image must have"
+                        : has_setup   ? "`[deploy] setup` must install, unless each host has them"
+                                      : "each host must have, or `[deploy] setup` must install",
+                        brief_list(packages)));
+      if (agent->type.starts_with(workers::kWorkerPrefix) && workers::is_node_script(agent->type) &&
+          (has_setup || !packages.empty()))
+        name_install_settings();
+    }
+  }
+
+  /// Node.js prefers the node_modules beside a member's code to that of the root.
+  void name_nested_packages() {
+    std::set<std::filesystem::path> directories;
+    for (const auto& [file, contents] : deployment_.code)
+      if (file.find("node_modules/") == file.npos)
+        for (std::filesystem::path each = file; each.has_parent_path(); each = each.parent_path())
+          directories.insert(each.parent_path() / "node_modules");
+    for (const std::filesystem::path& modules : directories)
+      for (const std::string& name : npm_.imported)
+        if (const auto manifest = modules / name / "package.json";
+            has(manifest) && !deployment_.code.contains(manifest) && ships(name))
+          warnings_.insert(fmt::format(
+              "{0}/{1} is left out, so the boxes may run another version of {1} than you have "
+              "tested; list {0} in `[deploy] include`",
+              modules.string(), name));
   }
 
   void name_the_rest() {
@@ -193,6 +225,32 @@ class ProjectFiles {
   std::filesystem::path on_disk(const std::filesystem::path& path) const {
     if (origins_.contains(path)) return origins_.at(path);
     return path.has_relative_path() ? on_disk(path.parent_path()) / path.filename() : root_ / path;
+  }
+
+  /// Returns whether `include` has copied a JavaScript package from a self-contained tree. The copy
+  /// of a link, as pnpm makes them, cannot find the package's own dependencies.
+  bool ships(const std::string& package) const {
+    const std::string manifest = "/node_modules/" + package + "/package.json";
+    return find_upwards(npm_.root.parent_path(), "node_modules").empty() &&
+           std::ranges::any_of(deployment_.code, [&](const auto& file) {
+             return ("/" + file.first).ends_with(manifest) &&
+                    file.first.find("node_modules/.") == std::string::npos &&
+                    real(file.first) == npm_.root / file.first;
+           });
+  }
+
+  void name_install_settings() {
+    const std::string setup = is_for_pods() ? "" : deployment_.service.deploy.setup;
+    const auto dropped = dropped_install_settings(npm_, deployment_.code, setup);
+    if (dropped.empty()) return;
+    warnings_.insert(fmt::format(
+        "the boxes may run other packages than you have tested, {}: {}; to ship the tested ones, "
+        "name a bundle in `type`, or {}; see docs/operating/packaging.md#patches-and-overrides",
+        setup.empty() ? "unless they are installed with" : "because `[deploy] setup` runs without",
+        fmt::join(dropped, ", "),
+        is_for_pods()
+            ? "copy the installed node_modules into the image"
+            : "list a self-contained node_modules in `[deploy] include`, without `setup`"));
   }
 
   /// If this file of an agent marks the directory of a copied package, adds what that one needs.
@@ -308,7 +366,8 @@ class ProjectFiles {
       const std::string prefix = (path / "").string();
       const auto below = deployment_.code.lower_bound(prefix);
       if (deployment_.code.contains(path) || withheld_.contains(path) ||
-          has_name_among(path, kDevelopmentNames) || is_debris(path) ||
+          has_name_among(path, kDevelopmentNames) || has_name_among(path, kOvidSecretNames) ||
+          is_debris(path) ||
           (name == kNpmLockFile &&
            (deployment_.service.deploy.setup.empty() || origins_.contains(directory))) ||
           secrets_.contains(real(path)) || real(path) == service_file_ ||
@@ -336,6 +395,8 @@ class ProjectFiles {
   std::set<std::filesystem::path> secrets_;           // the real paths of the gateways' files
   std::set<std::filesystem::path> open_directories_;  // the real paths of those being included
   std::set<std::string> withheld_;
+  /// This has the third-party packages of each agent whose code is in the release.
+  std::vector<std::pair<const config::AgentPlan*, std::set<std::string>>> imports_;
   std::optional<std::set<std::string>> package_data_;  // This is set during include_package().
 };
 
@@ -359,14 +420,20 @@ void add_project_files(Deployment& deployment, const DeployOptions& options,
   for (const auto& [id, agent] : deployment.service.agents)
     if (agent.type.starts_with("exec:")) project.check_exec_agent(agent);
   project.prepare_setup();
+  project.name_packages();
+  project.name_nested_packages();
   project.name_the_rest();
   if (options.target == DeployOptions::Target::Systemd || fits_config_maps(deployment.code)) return;
+  const auto largest = std::ranges::max_element(
+      deployment.code, {}, [](const auto& file) { return file.second.size(); });
+  warnings.insert(fmt::format(
+      "all code is left out, because it exceeds what ConfigMaps hold, which is {} MiB of files and "
+      "{} KiB of paths; the largest of its {} files is {}, with {} KiB; deploy less, or install "
+      "the code in the image: Python modules in PYTHONPATH, and a program at the absolute path "
+      "that its `type` must name",
+      kPodCodeBytesMax >> 20, kPodPathBytesMax >> 10, deployment.code.size(), largest->first,
+      largest->second.size() >> 10));
   deployment.code.clear();
-  warnings.insert(
-      fmt::format("the code exceeds what ConfigMaps hold, which is {} KiB for a file and {} MiB in "
-                  "all, so install it in the image: Python modules in "
-                  "PYTHONPATH, and a program at the absolute path that its `type` must name",
-                  kConfigMapCodeBytesMax >> 10, kPodCodeBytesMax >> 20));
 }
 
 bool is_reserved_name(const std::string& name) {

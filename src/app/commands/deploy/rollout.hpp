@@ -20,6 +20,6 @@ struct Workstation {
 DeployedFiles systemd_rollout(const Deployment& deployment, const Workstation& workstation);
 /// Also returns a copy of the code, which the script tries in a pod with this image.
 DeployedFiles kubernetes_rollout(const Deployment& deployment, const Workstation& workstation,
-                                 const std::string& image);
+                                 const std::string& image, const DeployedFiles& manifests);
 
 }  // namespace ovid::app

@@ -1,4 +1,6 @@
 app_commands_status_files = files(
+  'credential_plan.cpp',
+  'credential_query.cpp',
   'method_report.cpp',
   'request_rates.cpp',
   'rollout_status.cpp',
@@ -16,5 +18,6 @@ status_page_files = files(
   'page/grid.js',
   'page/main.js',
   'page/status.css',
+  'page/timeline.js',
   'page/workflows.js',
 )

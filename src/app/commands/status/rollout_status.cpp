@@ -14,6 +14,7 @@
 #include "app/commands/entities/entity_pages.hpp"
 #include "app/commands/operate/file_differences.hpp"
 #include "app/commands/operate/progress.hpp"
+#include "core/base/base64.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
@@ -177,7 +178,8 @@ void print_rollout_baseline(GridClient& grid, const OperatorOptions& options) {
   print_result(json.dump(2, ' ', false, StatusJson::error_handler_t::replace) + "\n");
 }
 
-/// A line that begins with `say` is for the operator, and any other is a step for the script.
+/// A line that begins with `say` is for the operator, and the one with `applied` is for
+/// credential_query.hpp. Any other is a step for the script.
 void print_rollout_plan(GridClient& grid, const Release& release, const OperatorOptions& options) {
   const Survey survey = grid.survey(kStatusTimeout);
   if (!survey.key_rejected_by.empty() && survey.layout.grid == 0) refuse_on({survey.obstacle()});
@@ -196,6 +198,7 @@ void print_rollout_plan(GridClient& grid, const Release& release, const Operator
   }
   const RolloutPlan plan = plan_rollout(survey, problems, release, applied);
   refuse_on(plan.refusals);
+  if (applied) print_result(fmt::format("applied {}\n", base::in_base64(applied->text)));
   print_result(fmt::format("say The rollout of {} will:\n", release.spec.name));
   for (const RolloutStep& step : plan.steps) {
     const auto [word, sentence] = kRolloutActions.at(static_cast<std::size_t>(step.action));

@@ -1,6 +1,7 @@
 #include "app/commands/status/status_command.hpp"
 
 #include <algorithm>
+#include <iostream>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -8,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "app/commands/operate/progress.hpp"
+#include "app/commands/status/credential_query.hpp"
 #include "app/commands/status/rollout_status.hpp"
 #include "app/commands/status/status_page.hpp"
 #include "app/commands/status/status_report.hpp"
@@ -15,6 +17,7 @@
 #include "platform/cli/results.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/server/service/grid_client.hpp"
+#include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {
@@ -129,6 +132,10 @@ int probe_box(GridClient& grid, const OperatorOptions& options, base::Time deadl
 
 int run_status(const OperatorOptions& options) {
   if (options.serve) return serve_status(options);
+  if (options.rollout == RolloutQuery::Credentials) {
+    answer_credentials(load_service(options.file), std::cin);
+    return 0;
+  }
   GridClient grid(options.file, options.key);
   const base::Time deadline = net::now() + from_seconds(options.wait_seconds);
   if (!options.box.empty()) return probe_box(grid, options, deadline);

@@ -35,11 +35,12 @@ void declare_status(CLI::App& command, OperatorOptions& options) {
            "an earlier output of --json; fail only for problems that are new since then");
   add_real(command, "--settle", options.settle_seconds, 0, kOperatorSecondsMax,
            "with --baseline: seconds for which no new problem may appear");
-  add(command, "--rollout", "plan|baseline|watch|report",
+  add(command, "--rollout", "plan|baseline|watch|report|credentials",
       take_choice(options.rollout, {{"plan", RolloutQuery::Plan},
                                     {"baseline", RolloutQuery::Record},
                                     {"watch", RolloutQuery::Watch},
-                                    {"report", RolloutQuery::Report}}),
+                                    {"report", RolloutQuery::Report},
+                                    {"credentials", RolloutQuery::Credentials}}),
       "for rollout.sh: compare the grid with the file and its code");
   add_texts(command, "--restarted", "BOX", options.restarted,
             "with --rollout watch: these boxes must run that code, and have caught up");

@@ -18,6 +18,7 @@
 
 #include "app/commands/entities/entities_command.hpp"
 #include "app/commands/entities/entity_list.hpp"
+#include "app/commands/entities/entity_views.hpp"
 #include "app/commands/status/method_report.hpp"
 #include "app/commands/status/request_rates.hpp"
 #include "app/commands/status/status_report.hpp"
@@ -236,6 +237,7 @@ std::string inspect_for_page(OperatorOptions options, EntitiesAction action,
   options.action = action;
   options.agent = request.value("agent", "");
   options.subject = request.value("subject", "");
+  options.status = request.value("status", "");
   if (const std::string error = entities_usage_error(options); !error.empty())
     throw std::invalid_argument(error);
   return inspect_entities(options);

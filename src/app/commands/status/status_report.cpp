@@ -77,7 +77,10 @@ std::string start_remedy(const std::string& file, const std::string& service,
 /// A box of version 0.5.0 names no worker, so all its problems have one identity.
 void add_own_problems(const std::string& box, const rpc::Status::Reply& reply,
                       StatusProblems& problems) {
+  for (const auto& [why, gateway] : reply.unusable_gateways)
+    problems.add({ProblemKind::Box, box, {}, gateway}, fmt::format("box {}: {}", box, why));
   for (const std::string& problem : reply.problems) {
+    if (reply.unusable_gateways.contains(problem)) continue;
     const auto worker = reply.workers.find(problem);
     problems.add(worker == reply.workers.end()
                      ? ProblemId{ProblemKind::Box, box}
@@ -194,16 +197,27 @@ StatusJson application_status(const GridHealth& health, cluster::GroupId group) 
   StatusJson data = StatusJson::array();
   for (const cluster::BacklogShare& share : status->data_shares)
     data.push_back({{"name", share.name}, {"count", share.count}, {"bytes", share.bytes}});
+  StatusJson throttled = StatusJson::array();
+  for (const auto& [task, limit] : status->throttled_tasks)
+    throttled.push_back(
+        {{"name", task}, {"new_tasks", limit.new_tasks}, {"retries", limit.retries}});
+  StatusJson ends = StatusJson::array();
+  for (const auto& [type, counts] : status->ends.by_type)
+    ends.push_back({{"type", type}, {"outcomes", by_workflow_outcome(counts)}});
   return {{"entities", status->entities},
           {"timers", status->timers},
           {"sends", status->messages},
           {"tasks", status->tasks},
           {"parked", status->parked},
           {"parked_tasks", status->parked_tasks},
+          {"throttled_tasks", throttled},
+          {"ended_workflows", ends},
+          {"history_bytes", status->histories.bytes},
           {"backlog_bytes", status->backlog_bytes},
           {"backlog_shares", shares},
           {"data_shares", data},
           {"oldest_task_seconds", oldest_task_seconds(*status, wall_clock())},
+          {"timer_lag_seconds", status->timer_lag_seconds},
           {"limits_reached", status->exhausted}};
 }
 
@@ -319,6 +333,8 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
     if (!founded || layout.spec.boxes.contains(name))
       boxes.push_back(box_status(survey, box, problems));
   rpc::Errors warnings = survey.collect(&rpc::Status::Reply::warnings);
+  for (const Problem& each : problems.all)
+    if (!each.is_warning) std::erase(warnings, each.text);
   review_disks(survey, problems, warnings);
   for (const std::string& each : cluster::clock_warnings(survey.reports)) warnings.push_back(each);
   for (const std::string& each : cluster::time_warnings(layout, survey.reports))

@@ -166,21 +166,65 @@ link_host_files() {
     done
 }
 
+. ./credentials.sh
+. ./list_files.sh
+
+ask_credentials() {
+    ovid status service.toml --rollout credentials 9<&- || case $? in
+    2 | 127) say "warning: the credentials are not checked, because that needs Ovid 0.8.0" ;;
+    *) return 1 ;;
+    esac
+}
+
+read_credentials() {
+    if [ "$1" = installed ]; then list_files "$etc" "$@"; else list_files . "$@"; fi
+}
+
+# Sets $kept to the encoded paths of the files that the host keeps. rollout.sh has already compared
+# the credentials, and passes those paths.
+check_credentials() {
+    [ "${1-}" != --before-restart ] || { shift && kept=$* && return; }
+    query=$(printf '%s\n' 'box @BOX@' --can-keep "$@" | sed 's/^--/option /')
+    plan_credentials "$query" || fail "the credentials cannot be checked, so nothing was installed"
+    planned say
+    planned refuse >&2
+    [ -z "$(planned refuse)" ] || fail "clients could be locked out, so nothing was installed"
+    kept=$(planned 'keep @BOX@')
+}
+
+# A file that the host keeps is staged too, so that it gets the mode and the group of the others.
 stage() {
     for path; do
+        origin=$path
+        for each in $kept; do [ "./$(decode "$each")" != "$path" ] || origin=$etc/$path; done
+        [ "$origin" = "$path" ] || echo "The host keeps its own ${path#./}."
         make_parents "$etc/$path"
-        install -m 640 -g ovid -T "$path" "$etc/$path.ovid-new"
+        install -m 640 -g ovid -T "$origin" "$etc/$path.ovid-new"
+    done
+}
+
+# A tool such as certbot renews files through links. Either all links stay or none does, so that a
+# certificate is never renewed without its key.
+can_keep_links() {
+    for path; do
+        [ -L "$etc/$path" ] || continue
+        cmp -s "$etc/$path.ovid-new" "$etc/$path" &&
+            setpriv --reuid ovid --regid ovid --init-groups test -r "$etc/$path" || return
     done
 }
 
 # An unchanged file stays in place, so that a running gateway does not reload it.
 commit() {
+    can_keep_links "$@" && keeps_links=1 || keeps_links=''
     for path; do
         old=$etc/$path new=$etc/$path.ovid-new
-        if cmp -s "$new" "$old" &&
+        if [ -L "$old" ] && [ -n "$keeps_links" ]; then
+            rm "$new"
+        elif cmp -s "$new" "$old" &&
             [ "$(stat -c %f:%u:%g "$new")" = "$(stat -c %f:%u:%g "$old")" ]; then
             rm "$new"
         else
+            [ ! -L "$old" ] || say "warning: a file replaces the link $etc/${path#./}"
             mv -fT "$new" "$old"
         fi
     done
@@ -210,6 +254,7 @@ install -d -m 755 /etc/ovid
 install -d -m 750 -g ovid "$etc"
 exec 9<"$etc"
 flock -n 9 || fail "another install.sh is running for $etc"
+check_credentials "$@"
 
 if [ -n "$setup$(code printf %s)" ] || [ -d "$releases" ]; then
     packaged=/lib/systemd/system/ovid@.service

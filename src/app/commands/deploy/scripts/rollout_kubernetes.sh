@@ -4,6 +4,7 @@ set -eu
 
 . ./rollout_settings.sh
 pod=@SERVICE@-rollout-$$
+credential_options=''
 
 # This pod runs the operator commands, with the image and the code of the release.
 operator_pod() {
@@ -94,10 +95,49 @@ has_secrets() {
   return $verdict
 }
 
+# An image with Ovid 0.7.0 or earlier cannot compare credentials, so the workstation then does.
+ask_credentials() {
+  input=$(cat)
+  printf '%s\n' "$input" |
+    kube exec -i "$pod" -- ovid status "$file" --rollout credentials 2>/dev/null ||
+    printf '%s\n' "$input" | run_ovid status "$here/service.toml" --rollout credentials 9>&-
+}
+
+# Prints the file $2 of box $1 as the cluster has it, in base64.
+installed_file() {
+  if [ "$2" = service.toml ]; then
+    text=$(kube get configmap "$service" --ignore-not-found -o 'jsonpath={.data.service\.toml}') &&
+      printf %s "$text" | base64 -w 0
+  else
+    # If a template fails, kubectl prints the whole Secret. No key has any other character.
+    case $2 in *[!A-Za-z0-9._-]*) return 0 ;; esac
+    kube get secret "$service-$1" --ignore-not-found \
+      -o "jsonpath={.data.$(printf %s "$2" | sed 's/\./\\./g')}"
+  fi
+}
+
+# Prints the file $2 of box $1 as secrets.yaml has it: a quoted string, or base64.
+shipped_file() {
+  awk -v secret="\"$service-$1\"" -v key="\"$2\":" '
+    /^[a-z]/ { field = $1 }
+    $1 == "name:" { name = $2 }
+    name == secret && $1 == key { sub(/^[^:]*: /, ""); if (field == "data:") gsub(/"/, ""); print }
+  ' "$work/secrets.yaml"
+}
+
+read_credentials() {
+  side=$1 box=$2
+  shift 2
+  for encoded; do
+    contents=$("${side}_file" "$box" "$(decode "$encoded")") || return
+    printf '%s\n' "$side $box $encoded $contents"
+  done
+}
+
 # The manifests are those of all boxes. A pod keeps its code until it is deleted.
 has_manifests=''
 install_box() {
-  [ -n "$has_manifests" ] || kube apply -f "$work/secrets.yaml" -f "$work/service.yaml" || return
+  [ -n "$has_manifests" ] || kube @APPLY@ -f "$work/secrets.yaml" -f "$work/service.yaml" || return
   has_manifests=1
 }
 

@@ -93,7 +93,7 @@ take_step() {
     started="$started $2"
     ;;
   revive)
-    if ! is_reachable "$2"; then
+    if ! grep -qx "box $2" "$work/query" || ! is_reachable "$2"; then
       echo "warning: going on without box $2, whose host cannot be reached" >&2
       skipped="$skipped $2"
       return
@@ -132,6 +132,23 @@ record_baseline() {
   echo "$release" >"$unfinished"
 }
 
+. ./credentials.sh
+
+# A box whose credentials were not compared gets no release, even if its host comes back meanwhile.
+check_credentials() {
+  sed -n '/^applied /p' "$work/plan" >"$work/query"
+  for each in $credential_options; do echo "option $each"; done >>"$work/query"
+  for each in $boxes; do
+    if grep -qx "revive $each" "$work/plan" && ! is_reachable "$each"; then continue; fi
+    echo "box $each" >>"$work/query"
+  done
+  plan_credentials "$(cat "$work/query")" || stop "the credentials cannot be checked"
+  planned say
+  planned refuse >"$work/problems"
+  [ ! -s "$work/problems" ] || stop "its credentials could lock out clients" \
+    "correct the files and run ovid deploy, or pass the option that is named above"
+}
+
 confirm() {
   printf 'Go on? [y/N] '
   read -r answer || answer=''
@@ -145,7 +162,10 @@ yes='' accept_problems='' allow_outage='' ignore_backup_errors=''
 for option; do
   case $option in
   -y | --yes) yes=1 ;;
-  --accept-problems) accept_problems=1 ;;
+  --accept-problems) accept_problems=1 credential_options="$credential_options ${option#--}" ;;
+  --allow-lockout | --allow-older-certificates)
+    credential_options="$credential_options ${option#--}"
+    ;;
   --allow-outage) allow_outage=1 ;;
   --ignore-backup-errors) ignore_backup_errors=1 ;;
   --ignore-secrets) secrets='' ;;
@@ -178,8 +198,9 @@ prepare
 
 operator status "$file" --rollout plan >"$work/plan"
 sed -n 's/^say //p' "$work/plan"
-[ -n "$yes" ] || confirm
 : >"$work/problems"
+check_credentials
+[ -n "$yes" ] || confirm
 [ -z "$secrets" ] || has_secrets || stop "a box would not start, because a secret is missing" \
   "add each secret to the file that is named above, and run this script again"
 
@@ -192,7 +213,7 @@ else
 fi
 
 while read -r step subject <&8; do
-  [ "$step" != say ] || continue
+  case $step in say | applied) continue ;; esac
   : >"$work/problems"
   take_step "$step" "$subject" 8<&-
 done 8<"$work/plan"

@@ -8,15 +8,13 @@ host_of() {
   @HOST_CASES@
 }
 
-run_ovid() {
-  @PROGRAM@ "$@"
-}
-
-boxes='@BOXES@'
-
 # This command gets a host, the directory of its box, and the names of the secrets.
 # shellcheck disable=SC2016 # The host expands it.
 secrets_check=@CHECK@
+# This command runs list_files as root.
+# shellcheck disable=SC2016
+host_listing=@LISTING@
+credential_options=can-keep
 copy_host='' copy=''
 
 # Runs ssh with the given arguments. The lock is not passed on, since ssh may leave a process.
@@ -103,12 +101,31 @@ has_secrets() {
   return $verdict
 }
 
+. ./list_files.sh
+
+ask_credentials() (
+  cd "$work/code"
+  run_ovid status "$file" --rollout credentials 9>&-
+)
+
+# A terminal would mix the files with the prompt of sudo, so they wait in a private file instead.
+read_credentials() (
+  [ "$1" = installed ] || { list_files "$work/boxes/$2/etc" "$@"; exit; }
+  host=$(host_of "$2")
+  spool=$(remote "$host" mktemp </dev/null | tail -n 1) && [ -n "$spool" ] || exit
+  trap 'remote "$host" "rm -f \"$spool\"" </dev/null' EXIT
+  trap 'exit 1' HUP INT TERM
+  on_host "$2" "$host_listing /etc/ovid/$service-$2 $* >'$spool'" >&2 &&
+    remote "$host" "echo && cat '$spool' && rm '$spool'" </dev/null && trap - EXIT
+)
+
 # The copy contains the keys of the box, so it is private, and is deleted whatever happens.
 install_box() {
   copy_host=$(host_of "$1")
+  arguments="--before-restart $(planned "keep $1" | tr '\n' ' ')"
   copy=$(remote "$copy_host" 'mktemp -d' </dev/null | tail -n 1) && [ -n "$copy" ] &&
     tar -C "$work/boxes/$1" -cf - . | remote "$copy_host" "tar -C '$copy' -xmf -" &&
-    on_host "$1" "trap \"rm -rf '$copy'\" EXIT; sudo sh '$copy/install.sh' --before-restart" &&
+    on_host "$1" "trap \"rm -rf '$copy'\" EXIT; sudo sh '$copy/install.sh' $arguments" &&
     copy=''
 }
 

@@ -17,6 +17,7 @@ function fill(node, attributes, children) {
 const html = (tag, attributes, ...children) => fill(document.createElement(tag), attributes, children);
 const svg = (tag, attributes, ...children) =>
   fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+const column = (label, kind = null) => html("th", {scope: "col", class: kind}, label);
 
 // Replaces only the characters that differ, so that a selection of the others stays.
 function patchText(node, text) {

@@ -87,23 +87,33 @@ function itemList(name, reply) {
       withCode(`These are ${LISTED_ITEMS_MAX} of them; \`ovid entities\` lists all.`))];
 }
 
+function entityView({entity, state, version, tables, workflow}) {
+  const subject = `${entity.type}/${entity.key}`;
+  const stored = [html("h3", {}, `${workflow ? "Fields" : subject}, written by v${version}`),
+    html("pre", {}, indented(state)), tables !== "" && html("pre", {}, tables)];
+  return workflow ? [workflowView(subject, workflow), state !== "{}" && stored] : stored;
+}
+
 // `action` is show, parked, tasks or workflows. The result is not refreshed, so it says when it was read.
-async function lookUp(action, subject = "") {
+function lookUp(action, subject = "", status = "") {
+  const wanted = {action, agent: byId("application").value, subject, status};
+  // The browser's Back button returns to the previous lookup.
+  if (JSON.stringify(wanted) !== JSON.stringify(history.state)) history.pushState(wanted, "");
+  showLookup(wanted);
+}
+
+async function showLookup({action, agent, subject, status}) {
   const lookup = ++latestLookup;
-  const agent = byId("application").value;
   const present = (...children) => lookup === latestLookup &&
     byId("found").replaceChildren(html("div", {}, children));
   present(html("p", {class: "muted"}, "Reading…"));
   try {
-    const reply = await ask(action, JSON.stringify({agent, subject}), LOOKUP_TIMEOUT_MS);
-    const lists = Object.keys(ITEM_LISTS).map((name) => itemList(name, reply)).filter(Boolean);
+    const reply = await ask(action, JSON.stringify({agent, subject, status}), LOOKUP_TIMEOUT_MS);
+    const lists = [...Object.keys(ITEM_LISTS).map((name) => itemList(name, reply)), finishedList(reply)].filter(Boolean);
     const nothing = {show: `${subject} does not exist.`, parked: "Nothing is parked.", tasks: "No task is open.",
-      workflows: "No workflow is open."};
+      workflows: `No workflow${subject && ` of type ${subject}`} ${status === "open" ? "is open" : "matches within its retention"}.`};
     present(html("p", {class: "muted"}, `Read from ${agent} at ${new Date().toLocaleTimeString()}`),
-      "state" in reply ? [html("h3", {}, `${subject}, written by v${reply.version}`), html("pre", {}, indented(reply.state)),
-        reply.tables !== "" && html("pre", {}, reply.tables), reply.workflow && workflowView(reply.workflow)]
-        : lists.length === 0 && html("p", {}, nothing[action]),
-      lists);
+      "state" in reply ? entityView(reply) : lists.length === 0 && html("p", {}, nothing[action]), lists);
     // The list of entities may have pushed the result out of the window.
     if (lookup === latestLookup) byId("found").scrollIntoView({block: "nearest"});
   } catch (error) {
@@ -117,7 +127,8 @@ byId("lookup").addEventListener("submit", (event) => {
   const [type, ...key] = byId("entity").value.trim().split("/");
   lookUp("show", `${type}/${key.join("%2F")}`);
 });
-for (const action of ["parked", "tasks", "workflows"]) byId(action).addEventListener("click", () => lookUp(action));
+window.addEventListener("popstate", ({state}) => (state ? showLookup(state) : byId("found").replaceChildren()));
+for (const action of ["parked", "tasks"]) byId(action).addEventListener("click", () => lookUp(action));
 byId("applications").addEventListener("click", ({target}) => {
   if (!target.dataset.entity) return;
   byId("entity").value = target.dataset.entity;

@@ -3,6 +3,7 @@
 
 const ENTITIES_PER_PAGE = 60;
 let listing = null; // the agent and type, the entities read so far, and the cursor of the next batch
+let listOfType = listEntities; // Choosing a type repeats the latest kind of list.
 
 function showTypes(view) {
   render("type", html("option", {value: ""}, "all types"),
@@ -51,13 +52,14 @@ async function showEntitiesFrom(first) {
 }
 
 function listEntities() {
+  listOfType = listEntities;
   listing = {agent: byId("application").value, type: byId("type").value, entities: [], cursor: []};
   render("listed", html("p", {class: "muted"}, "Reading…"));
   showEntitiesFrom(0);
 }
 
 byId("keys").addEventListener("click", listEntities);
-byId("type").addEventListener("change", listEntities);
+byId("type").addEventListener("change", () => listOfType());
 byId("application").addEventListener("change", () => {
   listing = null;
   render("listed");

@@ -128,15 +128,14 @@ function showGroups({boxes, groups, founded}) {
   if (groups.length > 16) {
     matching.sort((one, other) => isStopped(other) - isStopped(one) || isDegraded(other) - isDegraded(one));
   }
-  const heading = (label, kind = null) => html("th", {scope: "col", class: kind}, label);
   const note = (words) => html("p", {class: "muted"}, words);
   if (!founded) return render("groups", note("Unknown until a box of a founded grid replies."));
   render("groups",
     html("table", {class: isNarrow && "narrow"},
-      html("thead", {}, html("tr", {}, heading("Group"), heading("State"),
-        isNarrow && [heading("Leader"), heading("Lag", "number")],
-        ["Writes/s", "Reads/s", "Size"].map((label) => heading(label, "number minor")), heading("Code", "minor"),
-        boxes.map((box) => heading(html("span", {}, marked(box.up ? "" : "bad", box.name)), "replica")))),
+      html("thead", {}, html("tr", {}, column("Group"), column("State"),
+        isNarrow && [column("Leader"), column("Lag", "number")],
+        ["Writes/s", "Reads/s", "Size"].map((label) => column(label, "number minor")), column("Code", "minor"),
+        boxes.map((box) => column(html("span", {}, marked(box.up ? "" : "bad", box.name)), "replica")))),
       html("tbody", {}, matching.slice(0, GROUP_ROWS_MAX).map((group) => groupRow(group, boxes, isNarrow)))),
     matching.length === 0 && note("No group matches."),
     matching.length > GROUP_ROWS_MAX &&

@@ -52,6 +52,7 @@ function showView(view) {
   showGroups(view);
   showCalls(view);
   showApplications(view);
+  showEnds(view);
   showTypes(view);
   const agents = [...new Set(shown.samples.flatMap((sample) => Object.keys(sample.agents)))].sort();
   render("charted", html("option", {value: ""}, "all agents"),

@@ -1,7 +1,9 @@
-// Shows an open workflow in a list, and the journal of one that was looked up.
+// Counts the ends of workflows, and lists workflows by their status.
 "use strict";
 
-const OUTCOME_TONES = {result: "good", refusal: "warning", timed_out: "warning", cancelled: "warning", gave_up: "bad"};
+const END_TONES = {completed: "good", refused: "bad", cancelled: "warning", timed_out: "bad", terminated: "warning"};
+
+const endLabel = (outcome) => outcome.replace("_", " ");
 
 function waitOf({waits_for: awaited, since}) {
   const seconds = Math.max(0, (Date.now() - Date.parse(since)) / 1000);
@@ -14,20 +16,55 @@ function workflowRow(workflow) {
     workflow.parked && [" ", marked("bad", "an event of it is parked")]);
 }
 
-function journalRow(entry, position) {
-  return html("tr", {}, html("td", {class: "number"}, position),
-    html("td", {}, entry.to ? [`${entry.kind} `, entityLink(entry.to), `/${entry.name}`] : entry.entry),
-    html("td", {}, marked(OUTCOME_TONES[entry.outcome], entry.text)));
+function finishedList({finished, items_max: itemsMax}) {
+  if (!finished) return null;
+  const row = ({entity, outcome, ended_at: endedAt, reason}) => html("tr", {}, html("td", {}, entityLink(entity)),
+    html("td", {class: "brief"}, marked(END_TONES[outcome], endLabel(outcome))),
+    html("td", {class: "brief minor"}, endedAt || "–"), html("td", {}, reason && folded("", reason)));
+  return [html("h3", {}, `Finished workflows: ${formatCount(finished.length)}${finished.length === itemsMax ? " or more" : ""}`),
+    html("div", {class: "scroll", tabindex: 0}, html("table", {class: "finished"},
+      html("thead", {}, html("tr", {}, column("Workflow"), column("Outcome"), column("Ended", "minor"), column("Reason"))),
+      html("tbody", {}, finished.map(row)))),
+    finished.length === itemsMax && html("p", {class: "muted"},
+      withCode("These are the newest; `ovid entities FILE AGENT workflows TYPE --status STATUS` lists all."))];
 }
 
-function workflowView(workflow) {
-  return [html("h3", {}, "Workflow"),
-    html("p", {}, workflow.text, workflow.parent && [" · ", entityLink(workflow.parent)]),
-    workflow.waits_for !== null && html("p", {}, "It ", waitOf(workflow)),
-    workflow.parked && html("p", {}, marked("bad", "It is stuck, because some of its work is parked.")),
-    workflow.journal.length > 0 && html("div", {class: "scroll", tabindex: 0},
-      html("table", {class: "journal", "aria-label": "Journal"}, html("tbody", {}, workflow.journal.map(journalRow)))),
-    workflow.signals.length > 0 && [html("h3", {}, `Queued signals: ${formatCount(workflow.signals.length)}`),
-      html("ul", {}, workflow.signals.slice(0, LISTED_ITEMS_MAX).map(({name, value}) =>
-        html("li", {}, html("code", {}, `${name} ${value}`))))]];
+// The counts have no customer's data, so an observer sees them too, but without their links.
+function endRows(agent, view) {
+  const shards = view.groups.filter((group) => group.agent === agent).map((group) => group.application);
+  const counts = shards.filter(Boolean).flatMap((shard) => shard.ended_workflows);
+  const cell = (type, outcome) => {
+    const count = sum(counts.filter((each) => each.type === type).map((each) => each.outcomes[outcome]));
+    const text = `${shards.every(Boolean) ? "" : "≥ "}${formatCount(count)}`;
+    return html("td", {class: "number"}, count === 0 || view.is_observer ? text
+      : html("button", {type: "button", class: "link", "data-agent": agent, "data-type": type, "data-outcome": outcome}, text));
+  };
+  return [...new Set(counts.map((each) => each.type))].sort().map((type) => html("tr", {"data-key": `${agent} ${type}`},
+    html("th", {scope: "row"}, view.applications.length > 1 && html("span", {class: "muted"}, `${agent} `), type),
+    Object.keys(END_TONES).map((outcome) => cell(type, outcome))));
 }
+
+function showEnds(view) {
+  const rows = view.applications.flatMap((agent) => endRows(agent, view));
+  render("ends", rows.length > 0 && html("table", {},
+    html("thead", {}, html("tr", {}, column("Workflows ended so far"),
+      Object.keys(END_TONES).map((outcome) => column(endLabel(outcome), "number")))),
+    html("tbody", {}, rows)));
+}
+
+function listWorkflows(type = byId("type").value) {
+  listOfType = listWorkflows;
+  lookUp("workflows", type, byId("outcome").value);
+}
+
+byId("outcome").append(...Object.keys(END_TONES).map((value) => html("option", {value}, endLabel(value))));
+byId("outcome").addEventListener("change", () => listWorkflows());
+byId("workflows").addEventListener("click", () => listWorkflows());
+byId("ends").addEventListener("click", ({target: {dataset: {agent, type, outcome}}}) => {
+  if (!outcome) return;
+  byId("application").value = agent;
+  byId("application").dispatchEvent(new Event("change"));
+  byId("type").value = type;
+  byId("outcome").value = outcome;
+  listWorkflows(type);
+});
