@@ -202,7 +202,7 @@ view_dep = declare_dependency(link_with: [analysis, analysis_labs, analysis_mesh
 platform_program_sources = [platform_disk_files, platform_zeromq_files, platform_os_files]
 platform_sources = [platform_mesh_sources, platform_program_sources]
 platform = static_library('ovid_platform', platform_program_sources,
-  dependencies: [core_dep, threads, zmq],
+  dependencies: [core_dep, nlohmann_json, threads, zmq],
   override_options: split.get('platform', unity), build_by_default: false)
 platform_dep = declare_dependency(link_with: [platform, platform_mesh],
   dependencies: [view_dep, threads, zmq])

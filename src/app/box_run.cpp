@@ -1,5 +1,6 @@
 #include "app/box_run.hpp"
 
+#include <exception>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "agents/legacy_json/interface.hpp"
 #include "app/launch/exit_status.hpp"
 #include "app/launch/node_run.hpp"
+#include "platform/disk/loaded_store.hpp"
 #include "runtime/server/node/box_directory.hpp"
 #include "runtime/server/options/box_options.hpp"
 #include "runtime/server/service/agent_recording.hpp"
@@ -70,23 +72,26 @@ void assume_id(NodeOptions& options, NodeProcess& process, const GridKnowledge& 
   process.log.set_names(names);
 }
 
-workers::BoxWorkers::Log supervisor_log(Log& log) {
-  return [&log](base::Severity severity, const std::string& text) {
-    log.write(observe::AgentNote{kSupervisorName, severity, text});
+/// The log level applies only to the lines of attempts, which have fields.
+cluster::AgentLog worker_log(Log& log) {
+  return [&log](const std::string& agent, base::Severity severity, const std::string& text,
+                const base::LogFields& fields) {
+    const observe::AgentNote note{agent, severity, text, fields};
+    fields.empty() ? log.write(note) : log.read(note);
   };
 }
 
 /// Returns false if the node has failed.
 bool run_service_node(NodeOptions& options, NodeProcess& process, ServiceProcess& box) {
   // The supervisor borrows these two, so they outlive the node.
-  workers::BoxWorkers workers(options.box.kinds, supervisor_log(process.log));
+  workers::BoxWorkers workers(options.box.kinds, worker_log(process.log));
   std::optional<AgentRecording> trace;
   NodeRun node(options, process);
   if (options.recording.wanted()) trace.emplace(node.recording());
   std::vector<node::Hosted> agents;
   agents.push_back(node.first_agent({}));
   cluster::Supervisor& supervisor =
-      add_supervisor(agents, options, workers, trace ? &*trace : nullptr);
+      add_supervisor(agents, options, workers, process.stream, trace ? &*trace : nullptr);
   if (!box.terminal) box.terminal.emplace(options.box.reader);
   if (!node.reserve(std::move(agents))) return true;
   Readiness readiness;
@@ -105,6 +110,19 @@ bool run_service_node(NodeOptions& options, NodeProcess& process, ServiceProcess
   return succeeded;
 }
 
+/// The replicas that have moved away are obsolete values, which no later purge would reach. The
+/// purge comes before the rename, so that a box which crashes meanwhile repeats it.
+void retire_data(const NodeOptions& options, NodeProcess& process) {
+  const std::string path = box_directory_of(options).string();
+  try {
+    const disk::Folder folder = locked(disk::Folder(path));
+    compact_store(folder, load_store(folder), process.random.next());
+  } catch (const std::exception& error) {
+    process.warn("cannot purge " + path + ": " + error.what());
+  }
+  process.warn("the grid no longer needs the data in " + retire_box_directory(options));
+}
+
 int service_box(NodeOptions& options, NodeProcess& process) {
   for (ServiceProcess box;;) {
     if (!run_service_node(options, process, box)) return 1;
@@ -112,7 +130,7 @@ int service_box(NodeOptions& options, NodeProcess& process) {
     const bool restarts = state == ServiceBox::State::Renumbered;
     // A member's id changes only if it was removed, and its name admitted again.
     if (state == ServiceBox::State::Removed || (restarts && box.known.joined))
-      process.warn("the grid no longer needs the data in " + retire_box_directory(options));
+      retire_data(options, process);
     if (!restarts) return box.terminal->exit_status();
   }
 }

@@ -90,8 +90,8 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
   return {
       command("entities",
               {"FILE AGENT ACTION [WHAT] [options]",
-               "inspect an application, and resolve its parked work", "--all --json --yes --key",
-               "shop.toml shop show Order/17"},
+               "inspect an application, and resolve its parked work",
+               "--status --since --all --json --yes --key", "shop.toml shop show Order/17"},
               declare_entities, options),
       command("apply",
               {"FILE [options]", "change a running service to match its file",
@@ -115,6 +115,10 @@ std::vector<Command> operator_commands(const Surroundings& surroundings) {
       command("resume",
               {"FILE AGENT [options]", "let a restored application run", "--key", "shop.toml shop"},
               declare_resume, options),
+      command("purge",
+              {"FILE [options]", "remove deleted data from the disks of a running service",
+               "--timeout --key", "shop.toml"},
+              declare_purge, options),
   };
 }
 

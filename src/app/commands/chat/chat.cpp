@@ -1,15 +1,13 @@
 #include "app/commands/chat/chat.hpp"
 
 #include <chrono>
-#include <csignal>
 #include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <unistd.h>
-
 #include "app/commands/chat/person.hpp"
+#include "platform/os/signals.hpp"
 #include "runtime/server/terminal/terminal_thread.hpp"
 
 namespace ovid::app {
@@ -60,7 +58,7 @@ void Chat::begin(const NodeOptions& options) {
     addresses.push_back(net::text_of(net::address_of(options.mesh, id)));
   person_.begin([this, view = ChatView(options.mesh.self, std::move(addresses))] {
     Person(view, person_end_.number(), news_).talk();
-    kill(getpid(), SIGTERM);
+    Signals::request_end();
   });
 }
 

@@ -26,7 +26,7 @@ class Chat {
   Chat(const Chat&) = delete;
   Chat& operator=(const Chat&) = delete;
 
-  /// Once the node's ports are open. When the person leaves, the process gets a SIGTERM.
+  /// Once the node's ports are open. When the person leaves, the node stops.
   void begin(const NodeOptions& options);
   /// The node's loop reads the typed lines from this terminal.
   net::Terminal& node_end() { return *node_end_; }

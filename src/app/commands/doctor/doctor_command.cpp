@@ -164,6 +164,25 @@ std::string json_with_findings(Json object, const std::vector<Finding>& findings
   return object.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
+void add_own_findings(int id, const std::string& box, const rpc::Status::Reply& reply,
+                      std::vector<Finding>& findings) {
+  const auto on_box = [&box](const std::string& text) {
+    return fmt::format("On box {}, {}.", box, base::on_one_line(text));
+  };
+  for (const auto& [why, gateway] : reply.unusable_gateways)
+    findings.push_back({"unusable_gateway",
+                        {id},
+                        on_box(why),
+                        "correct that on the box's host, because no client can use the gateway"});
+  for (const std::string& problem : reply.problems)
+    if (!reply.unusable_gateways.contains(problem))
+      findings.push_back({"box_problem",
+                          {id},
+                          on_box(problem),
+                          "run `ovid status`, and check the log of the box",
+                          false});
+}
+
 int run_remote_doctor(const RemoteGrid& plan, const DoctorOptions& options) {
   zmq::context_t context = net::make_context();
   net::OperatorClient client(context, operator_key(plan.grid, {plan.file, options.key}));
@@ -180,12 +199,7 @@ int run_remote_doctor(const RemoteGrid& plan, const DoctorOptions& options) {
     std::ranges::move(diagnose_methods(survey), std::back_inserter(findings));
     for (std::size_t id = 0; id < boxes.size(); ++id)
       if (const auto own = survey.replies.find(boxes[id].member.name); own != survey.replies.end())
-        for (const std::string& problem : own->second.problems)
-          findings.push_back({"box_problem",
-                              {static_cast<int>(id)},
-                              fmt::format("On box {}, {}.", own->first, base::on_one_line(problem)),
-                              "run `ovid status`, and check the log of the box",
-                              false});
+        add_own_findings(static_cast<int>(id), own->first, own->second, findings);
   }
   const bool well = std::none_of(findings.begin(), findings.end(), is_wrong);
   std::string text =

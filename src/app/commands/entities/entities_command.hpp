@@ -11,8 +11,5 @@ namespace ovid::app {
 /// Returns the usage error in the action and its subject, or an empty string.
 std::string entities_usage_error(const OperatorOptions& options);
 int run_entities(const OperatorOptions& options);
-/// Returns an entity, the parked work or the tasks as a JSON object, whose lists are cut short if
-/// they are long. It only reads, whatever the action is. Throws base::CannotStart.
-std::string inspect_entities(const OperatorOptions& options);
 
 }  // namespace ovid::app

@@ -1,11 +1,8 @@
 #include "app/commands/entities/entity_items.hpp"
 
-#include <chrono>
-#include <ctime>
-
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "app/commands/entities/dates.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
@@ -62,13 +59,14 @@ std::string unescaped_line(Visit::Subject subject, const Item& item) {
 
 }  // namespace
 
-std::string date_of(base::Duration unix_time) {
-  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(unix_time).count();
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(seconds));
-}
-
 ItemJson text_or_null(const std::string& text) {
   return text.empty() ? ItemJson() : ItemJson(text);
+}
+
+std::string workflow_outcome_name(entities::WorkflowOutcome outcome) {
+  const auto& names = entities::kWorkflowOutcomeNames;
+  const auto index = static_cast<std::size_t>(outcome);
+  return std::string(index < names.size() ? names[index] : "unknown");
 }
 
 std::string wait_text(const entities::Wait& wait) {

@@ -12,8 +12,9 @@ namespace ovid::app {
 
 using ItemJson = nlohmann::ordered_json;
 
-std::string date_of(base::Duration unix_time);
 ItemJson text_or_null(const std::string& text);
+/// Returns "unknown" for an outcome of a later release.
+std::string workflow_outcome_name(entities::WorkflowOutcome outcome);
 /// Returns "waits for ..., since ...".
 std::string wait_text(const entities::Wait& wait);
 

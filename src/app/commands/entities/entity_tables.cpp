@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "app/commands/entities/entity_items.hpp"
 #include "core/base/cannot_start.hpp"

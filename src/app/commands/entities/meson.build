@@ -1,4 +1,5 @@
 app_commands_entities_files = files(
+  'dates.cpp',
   'delivery_pause.cpp',
   'entities_command.cpp',
   'entities_options.cpp',
@@ -6,6 +7,10 @@ app_commands_entities_files = files(
   'entity_list.cpp',
   'entity_pages.cpp',
   'entity_tables.cpp',
+  'entity_views.cpp',
+  'shard_client.cpp',
+  'work_actions.cpp',
   'workflow_actions.cpp',
+  'workflow_list.cpp',
   'workflow_report.cpp',
 )

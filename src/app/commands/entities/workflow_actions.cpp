@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "app/commands/entities/shard_client.hpp"
 #include "app/commands/entities/workflow_report.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "core/base/cannot_start.hpp"
@@ -28,13 +29,7 @@ std::string no_open_workflow(const OperatorOptions& options) {
   return base::shown(options.subject) + " is not an open workflow";
 }
 
-std::vector<entities::Item> items_of(const WorkflowShards& shards, const entities::Visit& request) {
-  std::vector<entities::Item> all;
-  shards.visit(request, [&](entities::Item& item) { all.push_back(std::move(item)); });
-  return all;
-}
-
-std::size_t count_items(const WorkflowShards& shards, const entities::Visit& request) {
+std::size_t count_items(ShardClient& shards, const entities::Visit& request) {
   std::size_t count = 0;
   shards.visit(request, [&](const entities::Item&) { ++count; });
   return count;
@@ -57,7 +52,7 @@ void warn_of_taken_key(const OperatorOptions& options) {
 
 /// Counts what the recommended command would stop, which includes the tasks of ended workflows.
 void warn_of_open_tasks(const OperatorOptions& options, entities::Visit selection,
-                        const WorkflowShards& shards) {
+                        ShardClient& shards) {
   selection.subject = entities::Visit::Subject::Tasks;
   selection.only_open = false;
   std::string tasks;
@@ -85,8 +80,8 @@ entities::Visit termination_of(entities::Visit open, const OperatorOptions& opti
 
 /// A script may repeat the command after a lost reply, so this changes nothing.
 void report_ended(const OperatorOptions& options, const entities::Visit& listing,
-                  const WorkflowShards& shards) {
-  const std::vector<entities::Item> stored = items_of(shards, listing);
+                  ShardClient& shards) {
+  const std::vector<entities::Item> stored = shards.items(listing);
   if (stored.empty() || !stored[0].workflow || stored[0].workflow->end.empty() ||
       stored[0].unix_time != base::Duration())
     throw base::CannotStart(no_open_workflow(options));
@@ -94,10 +89,9 @@ void report_ended(const OperatorOptions& options, const entities::Visit& listing
   warn_of_taken_key(options);
 }
 
-void terminate_one(const OperatorOptions& options, entities::Visit open,
-                   const WorkflowShards& shards) {
+void terminate_one(const OperatorOptions& options, entities::Visit open, ShardClient& shards) {
   const std::string subject = base::shown(options.subject);
-  const std::vector<entities::Item> before = items_of(shards, open);
+  const std::vector<entities::Item> before = shards.items(open);
   if (before.empty() || !before[0].workflow) {
     open.only_open = false;
     return report_ended(options, open, shards);
@@ -108,7 +102,7 @@ void terminate_one(const OperatorOptions& options, entities::Visit open,
   }
   std::vector<entities::Item> ended;
   try {
-    ended = items_of(shards, termination_of(open, options));
+    ended = shards.items(termination_of(open, options));
   } catch (const base::CannotStart&) {
     // The shard may have terminated it, and only the reply may be lost.
     print_journal(options, before[0], "");
@@ -124,7 +118,7 @@ void terminate_one(const OperatorOptions& options, entities::Visit open,
 }
 
 int terminate_type(const OperatorOptions& options, const entities::Visit& open,
-                   const WorkflowShards& shards) {
+                   ShardClient& shards) {
   const std::string type = base::shown(options.subject);
   const entities::Visit starts{.subject = entities::Visit::Subject::Messages,
                                .action = entities::Visit::Action::Refuse,
@@ -185,20 +179,19 @@ std::vector<entities::Item> parked_calls_of(const entities::Item& stored, const 
   return parked;
 }
 
-int run_terminate(const OperatorOptions& options, const entities::Visit& listing,
-                  const WorkflowShards& shards) {
-  entities::Visit open = listing;
-  open.only_open = true;
+int run_terminate(const OperatorOptions& options) {
+  ShardClient shards(options);
+  const entities::Visit open = shards.open_workflows();
   if (open.key.empty()) return terminate_type(options, open, shards);
   terminate_one(options, open, shards);
   return 0;
 }
 
-int run_forget(const OperatorOptions& options, const entities::Visit& listing,
-               const WorkflowShards& shards) {
+int run_forget(const OperatorOptions& options) {
+  ShardClient shards(options);
   const std::string subject = base::shown(options.subject);
-  const bool is_single = !listing.key.empty();
-  entities::Visit finished = listing;
+  const bool is_single = !shards.filter().key.empty();
+  entities::Visit finished = shards.request_for(entities::Visit::Subject::Entities);
   finished.only_finished = true;
   const std::size_t count = count_items(shards, finished);
   if (count == 0)
@@ -206,16 +199,15 @@ int run_forget(const OperatorOptions& options, const entities::Visit& listing,
         subject + (is_single ? " is not a finished workflow" : " has no finished workflow"));
   if (!options.yes)
     require_confirmation(
-        is_single
-            ? fmt::format(
-                  "Delete the fields and the result of {}, so that its key can be started again?",
-                  subject)
-            : fmt::format("Delete the fields and the results of {} of {}, and of any that finish "
-                          "meanwhile, so that their keys can be started again?",
-                          base::counted(count, "finished workflow"), subject));
+        is_single ? fmt::format("Delete the fields, the result and the history of {}, so that its "
+                                "key can be started again?",
+                                subject)
+                  : fmt::format("Delete the fields, results and histories of {} of {}, and of any "
+                                "that finish meanwhile, so that their keys can be started again?",
+                                base::counted(count, "finished workflow"), subject));
   finished.action = entities::Visit::Action::Forget;
-  std::size_t forgotten = 0;
-  const std::uint64_t kept = shards.visit(finished, [&](const entities::Item&) { ++forgotten; });
+  const std::size_t forgotten = count_items(shards, finished);
+  const std::uint64_t kept = shards.kept();
   print_result(options.json ? dumped_items({{"forgotten", forgotten}, {"kept", kept}}) + "\n"
                             : fmt::format("forgot {}\n", base::counted(forgotten, "workflow")));
   if (kept > 0)

@@ -1,6 +1,6 @@
 #pragma once
 
-// Words the record of one workflow for `ovid entities show` and the status page.
+// Words the record and the history of one workflow for `ovid entities show` and the status page.
 
 #include <string>
 

@@ -267,8 +267,12 @@ bool BoxProcesses::has_running() const {
 void BoxProcesses::signal_all(Clock::duration patience) {
   for (const Box& each : boxes_) each.process.send_signal(kills_ ? SIGKILL : SIGTERM);
   const Clock::time_point end = Clock::now() + patience;
-  for (Box& each : boxes_)
-    if (each.process.ends_within(end - Clock::now())) each.process.reap();
+  for (std::size_t i = 0; i < boxes_.size(); ++i) {
+    if (!boxes_[i].process.ends_within(end - Clock::now())) continue;
+    boxes_[i].process.reap();
+    // An application's exit handlers may have printed or failed.
+    if (drain_.count() > 0 && !kills_) read_last_words(i);
+  }
 }
 
 /// Shows the output of the boxes until they have ended, or another signal arrives.

@@ -24,9 +24,10 @@
 namespace ovid::app {
 namespace {
 
-bool configures_log(const std::string& typed) {
+bool decides_log_level(const std::string& typed) {
   const std::string option = usual_spelling(typed);
-  return (option.starts_with("--log") && !option.starts_with("--log-agents")) ||
+  return (option.starts_with("--log") && !option.starts_with("--log-agents") &&
+          !option.starts_with("--log-format")) ||
          option == "--debug";
 }
 
@@ -161,7 +162,7 @@ BoxProcesses::Plans LaunchPlan::plans_of(const config::Configuration& grid) {
 std::vector<std::string> LaunchPlan::command_of(const BoxProcesses::Plan& box, bool quiet) const {
   std::vector<std::string> command{"ovid", "run", options_.file, box.name};
   const auto& given = options_.run_options;
-  if (std::ranges::none_of(given, configures_log)) {
+  if (std::ranges::none_of(given, decides_log_level)) {
     command.insert(command.end(), {"--log-level", quiet ? "error" : "warning"});
     const auto is_loaded_code = [this](const auto& agent) {
       return kind_of(options_.kinds, agent.second).code_hash != 0;

@@ -100,12 +100,16 @@ SourceChanges::Stamps SourceChanges::scan() const {
 std::vector<SourceChanges::Change> SourceChanges::poll(bool debounces) {
   const Stamps before = std::exchange(previous_, scan());
   std::vector<Change> changes;
+  is_program_changing_ = false;
   for (const auto& [path, stamp] : previous_) {
     Known& known = known_[path];
     if (known.stamp == stamp && (stamp || !known.hash)) continue;
     const auto earlier = before.find(path);
-    if (debounces && (earlier == before.end() || earlier->second != stamp)) continue;
-    if (is_in_program(path) && is_being_written(path)) continue;
+    const bool is_recent = debounces && (earlier == before.end() || earlier->second != stamp);
+    if (is_recent || (is_in_program(path) && is_being_written(path))) {
+      is_program_changing_ |= is_in_program(path);
+      continue;
+    }
     const Known old = std::exchange(known, {stamp, hash_of_file(path)});
     if (old.hash != known.hash)
       changes.push_back({path, old.hash ? Change::Kind::Modified : Change::Kind::Added});

@@ -39,6 +39,8 @@ class SourceChanges {
   /// Returns the new changes. It holds back a file of the program that is open for writing, and if
   /// `debounces`, any file that has changed since the previous call.
   std::vector<Change> poll(bool debounces);
+  /// Returns whether the last poll has held back a file of the program.
+  bool is_program_changing() const { return is_program_changing_; }
 
  private:
   using Stamps = std::map<std::string, std::optional<FileStamp>>;
@@ -54,6 +56,7 @@ class SourceChanges {
   std::set<std::string> program_;
   std::map<std::string, Known> known_;
   Stamps previous_;
+  bool is_program_changing_ = false;
 };
 
 }  // namespace ovid::app

@@ -215,6 +215,8 @@ void Watcher::watch_program() {
 void Watcher::review() {
   const auto goes_on = [this] {
     tick(true);
+    // A command of the review may have failed on a half-written file.
+    while (sources_.is_program_changing() && pending_.empty() && !exit_status_) tick(true);
     return pending_.empty() && needs_review_ && !exit_status_;
   };
   const auto is_local = [this] { return !grid_->has_reported(WatchMessage::HasRemoteBoxes); };

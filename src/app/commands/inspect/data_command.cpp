@@ -23,7 +23,6 @@
 #include "platform/disk/durable_log.hpp"
 #include "platform/disk/folder.hpp"
 #include "platform/disk/loaded_store.hpp"
-#include "platform/disk/writer.hpp"
 #include "platform/zeromq/loop.hpp"
 #include "replication/cluster/box/supervisor.hpp"
 #include "runtime/server/node/box_directory.hpp"
@@ -98,23 +97,8 @@ void dump(const LoadedStore& found) {
   }
 }
 
-/// Writes live values anew until no obsolete one is left.
 void compact(const disk::Folder& folder, const LoadedStore& found) {
-  net::SystemRandom random;
-  auto opened =
-      store::open(found.contents.identity, disk::views_of(found.files), {}, random.next());
-  auto& [contents, plan, log] = std::get<store::Opened>(opened);  // it was read before
-  disk::Writer writer(folder);
-  writer.carry_out(plan);
-  while (const auto name = log.wanted(store::Gain::Any)) {
-    const disk::FileBytes segment = folder.read(*name);
-    if (const auto refusal = log.move({segment.name, segment.view()}))
-      throw base::CannotStart(fmt::format("{}: {}", folder.path(), refusal->why));
-    if (log.wanted(store::Gain::Any)) continue;  // The next segment fits into the same file.
-    writer.carry_out(log.seal());
-    log.done();
-  }
-  writer.carry_out({store::write_mark(log.mark(), false), store::SyncFile{store::kMarkFile}});
+  disk::compact_store(folder, found, net::SystemRandom().next());
   print_result(fmt::format("{}: {} on disk before, {} now\n", folder.path(),
                            base::counted(size_of(found.files), "byte"),
                            base::counted(size_of(folder.read_all()), "byte")));

@@ -2,6 +2,7 @@
 
 #ifdef OVID_HAS_PROMETHEUS
 #include <chrono>
+#include <map>
 #include <mutex>
 #include <set>
 #include <string>
@@ -10,7 +11,9 @@
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
 
+#include "agents/entities/records.hpp"
 #include "platform/zeromq/now.hpp"
+#include "runtime/operator/applications.hpp"
 #include "runtime/operator/method_health.hpp"
 #include "runtime/server/service/grid_client.hpp"
 
@@ -39,8 +42,30 @@ class CallFamilies {
         method.state == MethodHealth::State::Failing ? 1 : 0;
   }
 
+  void add_workflows(const GridHealth& health, const std::string& agent) {
+    std::size_t partitions = 0;
+    std::map<std::pair<std::string, std::string>, std::uint64_t> ends;  // by type and outcome
+    for (const auto& [group, plan] : health.layout.groups) {
+      const auto status = plan.agent == agent ? keyed_status(health, group) : std::nullopt;
+      if (!status) continue;
+      partitions += status->ends.partitions;
+      if (status->ends.by_type.empty()) continue;
+      for (const auto& [type, counts] : status->ends.by_type)
+        for (const auto& [outcome, count] : by_workflow_outcome(counts))
+          ends[{type, outcome}] += count;
+      add(histories_, {{"agent", agent}, {"group", health.layout.group_name(group)}}).gauge.value =
+          static_cast<double>(status->histories.bytes);
+    }
+    // Prometheus would take a partial sum for a reset of the counter.
+    if (partitions != entities::kPartitions) return;
+    for (const auto& [labels, count] : ends)
+      add(ends_, {{"agent", agent}, {"type", labels.first}, {"outcome", labels.second}})
+          .counter.value = static_cast<double>(count);
+  }
+
   std::vector<prometheus::MetricFamily> families() const {
-    std::vector<prometheus::MetricFamily> all{calls_, latency_, failing_, replies_};
+    std::vector<prometheus::MetricFamily> all{calls_,   latency_, failing_,
+                                              replies_, ends_,    histories_};
     std::erase_if(all, [](const prometheus::MetricFamily& each) { return each.metric.empty(); });
     return all;
   }
@@ -87,6 +112,15 @@ class CallFamilies {
                                     "Replies of an HTTP gateway, including those to /health",
                                     prometheus::MetricType::Counter,
                                     {}};
+  prometheus::MetricFamily ends_{"ovid_ended_workflows_total",
+                                 "Workflows that have ended, in all shards; it survives restarts",
+                                 prometheus::MetricType::Counter,
+                                 {}};
+  prometheus::MetricFamily histories_{
+      "ovid_history_bytes",
+      "Size of the shard's histories, which may stay at the attribute history_capacity",
+      prometheus::MetricType::Gauge,
+      {}};
 };
 
 /// The threads of the web server take turns at surveying.
@@ -106,6 +140,8 @@ class CallMetrics : public prometheus::Collectable {
       if (survey.layout.spec.boxes.contains(box) && (chosen_.empty() || chosen_.contains(box)))
         found.add_box(box, reply.traffic);
     for (const MethodHealth& method : review_methods(survey)) found.add_verdict(method);
+    const GridHealth health = survey.health();
+    for (const auto& [agent, spec] : survey.layout.spec.agents) found.add_workflows(health, agent);
     families_ = found.families();
     expires_at_ = net::now() + kScrapedSurveyLifetime;
     return families_;

@@ -1,7 +1,7 @@
 #pragma once
 
-// The metrics of applications' calls and of HTTP gateways. They come from a survey and not from the
-// feeds, because whether a method is failing depends on the calls of all boxes together.
+// The metrics of applications' calls and workflows, and of HTTP gateways. They come from a survey
+// and not from the feeds, because some of them depend on all boxes together.
 
 #include <memory>
 

@@ -104,17 +104,17 @@ void write_project(const std::string& name, const ProjectTemplate& project) {
     print_result(fmt::format("created {}\n", path.string()));
   };
   create_new_directory(name);
+  std::string ignored = project.renamed(project.ignored, name);
   for (const EmbeddedFile& file : example_files()) {
+    if (file.path == ".gitignore") ignored += file.text;
     if (!file.path.starts_with(project.directory)) continue;
     const std::string_view relative = file.path.substr(project.directory.size());
     if (!project.has_subdirectories && relative.find('/') != std::string_view::npos) continue;
     create(project.renamed(relative, name), project.renamed(file.text, name));
   }
-  create(".gitignore",
-         project.renamed(project.ignored, name) +
-             fmt::format("ovid-data/\n*.log\n\n# These contain private keys and tokens.\n"
-                         "/{0}.keys/\n/{0}-kubernetes/\n/{0}-systemd/\n",
-                         name));
+  create(".gitignore", ignored + fmt::format("\n# Deployments contain private keys and tokens.\n"
+                                             "/{0}-kubernetes/\n/{0}-systemd/\n",
+                                             name));
   if (project.library.empty()) return;
   install_library(name);
   print_result(fmt::format("created {}/{}, which is Ovid's library\n", name, project.library));

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "agents/entities/json_errors.hpp"
-#include "agents/entities/json_parts.hpp"
+#include "agents/entities/json/errors.hpp"
+#include "agents/entities/json/parts.hpp"
 #include "app/commands/new/embedded_files.hpp"
 #include "platform/os/dependency_paths.hpp"
 #include "platform/os/files.hpp"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "agents/entities/call.hpp"
-#include "agents/entities/json_numbers.hpp"
+#include "agents/entities/json/numbers.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"

@@ -8,6 +8,7 @@ app_commands_operate_files = files(
   'file_differences.cpp',
   'operator_commands.cpp',
   'progress.cpp',
+  'purge_command.cpp',
   'restore_command.cpp',
   'restore_source.cpp',
   'resume_command.cpp',

@@ -10,6 +10,7 @@
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
+#include "app/commands/operate/purge_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/resume_command.hpp"
 #include "app/commands/operate/upgrade_command.hpp"
@@ -70,6 +71,12 @@ void declare_call(CLI::App& command, OperatorOptions& options) {
   add_text(command, "--box", "BOX", options.box, "call through this box (default: any)");
   add_real(command, "--timeout", options.timeout_seconds, 0.001, kOperatorSecondsMax,
            "seconds that the agent may take to reply");
+}
+
+void declare_purge(CLI::App& command, OperatorOptions& options) {
+  declare_service(command, options, run_purge);
+  add_real(command, "--timeout", options.timeout_seconds, 0.001, kOperatorSecondsMax,
+           "seconds to wait for a box that does not respond");
 }
 
 void declare_resume(CLI::App& command, OperatorOptions& options) {

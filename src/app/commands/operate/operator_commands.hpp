@@ -17,7 +17,7 @@ namespace ovid::app {
 inline constexpr double kOperatorSecondsMax = 86'400;
 
 enum class ProbeKind : std::uint8_t { None, Live, Ready };
-enum class RolloutQuery : std::uint8_t { None, Plan, Record, Watch, Report };
+enum class RolloutQuery : std::uint8_t { None, Plan, Record, Watch, Report, Credentials };
 enum class EntitiesAction : std::uint8_t {
   Keys,
   Show,
@@ -67,6 +67,9 @@ struct OperatorOptions {
   std::string start{};
   std::optional<int> limit{};
   bool reverse = false;
+  std::string status{};
+  std::string since{};
+  std::string until{};
   // status
   bool json = false;
   double wait_seconds = 0;
@@ -99,6 +102,7 @@ struct OperatorOptions {
 void declare_service(CLI::App& command, OperatorOptions& options,
                      int (*run)(const OperatorOptions&));
 void declare_call(CLI::App& command, OperatorOptions& options);
+void declare_purge(CLI::App& command, OperatorOptions& options);
 void declare_resume(CLI::App& command, OperatorOptions& options);
 void declare_apply(CLI::App& command, OperatorOptions& options);
 void declare_upgrade(CLI::App& command, OperatorOptions& options);

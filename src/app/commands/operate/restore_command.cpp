@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/host/replies.hpp"
 #include "agents/entities/images.hpp"
-#include "agents/entities/replies.hpp"
 #include "agents/kinds/service_spec.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "app/commands/operate/restore_source.hpp"

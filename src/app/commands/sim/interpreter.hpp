@@ -32,6 +32,8 @@ class Interpreter : public KindLoader {
                                   const std::string& steps) = 0;
   /// Lines for the summary that name the checks which exist, but do not run.
   virtual std::string skipped_checks() const = 0;
+  /// Returns a warning if some of those are in modules that nothing imports, or else nothing.
+  virtual std::string unimported_checks() const = 0;
   /// Of the exception in the latest run; may be empty.
   virtual std::string traceback() const = 0;
 };

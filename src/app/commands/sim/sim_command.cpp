@@ -144,15 +144,24 @@ entities::HandlerCount count_handlers(const SimOptions& options, const SeedRuns&
   return count;
 }
 
-/// Prints what no seed has covered in the applications, and returns those lines.
+/// Prints what no seed has covered in the applications, and returns the lines for --strict.
 std::vector<std::string> print_gaps(const SimOptions& options, const SeedRuns& runs,
                                     RunReport& report) {
   std::vector<std::string> gaps;
-  for (const auto& [type, application] : options.applications)
-    if (const auto covered = runs.handlers.find(type); covered != runs.handlers.end())
-      for (const std::string& line : covered->second.gaps(application->schema()))
-        gaps.push_back(options.applications.size() > 1 ? fmt::format("{} (in {})", line, type)
-                                                       : line);
+  for (const auto& [type, application] : options.applications) {
+    if (!runs.handlers.contains(type)) continue;
+    entities::HandlerCoverage covered = runs.handlers.at(type);
+    const std::string place = options.applications.size() > 1 ? " (in " + type + ")" : "";
+    if (const auto names = covered.excuse_long_timers(application->schema()); !names.empty())
+      print_result(base::printable_lines(fmt::format(
+          "not checked: code that may need a long timer, which `ovid explore` fires ({}){}\n",
+          fmt::join(names, ", "), place)));
+    for (const auto& [position, call] : covered.story.calls)
+      if (!call.has_succeeded)
+        print_result(base::printable_lines(call.text("the story") + place + "\n"));
+    for (const std::string& line : covered.gaps(application->schema()))
+      gaps.push_back(line + place);
+  }
   for (const std::string& line : gaps) print_result(base::printable_lines(line + "\n"));
   if (!options.applications.empty()) report.fields["not_covered"] = gaps;
   return gaps;

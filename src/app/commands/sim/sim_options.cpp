@@ -159,7 +159,7 @@ std::optional<std::string> read_files(const RawSim& raw,
     if (std::holds_alternative<Unusable>(file)) return path + " cannot be used";
     files.push_back(std::get<config::Configuration>(std::move(file)));
   }
-  if (const std::string why = harness::rehearsal_obstacle(files); !why.empty())
+  if (const std::string why = service_sim::rehearsal_obstacle(files); !why.empty())
     return "--apply: " + why;
   return std::nullopt;
 }
@@ -179,7 +179,7 @@ sim::Mode mode_of(const RawSim& raw, const std::vector<config::Configuration>& f
 /// Makes the campaign run the files.
 void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
                     SimOptions& options) {
-  if (!raw.script.empty()) options.campaign.faults.clear();  // the harness injects none of its own
+  if (!raw.script.empty()) options.campaign.faults.clear();  // A script has its own faults.
   for (const config::Configuration& file : files)
     options.has_programs |= maelstrom::has_programs(file);
   for (const config::Configuration& file : files)
@@ -195,7 +195,7 @@ void simulate_files(const RawSim& raw, std::vector<config::Configuration> files,
     options.has_workers |= explore::checks_of(kind) != nullptr;
     skipped += explore::skipped_checks_of(kind, plan.name, false);
   }
-  options.checks = harness::simulate(std::move(files), raw.kinds, options.campaign) + skipped;
+  options.checks = service_sim::simulate(std::move(files), raw.kinds, options.campaign) + skipped;
   if (const Interpreter* interpreter = interpreter_of(raw.kinds))
     options.checks += interpreter->skipped_checks();
 }
