@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
@@ -17,6 +16,7 @@
 #include <sys/socket.h>
 
 #include "bench/loopback.hpp"
+#include "core/base/letter_case.hpp"
 
 namespace ovid::bench {
 namespace {
@@ -32,8 +32,7 @@ std::optional<HttpReply> take_http_reply(std::string& input) {
   constexpr std::string_view kLength = "\r\ncontent-length:";
   const std::size_t head_size = input.find("\r\n\r\n");
   if (head_size == std::string::npos) return std::nullopt;
-  std::string head = input.substr(0, head_size);
-  for (char& each : head) each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  const std::string head = base::lower_case(input.substr(0, head_size));
   const std::string line = input.substr(0, input.find('\r'));
   const std::size_t field = head.find(kLength);
   if (!line.starts_with(kVersion) || field == std::string::npos)

@@ -311,23 +311,6 @@ void add_idle_usage(const Choice& choice, const ServiceGrid& grid, std::int64_t 
   table.add({"waiting, memory", of, 3, 0, "MiB", {mebibytes(usage.resident_bytes)}});
 }
 
-struct HttpContender {
-  std::string name;
-  std::function<HttpSamples()> measure;
-  HttpSamples rows{};
-
-  void run_round() {
-    try {
-      const HttpSamples round = measure();
-      if (rows.empty())
-        for (const Row& row : round) rows.push_back({row.figure, name, row.nodes, 0, row.unit, {}});
-      for (std::size_t i = 0; i < rows.size(); ++i) rows[i].samples.push_back(round[i].samples[0]);
-    } catch (const BenchError& error) {
-      throw BenchError(fmt::format("{}: {}", name, error.what()));
-    }
-  }
-};
-
 HttpContender ovid_counters(const Choice& choice, const std::string& name, const std::string& type,
                             const std::string& code) {
   return {name, [choice, type, code] {
@@ -448,6 +431,17 @@ void measure_writes(const Choice& choice, const std::string& name, const StoreSh
 }
 
 }  // namespace
+
+void HttpContender::run_round() {
+  try {
+    const HttpSamples round = measure();
+    if (rows.empty())
+      for (const Row& row : round) rows.push_back({row.figure, name, row.nodes, 0, row.unit, {}});
+    for (std::size_t i = 0; i < rows.size(); ++i) rows[i].samples.push_back(round[i].samples[0]);
+  } catch (const BenchError& error) {
+    throw BenchError(fmt::format("{}: {}", name, error.what()));
+  }
+}
 
 bool serves_python(const Choice& choice, const char* figure, Table& table) {
   if (has_feature(choice, "http") && has_feature(choice, "python")) return true;

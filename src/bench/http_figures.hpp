@@ -2,9 +2,22 @@
 // Applications behind the HTTP gateway: counters and workflows against Restate, the orders of the
 // shop, tables against a counter, and workflows that wait (docs/internals/benchmark.md).
 
+#include <functional>
+#include <string>
+#include <vector>
+
 #include "bench/measure.hpp"
 
 namespace ovid::bench {
+
+/// Collects the rounds of one contender.
+struct HttpContender {
+  std::string name;
+  std::function<std::vector<Row>()> measure;  ///< returns the same rows each time, with one sample
+  std::vector<Row> rows{};
+
+  void run_round();
+};
 
 /// If the program cannot run Python behind HTTP, it skips the figure and returns false.
 bool serves_python(const Choice& choice, const char* figure, Table& table);

@@ -10,6 +10,7 @@
 #include "bench/change_figures.hpp"
 #include "bench/commit_figures.hpp"
 #include "bench/contenders.hpp"
+#include "bench/distance_figures.hpp"
 #include "bench/gateway_figures.hpp"
 #include "bench/grid_figures.hpp"
 #include "bench/http_figures.hpp"
@@ -245,6 +246,7 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Tables)) measure_tables(choice, table);
   if (choice.figures.contains(Figure::Listeners)) measure_listeners(choice, table);
   if (choice.figures.contains(Figure::Overload)) measure_overload(choice, table);
+  if (choice.figures.contains(Figure::Distance)) measure_distance(choice, table);
   const bool broadcasts =
       choice.figures.contains(Figure::One) || choice.figures.contains(Figure::All);
   if (broadcasts && choice.nats.empty() && !table.empty())

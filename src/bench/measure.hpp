@@ -44,6 +44,7 @@ enum class Figure : std::uint8_t {
   Waiting,
   Listeners,
   Overload,
+  Distance,
   Traffic,
   Mesh
 };
@@ -58,6 +59,8 @@ struct Choice {
   int trials = 15;                   ///< crashes and stops
   std::chrono::seconds seconds{10};  ///< of each run of a replicated service
   std::int64_t keys = 1'000'000;
+  int round_trip_ms = 50;  ///< between the boxes of `distance`
+  int handler_ms = 9;      ///< of its costly handlers
   Sessions sessions = Sessions::Own;
   std::string folder = ".";           ///< where the figures `store` and `service` write
   std::string program;                ///< measured as "ovid"

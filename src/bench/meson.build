@@ -11,6 +11,8 @@ bench_files = files(
   'commit_figures.cpp',
   'commit_load.cpp',
   'contenders.cpp',
+  'delay_proxy.cpp',
+  'distance_figures.cpp',
   'etcd_group.cpp',
   'folder.cpp',
   'gateway_figures.cpp',

@@ -50,6 +50,7 @@ const std::map<std::string, Figure> kFigures{{"one", Figure::One},
                                              {"waiting", Figure::Waiting},
                                              {"listeners", Figure::Listeners},
                                              {"overload", Figure::Overload},
+                                             {"distance", Figure::Distance},
                                              {"traffic", Figure::Traffic}};
 
 constexpr int kSecondsMax = 600;
@@ -114,6 +115,10 @@ void declare(CLI::App& command, Choice& choice) {
            "keys in `changes`, `shards`, `repair` and `tables`; `size`, `absent`, `restart`, "
            "`waiting` and `listeners` scale with it")
       .shown_default(fmt::format("{}", choice.keys));
+  app::add_integer(command, "--round-trip-ms", choice.round_trip_ms, 0, 300,
+                   "delay between the boxes of `distance`, both ways together");
+  app::add_integer(command, "--handler-ms", choice.handler_ms, 1, 100,
+                   "time that a costly handler takes in `distance`");
   app::add(command, "--sessions", "own|shared",
            app::take_choice(choice.sessions, app::Choices<Sessions>{{"own", Sessions::Own},
                                                                     {"shared", Sessions::Shared}}),
@@ -126,7 +131,7 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default(choice.folder);
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
-           "another ovid executable to compare with in one, all, redis and http");
+           "another ovid executable to compare with in one, all, redis, http and distance");
   app::add(command, "--restate", "DIR",
            take_path(choice.restate, std::filesystem::is_directory, "is not a directory"),
            "compare `http` and `workflows` with the Restate server and SDK in DIR/node_modules");
@@ -163,6 +168,7 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "waiting: the cost of workflows that wait; "
       "listeners: the time for a change to reach many streams, and the cost of idle ones; "
       "overload: an application under twice its capacity, and after a stall; "
+      "distance: an application with distant replicas and costly handlers; "
       "traffic: the bytes for a write and for a new shard, on the largest of --nodes; "
       "also latency, start, crash, stop, idle, get, store");
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/boxes.hpp"
+#include "bench/delay_proxy.hpp"
 #include "bench/loopback.hpp"
 #include "bench/slow_disk.hpp"
 #include "platform/os/files.hpp"
@@ -19,7 +20,12 @@ ServiceGrid::ServiceGrid(const Choice& choice, const StoreShape& shape)
     : choice_(choice),
       folder_(choice.folder),
       boxes_max_(std::max(shape.boxes, kShapeBoxesMax)),
-      port_(free_ports(2 * boxes_max_)) {
+      port_(free_ports(3 * boxes_max_)) {
+  if (shape.round_trip.count() > 0) {
+    std::map<int, int> ports;
+    for (int box = 0; box < boxes_max_; ++box) ports[proxy_port(box)] = port_ + box;
+    proxy_.emplace(start_delay_proxy(ports, shape.round_trip, choice.sessions));
+  }
   if (!shape.code.empty()) link_code(shape.code);
   configure(shape);
   leader();
@@ -61,7 +67,9 @@ void ServiceGrid::stop(int box) {
 std::string ServiceGrid::text_for(const StoreShape& shape) const {
   std::string boxes, listeners, hosts;
   for (int box = 0; box < shape.boxes; ++box) {
-    boxes += fmt::format("{} = '{}'\n", name(box), box_at(port_ + box));
+    boxes += proxy_ ? fmt::format("{} = {{ address = '{}', bind = '{}' }}\n", name(box),
+                                  box_at(proxy_port(box)), box_at(port_ + box))
+                    : fmt::format("{} = '{}'\n", name(box), box_at(port_ + box));
     listeners += fmt::format("listen.{} = '{}'\n", name(box), box_at(gateway_port(box)));
     if (box + 1 < shape.boxes) hosts += fmt::format("'{}',", name(box));
   }

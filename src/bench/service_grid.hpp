@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,8 @@ struct StoreShape {
   std::function<app::AgentKind(const Channel& parent)> client{};
   std::string application{};  ///< if set, the type of an application that replaces the store
   std::string code{};         ///< the directory whose entries appear beside its service file
-  std::chrono::seconds key_lifetime{};  ///< of its idempotency keys; 0: the default
+  std::chrono::seconds key_lifetime{};     ///< of its idempotency keys; 0: the default
+  std::chrono::milliseconds round_trip{};  ///< between boxes; a grid keeps that of its first shape
 };
 
 /// Boxes are numbered from 0, and each has a gateway: `resp` for the store, `http` for an
@@ -61,6 +63,7 @@ class ServiceGrid {
 
  private:
   static constexpr int kShapeBoxesMax = 5;
+  int proxy_port(int box) const { return port_ + 2 * boxes_max_ + box; }
   std::string text_for(const StoreShape& shape) const;
   void link_code(const std::string& code) const;
   Child spawn(int box) const;
@@ -70,6 +73,7 @@ class ServiceGrid {
   const int boxes_max_;
   const int port_;
   StoreShape shape_;
+  std::optional<Child> proxy_;
   std::map<int, Child> boxes_;
 };
 

@@ -49,7 +49,7 @@ TEST(BenchOptions, WithoutAFigureEveryFigureIsMeasured) {
           Figure::Pipeline, Figure::Size,    Figure::Curve,     Figure::Changes,   Figure::Shards,
           Figure::Slow,     Figure::Repair,  Figure::Restart,   Figure::Redis,     Figure::Http,
           Figure::Tables,   Figure::Waiting, Figure::Workflows, Figure::Listeners, Figure::Overload,
-          Figure::Mesh,     Figure::Traffic, Figure::Values}));
+          Figure::Mesh,     Figure::Traffic, Figure::Values,    Figure::Distance}));
   EXPECT_EQ(choice_of({"one", "start", "one"}).figures, (std::set{Figure::One, Figure::Startup}));
 }
 
