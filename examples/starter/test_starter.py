@@ -17,7 +17,7 @@ def test_every_order_of_events() -> None:
     # A strict test fails unless every handler takes effect, so add new methods to the story.
     found = ovid.explore(SERVICE, exhaustive=True, strict=True)
     assert found.complete, str(found)
-    assert "not checked: outside" not in str(found), "starter.py must import every check"
+    assert "unlisted-check" not in found.warnings, str(found)
 
 
 def test_random_orders_of_many_events() -> None:
