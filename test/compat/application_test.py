@@ -12,6 +12,7 @@ from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
 from services import (DAY, LEVEL_5, LEVEL_6, LEVEL_7, MAIL_SEARCH, V0_5, application_fields,
                       entities, entity_contents, pending_work, post, request, stored_work, unpacked)
 from support import has_feature, isolate, wait_until
+TRACEPARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 
 def read(key, at_least=0):
@@ -259,6 +260,58 @@ class StateOfLevels(unittest.TestCase):
             self.assertEqual(result("pending"), (200, "bug"))
 
         self.open_twice("workflows", 1, check, LEVEL_7)
+
+    def test_provisional_deadlines_count_from_their_stamps(self):
+        def check(_):
+            wait_until(lambda: request("GET", "/Mailbox/old/result")[0] == 202, "the retention")
+            self.assertEqual(request("GET", "/Mailbox/busy/result?wait=60"), (200, "delivered"))
+            self.assertEqual(request("GET", "/Mailbox/done/result"), (200, "empty"))
+
+        self.open_twice("deadlines", 3, check, LEVEL_7)
+
+    def test_pending_work_keeps_its_trace(self):
+        def check(service):
+            self.assertEqual(post("box/note")[0], 200)
+            service.check("entities", service.file, "it", "retry", "--all")
+            for work in "task", "timer", "parked send", "workflow":
+                service.await_log(f"the {work} has {TRACEPARENT}")
+
+        self.open_twice("traces", 2, check, LEVEL_7)
+
+    def test_a_trace_is_stored_only_after_the_upgrade_to_level_7(self):
+        def is_stored():
+            reply = request("POST", "/Mailbox/box/cancel", headers={"traceparent": TRACEPARENT})
+            self.assertEqual(reply[0], 200)
+            service.call("it", f"Mailbox/box/cancel?traceparent={TRACEPARENT}")
+            return any(TRACEPARENT[3:35].encode() in each.read_bytes()
+                       for each in service.data("a").glob("*.log"))
+
+        if not has_feature("http"):
+            self.skipTest("this build has no HTTP gateway")
+        with unpacked("workflows", LEVEL_6) as (service, expected):
+            set_date(service, expected["unix_time"] + DAY)
+            service.start_all()
+            self.assertFalse(is_stored())
+            service.check("upgrade", service.file, "--yes")
+            self.assertTrue(is_stored())
+
+    def test_workflows_keep_their_histories_and_the_counts_of_their_ends(self):
+        def check(service):
+            def refusals():
+                return sum(each["outcomes"]["refused"] for group in service.status()["groups"]
+                           for each in (group["application"] or {}).get("ended_workflows", ()))
+
+            for place in PLACES:
+                self.assertEqual(post(place + "-open/note", text="full"), (200, True))
+            expected = json.loads((service.directory / "expected.json").read_text())
+            for key, tasks in expected["tasks"].items():
+                shown = entities(service, "show", "Mailbox/" + key)["workflow"]
+                self.assertEqual((shown["outcome"], shown["arguments"]), ("refused", "[8]"))
+                self.assertEqual([{name: each[name] for name in tasks[0]}
+                                  for each in shown["journal"][:-1]], tasks)
+            wait_until(lambda: refusals() == 4, "the counts")
+
+        self.open_twice("histories", 1, check, LEVEL_7)
 
 
 class Worker(Application):

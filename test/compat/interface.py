@@ -1,6 +1,7 @@
 """Lists the interface of a release, one fact per line:
 
-    OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE python3 interface.py ITS_CHECKOUT > COMMIT/interface.txt
+    export OVID=ITS_PROGRAM PYTHONPATH=ITS_PACKAGE:..
+    python3 interface.py ITS_CHECKOUT > COMMIT/interface.txt
 
 A later release may add facts but never remove one."""
 import contextlib

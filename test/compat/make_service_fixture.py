@@ -1,4 +1,6 @@
-"""Makes the service fixture of a release: OVID=ITS_PROGRAM python3 make_service_fixture.py DIR
+"""Makes the service fixture of a release:
+
+    OVID=ITS_PROGRAM PYTHONPATH=.. python3 make_service_fixture.py DIR
 
 DIR is a subdirectory of test/compat. Once released, a fixture is never regenerated."""
 import json

@@ -4,7 +4,7 @@ backup and a counterexample.
 http.txt has requests, as `> PORT VERB PATH [BODY [HEADER...]]` in shell quoting. After each,
 `< STATUS [JSON]` is the reply, with the result or the name of the problem.
 
-$OVID_WRONG_DATE names the library of test/system/service/wrong_date.cpp."""
+$OVID_WRONG_DATE names the library of test/system/operator/service/wrong_date.cpp."""
 import json
 import os
 import re

@@ -48,7 +48,17 @@ class Sales(Project):
         if is_upgraded:
             self.service.check("upgrade", self.service.file, "--yes")
         self.check_workflows_finish()
+        self.assertNotEqual(entities(self.service, "workflows", "--status", "failed"), [])
+        shards = [each["application"] for each in self.service.status()["groups"]]
+        self.assertEqual(any(each and each["ended_workflows"] for each in shards), is_upgraded)
         self.run_program(*self.client_test)
+
+    def check_histories(self):
+        """These workflows have begun below level 7, and their library may be as old."""
+        for kind, last in {"signal": '"@note"', "run+": '"fresh"', "gather": '"slow"'}.items():
+            shown = entities(self.service, "show", "Sale/log-" + kind)["workflow"]
+            self.assertEqual((shown["outcome"], shown["started_at"]), ("completed", None))
+            self.assertIn(last, [each["value"] for each in shown["journal"]])
 
     def check_forget_and_terminate(self):
         for target, count in (("Sale/log-finished", 1),
@@ -77,6 +87,7 @@ class Sales(Project):
             self.assertEqual(set(frozen("sales.txt")) - workflow_fields(service), set())
         service.check("resume", service.file, "it")
         self.check_workflows_finish()
+        self.check_histories()
         self.check_forget_and_terminate()
 
     def test_its_workflows_finish_with_todays_library_at_the_highest_level(self):
