@@ -9,7 +9,7 @@ network, PID and mount namespaces: all ports are free, and no process or mount o
 An unprivileged user gets these through a user namespace and keeps the same uid.
 
 The command starts with no signal ignored or blocked. A stop signal that the caller ignores, as
-nohup does, is not passed on.
+nohup does, is not passed on. test/ is on the PYTHONPATH of the command, for the package `support`.
 
 Where network namespaces are unavailable, a lock serializes the tests, except those that have
 TEST_USES_PORTS=0 in their environment. Waiting for the lock counts toward Meson's timeout, so
@@ -34,7 +34,7 @@ from typing import Callable, Iterator, List
 
 sys.dont_write_bytecode = True
 
-from support import LIBC, ignore_signal, private_mounts  # noqa: E402
+from support import LIBC, export_support, ignore_signal, private_mounts  # noqa: E402
 from lab import namespace  # noqa: E402
 
 JOBS_PER_CPU = 3  # most tests wait for timers most of the time
@@ -132,6 +132,7 @@ def main(arguments: List[str]) -> int:
     if not arguments or arguments[0].startswith("-"):
         print(__doc__, file=sys.stderr)
         return 2
+    export_support(True)
     # Some tests run a whole grid in one process, and a login allows only 1024 descriptors.
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))

@@ -1,6 +1,6 @@
 # suite rules: rules for every source file. A rule that cannot be checked here is skipped.
 foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_headers',
-    'python_imports']
+    'python_imports', 'shared_fixtures']
   test('rule ' + rule, python, args: ['-B', files(rule + '.py')], timeout: 120,
     suite: rule == 'formatting' ? ['rules', 'regular'] : ['rules', 'quick'])
 endforeach

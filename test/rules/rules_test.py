@@ -20,6 +20,7 @@ import layers
 import links
 import python_imports
 import scripts
+import shared_fixtures
 import sizes
 
 # A repository that keeps every rule. Tests add to it or replace files.
@@ -325,6 +326,14 @@ class ScriptsTest(RuleTest):
         self.write("python/tool.py", "print(1)\n").chmod(0o755)
         self.assertEqual([finding.path for finding in scripts.check(self.root)],
                          ["python/tool.py"])
+
+
+class SharedFixturesTest(RuleTest):
+    def test_only_an_exempt_test_may_be_imported(self) -> None:
+        self.write(".ci/lint-exempt.txt", "test/old_test.py\n")
+        text = "import old_test\nimport new_test\nfrom new_test import run\n"
+        self.assertEqual(self.found_with(shared_fixtures.check, {"test/a_test.py": text}),
+                         ["test/a_test.py:2", "test/a_test.py:3"])
 
 
 class LinksTest(RuleTest):

@@ -29,7 +29,7 @@ def documented_commands():
     for page in pages:
         if page.name not in FOREIGN_PAGES:
             text = page.read_text(encoding="utf-8")
-            for command in re.findall(r"meson test -C build((?: (?:'[^'\n]*'|[\w-]+))+)", text):
+            for command in re.findall(r"meson test -C build((?: (?:'[^'\n]*'|[\w/-]+))+)", text):
                 yield command
 
 

@@ -1,7 +1,7 @@
-"""What the tests in Python share. Each directory that needs this package has a symbolic link to it.
+"""What the tests in Python share. test/isolate.py puts this package on their PYTHONPATH.
 
-Importing it makes the modules in python/ importable, and gives all programs that the test starts
-the default signal dispositions and an empty signal mask.
+Importing it makes the modules in python/ importable. All programs that the test starts then get
+the default signal dispositions, an empty signal mask, and a PYTHONPATH without test/.
 """
 import ctypes
 import functools
@@ -30,6 +30,16 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 def ignore_signal(_number, _frame):
     """Replaces SIG_IGN, because a handler is not inherited across exec."""
+
+
+def export_support(is_exported):
+    """Puts test/ on the PYTHONPATH of the programs that this process starts, or takes it off."""
+    others = os.environ.pop("PYTHONPATH", "").split(os.pathsep)
+    path = [each for each in others if each and pathlib.Path(each).resolve() != ROOT / "test"]
+    if is_exported:
+        path.append(str(ROOT / "test"))
+    if path:
+        os.environ["PYTHONPATH"] = os.pathsep.join(path)
 
 
 def skip(reason):
@@ -77,6 +87,7 @@ def optional_import(name):
         return __import__(name)
     except ImportError:
         if (python := python_with(name.partition(".")[0])) not in (None, sys.executable):
+            export_support(True)
             os.execv(python, [python, *sys.orig_argv[1:]])
         return None
 
@@ -123,6 +134,7 @@ def wait_until(condition, what, pause=0.05):
 sys.dont_write_bytecode = True
 unittest.TextTestRunner.resultclass = skips.ReportingResult
 sys.path.append(str(ROOT / "python"))
+export_support(False)
 for _number in signal.valid_signals():
     if signal.getsignal(_number) == signal.SIG_IGN:
         signal.signal(_number, ignore_signal)

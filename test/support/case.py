@@ -3,6 +3,7 @@ import contextlib
 import functools
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -88,3 +89,21 @@ class Sandbox(Case):
             except ConnectionError:
                 return False
         self.wait_until(replies, process)
+
+
+class ProjectCase(Sandbox):
+    def write(self, name, text, mode=0o644):
+        path = self.directory / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        path.chmod(mode)
+
+    def files(self, project):
+        root = self.directory / project
+        return {str(path.relative_to(root)): path.read_bytes().decode(errors="surrogateescape")
+                for path in root.rglob("*") if path.is_file()}
+
+    def new(self, language):
+        shutil.rmtree(self.directory / "app", ignore_errors=True)
+        self.ovid("new", "app", language)
+        return self.files("app")

@@ -20,7 +20,7 @@ OPERATOR = "operator"  # the machine of every process that has none of its own
 # These commands are the same C++ code in each program, and tests poll them. So they skip the start
 # of an interpreter, which takes ten times as long as they do. Tests that use a shell still run them
 # through the Python package's command.
-NATIVE_COMMANDS = ("backup", "call", "draw", "entities", "resume", "show", "status")
+NATIVE_COMMANDS = ("backup", "call", "draw", "entities", "purge", "resume", "show", "status")
 
 
 class Lines:

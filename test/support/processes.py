@@ -85,3 +85,15 @@ def runs(pid):
 def start_time(pid):
     """In clock ticks since the machine was started."""
     return int(_stat_of(pid)[19])
+
+
+def running_boxes(grid):
+    """Maps the name of each box that is a live child of `grid` to its directory in /proc."""
+    boxes = {}
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):  # it has just exited
+            if int((process / "stat").read_bytes().rpartition(b")")[2].split()[1]) == grid.pid:
+                arguments = (process / "cmdline").read_text().split("\0")
+                if arguments[1:2] == ["run"]:
+                    boxes[arguments[3]] = process
+    return boxes

@@ -8,7 +8,6 @@ import re
 import select
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 import urllib.request
@@ -17,6 +16,7 @@ import support
 from support import ROOT, TIMEOUT, wait_until
 from support.manual import Shell
 from support.service import Service
+from support.tutorial import follow, page
 
 GLIBC = re.compile(r"ld-linux|lib(c|dl|gcc_s|m|pthread|rt)\.so|linux-vdso")
 
@@ -136,8 +136,6 @@ class Commands(unittest.TestCase):
 
 class Tutorial(unittest.TestCase):
     def test_the_tutorials_are_true(self):
-        sys.path.append(str(ROOT / "test/system/python"))
-        from tutorial_test import follow, page
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         follow(page("python-tutorial.md"), directory, directory / "tickets")
         follow(page("shop-tutorial.md"), directory, directory / "shop")

@@ -98,6 +98,17 @@ class HttpBenchTest(unittest.TestCase):
         self.assertLessEqual({"overload, rate", "overload, rejected, p99", "overload, recovery"},
                              {row["figure"] for row in rows})
 
+    @unittest.skipUnless(LONG, "in suite long")
+    def test_the_distance_and_the_cost_of_a_handler_take_effect(self):
+        done = self.bench("--round-trip-ms", "20", "--handler-ms", "25", figure="distance")
+        of = {row["figure"]: row["median"] for row in json.loads(done.stdout)}
+        # No machine can beat these bounds.
+        self.assertLessEqual(of["costly calls"], 40)
+        self.assertLessEqual(of["trivial calls"], 128 * 50)
+        self.assertGreaterEqual(of["workflow of 3 tasks"], 4)
+        self.assertGreaterEqual(of["call after a workflow"], 1)
+        self.assertGreater(of["trivial timers"], 0)
+
     def test_too_few_descriptors_for_the_listeners_are_reported(self):
         def lower_limit():
             resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))

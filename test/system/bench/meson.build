@@ -2,21 +2,21 @@
 # benchmark itself: meson test --benchmark.
 bench_suites = ['bench', 'nightly']
 bench_env = {'OVID': ovid.full_path(), 'OVID_BENCH': ovid_bench.full_path()}
-test('bench', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
+test('bench/bench', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   env: bench_env, suite: bench_suites, timeout: 300)
-test('bench long', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
+test('bench/bench long', python, args: ['-B', files('bench_test.py'), '-v'], depends: [ovid, ovid_bench],
   kwargs: long_test + {'env': bench_env + long_test['env']})
 if has_beast and python_package.length() > 0
-  test('bench http', python, args: ['-B', files('http_test.py'), '-v'],
+  test('bench/http', python, args: ['-B', files('http_test.py'), '-v'],
     depends: [ovid, ovid_bench, python_package], env: bench_env, suite: bench_suites, timeout: 300)
-  test('bench http long', python, args: ['-B', files('http_test.py'), '-v', '-k', 'compared'],
+  test('bench/http long', python, args: ['-B', files('http_test.py'), '-v', '-k', 'compared'],
     depends: [ovid, ovid_bench, python_package],
     kwargs: long_test + {'env': bench_env + long_test['env']})
 endif
-test('bench plot', python, args: ['-B', files('plot_test.py')], suite: bench_suites, timeout: 120)
+test('bench/plot', python, args: ['-B', files('plot_test.py')], suite: bench_suites, timeout: 120)
 if get_option('b_sanitize') == 'none'
   idle_feed = executable('idle_feed', 'idle_feed.cpp', dependencies: app_dep)
-  test('idle feed', python, args: ['-B', files('idle_feed_test.py'), idle_feed], suite: bench_suites,
+  test('bench/idle_feed', python, args: ['-B', files('idle_feed_test.py'), idle_feed], suite: bench_suites,
     timeout: 300)
 endif
 

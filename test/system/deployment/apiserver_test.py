@@ -1,14 +1,19 @@
 """A real kube-apiserver, alone in a network namespace, accepts the generated manifests, and its
 controllers enforce their disruption budget."""
 import json
+import pathlib
+import re
 import subprocess
 import unittest
 
 from guide import BOXES, STORE, prepared
-from manifests import PASSWORDS, files_of
+from machines import script
 from support import isolate, wait_until
 from support.configurations import store_service
+from support.manifests import ESCAPED_FILES, PASSWORDS, files_of, projected_files, write_files
 from support.service import Service
+
+PREVIOUS = pathlib.Path(__file__).resolve().with_name("previous_manifests.yaml")
 
 
 class ApiServer(unittest.TestCase):
@@ -48,12 +53,22 @@ class ApiServer(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         return result.stdout
 
-    def deploy(self, namespace):
-        self.service.check("deploy", self.service.file, "--to", "kubernetes", "-o", namespace)
+    def create_namespace(self, namespace):
         self.check(f"create namespace {namespace}")
         self.check(f"label namespace {namespace} pod-security.kubernetes.io/warn=restricted")
         self.check(f"-n {namespace} create serviceaccount default")
-        self.check(f"-n {namespace} apply --validate=strict -f {namespace}")
+
+    def apply(self, namespace):
+        """Runs the command that `ovid deploy` prints, and returns its words before -f."""
+        said = self.service.check("deploy", self.service.file, "--to=kubernetes", "-o", namespace)
+        command = re.search(r"by hand: kubectl (.*) -f", said)[1]
+        self.assertIn(f"kube {command} -f", (self.home / namespace / "rollout.sh").read_text())
+        self.check(f"-n {namespace} {command} --validate=strict -f {namespace}")
+        return command
+
+    def deploy(self, namespace):
+        self.create_namespace(namespace)
+        self.assertEqual(self.apply(namespace), "apply")
         sets = json.loads(self.check(f"-n {namespace} get statefulsets -o json"))["items"]
         self.assertEqual(len(sets), 3)
         # The server validates a template only once a controller makes a pod of it.
@@ -71,6 +86,10 @@ class ApiServer(unittest.TestCase):
             secret = json.loads(self.check(f"-n {namespace} get secret store-beta -o json"))
             self.assertIn(password, files_of(secret).values())
 
+    def start_controllers(self):
+        self.serve("kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false",
+                   "--secure-port=0", "--controllers=statefulset,disruption")
+
     def check_budget(self, namespace):
         def healthy():
             return self.check(f"-n {namespace} get pdb -o jsonpath={{..currentHealthy}}")
@@ -82,8 +101,7 @@ class ApiServer(unittest.TestCase):
                                 f"/pods/{pod}/eviction?dryRun=All").returncode == 0
 
         self.check(f"-n {namespace} delete pod pod")
-        self.serve("kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false",
-                   "--secure-port=0", "--controllers=statefulset,disruption")
+        self.start_controllers()
         ready = json.dumps({"status": {"phase": "Running", "conditions": [
             {"type": "Ready", "status": "True"}]}}).replace(" ", "")
         for box in BOXES:  # in place of a kubelet
@@ -103,6 +121,88 @@ class ApiServer(unittest.TestCase):
         self.service.configure({**store_service("nxy"), "security": "none"})  # YAML's booleans
         self.deploy("plain")
         self.check_budget("curve")
+
+    def test_a_rollout_compares_passwords_with_the_secrets_even_if_its_image_is_old(self):
+        def plan():
+            self.service.check("deploy", self.service.file, "--to=kubernetes", "-o", "default")
+            result = subprocess.run(
+                ["env", "ROLLOUT_KUBECTL=./kubectl", "sh", "default/rollout.sh"],
+                cwd=self.home, input="no", text=True, capture_output=True)
+            return result.stdout + result.stderr
+
+        # No kubelet runs the operator's pod. Its stand-in has no steps, and an old `ovid`.
+        script(self.home / "kubectl", f"""case $* in
+            get*) HOME=. exec {prepared("kubernetes/bin/kubectl")} --kubeconfig=kubeconfig "$@" ;;
+            *credentials) exit 2 ;;
+            create* | "exec -i"*) cat >/dev/null ;;
+            esac""")
+        self.service.check("keys", self.service.file)
+        self.assertRegex(plan(), "accept the new password.*\nGo on")
+        for password in PASSWORDS[:2]:
+            self.check("apply -f default")
+            self.assertRegex(plan(), "^Go on")
+            (self.home / "store.keys/redis.password").write_bytes(password)
+            self.assertIn("on alpha, beta, gamma: none of the installed passwords", plan())
+
+    def configure_site(self, files):
+        write_files(self.home, files)
+        self.service.configure({"name": "site", "security": "none", "deploy": {"include": ["web"]},
+                                "boxes": {"a": "a:5101"}, "agents": {"kv": {"type": "kvs"}}})
+
+    def pod_with(self, namespace, files):
+        """Returns the pod that the controller has made, which must get these files."""
+        pod = json.loads(wait_until(
+            lambda: self.kubectl(f"-n {namespace} get pod site-a-0 -o json").stdout, "the pod"))
+        stored = json.loads(self.check(f"-n {namespace} get configmaps,secrets -o json"))["items"]
+        found = projected_files(
+            pod["spec"], {(each["kind"], each["metadata"]["name"]): each for each in stored})
+        self.assertEqual([name for name in files if found.get(name) != files[name]], [])
+        return pod
+
+    def replace_pod(self, namespace):
+        query = f"-n {namespace} get sts -o jsonpath={{..generation}},{{..observedGeneration}}"
+        wait_until(lambda: len(set(self.check(query).split(","))) == 1, "the controller")
+        self.check(f"-n {namespace} delete pod site-a-0")
+
+    def test_code_reaches_the_pods_of_a_first_installation_and_of_an_update(self):
+        self.start_controllers()
+        self.create_namespace("old")
+        write_files(self.home, {"previous.yaml": PREVIOUS.read_text()})
+        self.check("-n old apply -f previous.yaml")
+        page = {"web/index.html": b"<p>\n"}
+        running = self.pod_with("old", page)["metadata"]["uid"]
+        for files in page, ESCAPED_FILES:
+            self.configure_site(files)
+            self.assertEqual(self.apply("old"), "apply")
+            self.assertEqual(self.pod_with("old", page)["metadata"]["uid"], running)
+        self.replace_pod("old")
+        self.create_namespace("new")
+        self.assertEqual(self.apply("new"), "apply")
+        for namespace in "old", "new":
+            self.assertIn("initContainers", self.pod_with(namespace, ESCAPED_FILES)["spec"])
+
+        self.check("-n old apply -f previous.yaml")  # This is a rollback.
+        self.replace_pod("old")
+        self.assertNotIn("initContainers", self.pod_with("old", page)["spec"])
+
+        many = {f"web/&&&&&&&&&&&&&&&&{at}": b"" for at in range(2000)}
+        self.configure_site(many)
+        self.assertIn("--server-side", self.apply("old"))
+        self.replace_pod("old")
+        self.assertIn("initContainers", self.pod_with("old", many)["spec"])
+        self.assertIn("Too long", self.kubectl("-n new apply -f old").stderr)
+        self.check("-n old apply --warnings-as-errors=false -f new")  # The annotation is missing.
+        self.replace_pod("old")
+        self.pod_with("old", ESCAPED_FILES)
+
+    def test_one_file_may_fill_a_config_map(self):
+        self.start_controllers()
+        for namespace, lines in ("page", 75_000), ("full", 262_000):
+            files = {"web/index.html": b"<p>\n" * lines}
+            self.configure_site(files)
+            self.create_namespace(namespace)
+            self.assertIn("--server-side", self.apply(namespace))
+            self.pod_with(namespace, files)
 
 
 if __name__ == "__main__":

@@ -12,20 +12,22 @@ import unittest
 
 from guide import BOXES, BUILD, STORE
 from machines import script
-from manifests import files_of, needs_yaml, objects_in, yaml
 from support import ROOT, TIMEOUT, isolate, wait_until
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.hosts import Hosts, require_hosts
+from support.manifests import PASSWORDS, files_of, needs_yaml, objects_in, yaml
 from support.service import SERVICE, Service
 
 # The directory `pod` stands for the operator's pod. The test gets an empty line when the manifests
-# are applied, and the name of each pod that is deleted.
+# are applied, and the name of each pod that is deleted. `objects` has the applied files.
 KUBECTL = """ask() { echo "$1" >&"$CLUSTER" && read -r <&"$CLUSTER"; }
 case $* in
 create*) cat >pod.yaml ;;
 wait* | delete*-rollout-*) ;;
 exec*-rollout-*) while [ "$1" != -- ]; do shift; done; shift; cd pod && exec "$@" ;;
+get*jsonpath=*) key=${!#}; key=${key#*.data.}; file=objects/$3/${key//[\\\\\\}]}
+  [ ! -e "$file" ] || if [ "$2" = secret ]; then base64 -w 0 "$file"; else cat "$file"; fi ;;
 apply*) ask "" ;;
 delete*) ask "${!#}" ;;
 *) exit 1 ;;
@@ -204,7 +206,13 @@ class Commands(unittest.TestCase):
         self.service.processes["gamma"].send_signal(signal.SIGSTOP)
         self.assertFalse(self.probe("gamma", "liveness"))
 
-    def roll_out(self):
+    def store_objects(self):
+        for (kind, name), each in objects_in(self.home / "out").items():
+            for file, contents in files_of(each).items() if kind in ("Secret", "ConfigMap") else ():
+                (self.home / "objects" / name).mkdir(parents=True, exist_ok=True)
+                (self.home / "objects" / name / file).write_bytes(contents)
+
+    def roll_out(self, refusal=""):
         """Plays the cluster for kubectl's stand-in. Returns the boxes whose pods were deleted."""
         script(self.home / "kubectl", KUBECTL)
         (self.home / "pod").mkdir(exist_ok=True)
@@ -225,12 +233,26 @@ class Commands(unittest.TestCase):
                 self.service.stop(*{box} & self.service.processes.keys())
                 self.start_pod(box)
             else:
+                self.store_objects()
                 for box in BOXES:
                     self.project(box) if box in self.pods else self.start_pod(box)
             cluster.sendall(b"\n")
         output = rollout.communicate(timeout=TIMEOUT)[0]
-        self.assertEqual(rollout.returncode, 0, output)
+        self.assertEqual(rollout.returncode, 1 if refusal else 0, output)
+        self.assertIn(refusal, output)
         return deleted
+
+    @needs_yaml
+    def test_the_rollout_script_compares_passwords_with_those_of_the_secrets(self):
+        self.deploy_pods()
+        password = self.home / "store.keys/redis.password"
+        for contents in PASSWORDS[:2]:
+            password.write_bytes(contents)
+            self.service.check("deploy", SERVICE, "--to", "kubernetes", "-o", "out")
+            self.store_objects()
+            (self.home / "objects/store-beta/store.keys_2fredis.password").write_text("another")
+            self.assertEqual(self.roll_out("redis on beta: none of the installed passwords"), [])
+            self.assertEqual(self.pods, {})
 
     @needs_yaml
     def test_the_rollout_script_replaces_one_pod_at_a_time_and_applies_the_file(self):

@@ -8,9 +8,9 @@ import tomllib
 import unittest
 
 from guide import BOXES, STORE
-from manifests import PASSWORDS, files_of, needs_yaml, objects_in
 from support import OVID, ROOT, TIMEOUT, wait_until
 from support.configurations import store_service
+from support.manifests import PASSWORDS, files_of, needs_yaml, objects_in
 from support.service import SERVICE, Service
 
 needs_systemd_analyze = unittest.skipUnless(

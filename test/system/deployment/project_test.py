@@ -7,8 +7,8 @@ import subprocess
 import tarfile
 import unittest
 
-from manifests import files_of, needs_yaml, objects_in
 from support import ROOT, TIMEOUT, has_feature, isolate
+from support.manifests import files_of, needs_yaml, objects_in, projected_files
 from support.service import Service
 
 PYTHON = "import ovid\nclass A(ovid.Entity):\n    pass\n"
@@ -187,6 +187,88 @@ class Project(unittest.TestCase):
             self.assertIn("package-lock.json is not a valid JSON object",
                           self.deploy("worker:app.mjs", status=1, setup="npm install"))
 
+    def dropped(self, target="systemd", **settings):
+        said = self.deploy("worker:app.mjs", target, **settings)
+        found = re.search("than you have tested, .*?: (.*); to ship .* bundle .*node_modules", said)
+        return found[1].split(", ") if found else []
+
+    @needs_node
+    def test_the_settings_of_a_workspace_that_setup_lacks_are_named(self):
+        pin = {"pad": "1.0.0"}
+        files = ["../patches/pad+1.patch", "../.yarn/patches/pad.patch", "../yarn.lock",
+                 "../pnpm-lock.yaml", "../.pnpmfile.cjs", "../.npmrc"]
+        self.write({
+            **dict.fromkeys(files, ""), "../node_modules/pad/index.js": "",
+            "../pnpm-workspace.yaml": "overrides:\n  a: b\npatchedDependencies:\n  a: b\n",
+            "../package.json": manifest("all", overrides=pin, resolutions=pin,
+                                        pnpm={"overrides": pin},
+                                        scripts={"postinstall": "x", "prepare": "husky"}),
+            "../own/package.json": manifest("own", scripts={"install": "x", "prepare": "tsc"}),
+            "../own/index.js": "", "package.json": manifest("app"),
+            "app.mjs": PACKAGED % 'import "pad"; import "own";'})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js", "node_modules/own": "../own"})
+        for target in "systemd", "kubernetes":
+            self.assertCountEqual(self.dropped(target, setup="npm install"), [
+                *files, "overrides and patchedDependencies in ../pnpm-workspace.yaml",
+                "overrides in ../package.json", "resolutions in ../package.json",
+                "pnpm.overrides in ../package.json", "the postinstall script of ../package.json",
+                "the install script of ../own/package.json"])
+        self.write({"app.mjs": PACKAGED % ""})
+        self.assertEqual(self.dropped(), [])
+
+    @needs_node
+    def test_a_release_has_only_the_overrides_of_the_root_of_an_npm_workspace(self):
+        self.write({"app.mjs": PACKAGED % "", "package.json": manifest("app"),
+                    "../package-lock.json": '{"packages": {"project": {}}}'})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js"})
+        lost = ["overrides in ../package.json"]
+        for pad, expected in ("1.0.0", []), ("$pad", lost), ("file:pad.tgz", lost):
+            self.write({"../package.json": manifest("all", workspaces=["*"],
+                                                    overrides={"pad": pad})})
+            self.assertEqual(self.dropped(setup="npm ci"), expected)
+        self.write({"../package.json": manifest("all", workspaces=["*"]),
+                    "package.json": manifest("app", overrides={"pad": "2.0.0"})})
+        self.assertEqual(self.dropped(setup="npm ci"), ["overrides in package.json"])
+        self.assertNotIn("overrides", (self.etc / "package.json").read_text())
+
+    @needs_node
+    def test_the_settings_of_a_single_project_need_their_files_and_their_package_manager(self):
+        self.write({"app.mjs": PACKAGED % "", "yarn.lock": "", "patches/a.patch": "",
+                    "../package.json": manifest("unrelated", resolutions={"b": "1"}),
+                    "package.json": manifest("app", resolutions={"a": "1"},
+                                             scripts={"postinstall": "patch-package"})})
+        self.link({"node_modules/ovid-agents": ROOT / "src/sdk/js"})
+        both = ["yarn.lock", "patches"]
+        self.assertEqual(self.dropped(setup="yarn install", include=both), [])
+        self.assertEqual(self.dropped(setup="yarn install"), ["patches/a.patch", "yarn.lock"])
+        self.assertEqual(self.dropped(setup="npm install --ignore-scripts", include=both), [
+            "resolutions in package.json", "the postinstall script of package.json", "yarn.lock"])
+        self.write({"package-lock.json": "{}"})
+        self.assertEqual(self.dropped(setup="yarn install", include=both), ["package-lock.json"])
+
+    @needs_node
+    def test_a_package_of_a_member_that_the_installed_tree_lacks_is_named(self):
+        self.write({"app/app.mjs": PACKAGED % 'import "ms";', "package.json": manifest("all")})
+        for home in "node_modules/ms", "app/node_modules/ms":
+            self.write({f"{home}/package.json": manifest("ms"), f"{home}/index.js": ""})
+        shutil.copytree(ROOT / "src/sdk/js", self.home / "node_modules/ovid-agents")
+        self.assertRegex(self.deploy("worker:app/app.mjs", include=["node_modules"]),
+                         "app/node_modules/ms is left out.*; list app/node_modules in")
+        self.assertNotIn("another version", self.deploy(
+            "worker:app/app.mjs", include=["node_modules", "app/node_modules"]))
+
+    @needs_yaml
+    def test_pods_get_any_file_that_fits_a_config_map_and_a_larger_one_is_named(self):
+        page = "<p>\n" * 75_000
+        self.write({"web/a.css": "", "web/page.html": page})
+        self.assertIn("apply --server-side", self.deploy("kvs", "kubernetes", include=["web"]))
+        objects = objects_in(self.home / "out")
+        pod = objects["StatefulSet", "app-a"]["spec"]["template"]["spec"]
+        self.assertEqual(projected_files(pod, objects)["web/page.html"], page.encode())
+        self.write({"web/page.html": page * 4})
+        self.assertRegex(self.deploy("kvs", "kubernetes", include=["web"]),
+                         "all code is left out.* web/page.html, with 1171 KiB; .* in the image")
+
     @needs_node
     @needs_yaml
     def test_pods_get_the_library_from_config_maps_that_kubectl_can_apply(self):
@@ -255,16 +337,16 @@ class Project(unittest.TestCase):
             "dist/old.cjs": 'require("./table"); require("./folder");', "dist/table.json": "1",
             "dist/folder/package.json": '{"main": "main.js"}', "dist/folder/main.js": "",
             "dist/la te.js": "", "lib/fees.js": "", "lib/p/x.js": "", "self.js": "",
-            **LIBRARY}
+            "plugins/one.js": "", **LIBRARY}
         self.write({**needed, "../common/a.mjs": 'import "./b.mjs";', "../common/b.mjs": "",
-                    "../outside.mjs": "", "plugins/one.js": "", "app.test.mjs": "",
+                    "../outside.mjs": "", "tools/one.js": "", "app.test.mjs": "",
                     "node_modules/left-pad/index.js": ""})
         (self.home / "shared").symlink_to("../common")
         said = self.deploy("worker:dist/app.js")
         self.assert_copied([*needed, "shared/a.mjs", "shared/b.mjs"])
         self.assertRegex(said, r"imports packages .*: left-pad\n")
         self.assertRegex(said, r"left out, .*: \S+/outside.mjs;")
-        self.assertIn("these files are left out: plugins/;", said)
+        self.assertIn("these files are left out: tools/;", said)
         self.service.check("check", self.etc / "service.toml")
 
     @needs_node
@@ -313,7 +395,7 @@ def late(name):
     def test_a_function_that_imports_any_name_gets_the_modules_of_the_directory(self):
         needed = {"app.py": PYTHON + "def late(name): __import__(name)\n", "tax.py": "",
                   "pack/__init__.py": "", "pack/member.py": ""}
-        self.write({**needed, "test_app.py": "", "scripts/tool.py": ""})
+        self.write({**needed, "test_app.py": "", "scripts/tool.py": "", "secrets.env": ""})
         for _ in range(2):
             self.assertIn("these files are left out: scripts/;", self.deploy("python:app"))
             self.assert_copied(needed)

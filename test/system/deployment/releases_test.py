@@ -8,8 +8,10 @@ import subprocess
 import tempfile
 import unittest
 
+from guide import BUILD
 from machines import script
 from support import ROOT, TIMEOUT, has_feature, isolate, skip, wait_until
+from support.certificates import issue
 from support.processes import processes_with
 from support.service import Service
 
@@ -53,7 +55,8 @@ class Host(unittest.TestCase):
         self.home = self.service.directory
         self.write({"app.py": PYTHON, "prices.py": "", ".bin/systemctl": "#!/bin/sh\n"})
         (self.home / ".bin/systemctl").chmod(0o755)
-        self.environment = {**os.environ, "PATH": f"{self.home}/.bin:{os.environ['PATH']}"}
+        self.environment = {**os.environ,
+                            "PATH": f"{self.home}/.bin:{BUILD}:{os.environ['PATH']}"}
 
     def write(self, files, directory=None):
         for name, text in files.items():
@@ -67,8 +70,8 @@ class Host(unittest.TestCase):
             "agents": {"app": {"type": kind}}})
         return self.service.check("deploy", self.service.file, "--to", "systemd", "-o", output)
 
-    def install(self, output="out", status=0):
-        result = subprocess.run(["sh", self.home / output / "a/install.sh"], text=True,
+    def install(self, output="out", status=0, options=()):
+        result = subprocess.run(["sh", self.home / output / "a/install.sh", *options], text=True,
                                 capture_output=True, env=self.environment, timeout=TIMEOUT)
         self.assertEqual(result.returncode, status, result)
         return result.stdout + result.stderr
@@ -86,6 +89,33 @@ class Host(unittest.TestCase):
 
 
 class Releases(Host):
+    @unittest.skipUnless(has_feature("tls") and shutil.which("openssl"), "TLS is not available")
+    def test_an_installation_by_hand_locks_nobody_out(self):
+        top = {"gateways": {"web": {
+            "protocol": "http", "to": "app", "listen": {"a": "127.0.0.1:8443"},
+            "password_file": "it's a token", "tls_cert_file": "web.crt",
+            "tls_key_file": "web.key"}}}
+        issue(self.home, "web", "web", (-60, 30))
+        self.write({"it's a token": "first"})
+        self.deploy(top=top)
+        self.install()
+        issue(ETC, "web", "web")
+        renewed = [(ETC / name).read_text() for name in ("web.crt", "web.key")]
+        self.write({"it's a token": "second"})
+        self.deploy(top=top)
+        self.assertIn("none of the installed tokens", self.install(status=1))
+        self.assertEqual((ETC / "it's a token").read_text(), "first")
+        self.install(options=["--allow-lockout"])
+        self.assertEqual((ETC / "it's a token").read_text(), "second")
+        self.assertEqual([(ETC / name).read_text() for name in ("web.crt", "web.key")], renewed)
+        for name in "web.crt", "web.key":
+            (ETC / name).symlink_to((ETC / name).rename(ETC.parent / name))
+        self.assertNotIn("replaces the link", self.install())
+        (ETC / "web.key").chmod(0o600)  # The box could not read it.
+        self.assertEqual(self.install().count("replaces the link"), 2)
+        self.install(options=["--allow-older-certificates"])
+        self.assertEqual((ETC / "web.crt").read_text(), (self.home / "web.crt").read_text())
+
     @unittest.skipUnless(shutil.which("node"), "node is not installed")
     def test_a_running_box_keeps_its_release_while_others_are_pruned(self):
         shutil.copytree(ROOT / "src/sdk/js", self.home, dirs_exist_ok=True)

@@ -24,6 +24,7 @@ import tempfile
 import threading
 
 sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 
 import cgroups  # noqa: E402
 from guide import BOXES, BUILD, prepared, write_wheel  # noqa: E402

@@ -1,18 +1,23 @@
 """Follows the deployment guides under a real systemd, and then operates what they have deployed."""
 import json
+import pathlib
 import re
 import shlex
+import ssl
 import subprocess
+import tempfile
 import unittest
 
-import rollout_test
+import deployed
 from guide import BOXES, COMMANDS
 from support import TIMEOUT, eventually, has_feature, skip, wait_until
+from support.certificates import AUTHORITY, issue
 from support.cluster import OPERATOR
 from support.manual import Shell
 from systemd_machines import SystemdMachines, require_systemd_machines
 
 COMPLETE = "The rollout of shop is complete."
+REFUSED = "The rollout has stopped: its credentials could lock out clients\n"
 DEFAULT_STOP_SECONDS = 90  # This default of systemd also exceeds the unit's WatchdogSec.
 JOBS = '''
 
@@ -68,7 +73,7 @@ class Operator:
         self.shell.run(f"ovid status {self.service}.toml --wait {TIMEOUT}")
 
 
-class Shop(Operator, rollout_test.Deployed):
+class Shop(Operator, deployed.Deployed):
     """Each test begins after the first installation of deploying-an-application.md."""
 
     def boot(self):
@@ -108,6 +113,83 @@ class Shop(Operator, rollout_test.Deployed):
         for box in BOXES:
             self.ssh(box, "sudo mv /srv/hidden /srv/wheels")
         self.roll_out(COMPLETE)
+
+    def served_certificates(self):
+        def served(box):
+            with self.connect(box) as connection:
+                return ssl.DER_cert_to_PEM_cert(connection.sock.getpeercert(binary_form=True))
+
+        return list(map(served, BOXES))
+
+    def renew_on_hosts(self, issued):
+        """Gives each host its own certificate. Alpha gets links to the files, as from certbot."""
+        for box in BOXES:
+            issue(issued, box, "root", (0, 90), f"subjectAltName=DNS:{box}")
+            for kind in "crt", "key":
+                self.machines.run(box, f"""printf %s '{(issued / f"{box}.{kind}").read_text()}' |
+                    install -m 640 -g ovid /dev/stdin /etc/web.{kind}
+                    {"ln -sf" if box == "alpha" else "mv"} /etc/web.{kind} /etc/ovid/shop-{box}""")
+        renewed = [(issued / f"{box}.crt").read_text() for box in BOXES]
+        wait_until(lambda: self.served_certificates() == renewed, "the new certificates")
+        return renewed
+
+    def test_a_rollout_keeps_the_certificates_that_were_renewed_on_the_hosts(self):
+        def release_certificate(days):
+            issue(issued, "web", "root", days, "subjectAltName=DNS:alpha,DNS:beta,DNS:gamma")
+            for name in "web.crt", "web.key":
+                (self.project / name).write_text((issued / name).read_text())
+            self.release("echo >>shop.py")
+
+        issued = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        issue(issued, "root", "root", (-200, 200), AUTHORITY)
+        self.tls.load_verify_locations(issued / "root.crt")
+        renewed = self.renew_on_hosts(issued)
+        with self.ordering():
+            # With a terminal, ssh and sudo use one too.
+            self.output += self.shell.run(
+                "script -qec 'sh shop-systemd/rollout.sh --yes' /dev/null")
+            self.assertRegex(self.output, "keep the installed certificate in web.crt .* is older")
+            release_certificate((-100, -10))
+            self.assertIn("that of the release has expired", self.roll_out(COMPLETE))
+            self.assertEqual(self.served_certificates(), renewed)
+            self.ssh("alpha", "sudo test -L /etc/ovid/shop-alpha/web.key")
+
+            before = self.show_all("MainPID")
+            release_certificate((2, 90))
+            self.roll_out(REFUSED + "...on alpha, beta, gamma: ...web.crt is not valid before...")
+            self.assertEqual(self.show_all("MainPID"), before)
+            release_certificate((-60, 30))
+            self.roll_out(COMPLETE, "--yes --allow-older-certificates")
+        self.assertEqual(self.served_certificates(), [(issued / "web.crt").read_text()] * 3)
+        # The last alternative is the start of a PEM file in base64.
+        self.assertNotRegex(self.output + self.ssh("beta", "sudo journalctl"),
+                            f"{self.token}|PRIVATE KEY|LS0tLS1CRUdJTi")
+        self.assertEqual(self.ssh("beta", "sudo find /tmp -type f -user user"), "")
+
+    def test_a_token_is_rotated_in_two_rollouts_or_replaced_on_request(self):
+        def release_tokens(*names):
+            files = json.dumps([f"shop.keys/{name}.token" for name in names])
+            self.release(f"sed -i 's|^password_file.*|password_file = {files}|' shop.toml && "
+                         "ovid keys shop.toml --gateway web")
+            return (self.project / f"shop.keys/{names[0]}.token").read_text().strip()
+
+        def statuses():
+            for box in BOXES:
+                with self.connect(box) as connection:
+                    yield self.request(connection, "GET", "/Order/1/receipt")[0]
+
+        token = release_tokens("next", "web")
+        self.assertIn("accept the new token in shop.keys/next.token", self.roll_out(COMPLETE))
+        self.assertEqual(set(statuses()), {200})
+        self.token = token
+        release_tokens("next")
+        self.assertIn("revoke the installed token in shop.keys/web.token", self.roll_out(COMPLETE))
+        release_tokens("web")  # The hosts still have this file.
+        self.roll_out(REFUSED + "...none of the installed tokens stays valid...--allow-lockout")
+        self.assertEqual(set(statuses()), {200})
+        self.roll_out(COMPLETE, "--yes --allow-lockout")
+        self.assertEqual(set(statuses()), {401})
+        self.assertNotIn(token, self.output)
 
     def test_boxes_come_back_after_a_crash_a_hang_a_missing_secret_and_a_reboot(self):
         with self.ordering():
@@ -277,7 +359,7 @@ class Node(Workstation):
                               "ROLLOUT_SETTLE=0 sh bank-systemd/rollout.sh --yes")
 
     def test_a_new_project_runs_with_and_without_npm(self):
-        self.run_script(re.search(r"(?s)```sh\n(.*?)```", rollout_test.GUIDE)[1])
+        self.run_script(re.search(r"(?s)```sh\n(.*?)```", deployed.GUIDE)[1])
         self.shell.run("ovid new bank --js && cd bank")
         file = self.machines.home / "bank/bank.toml"
         text = file.read_text()
@@ -291,7 +373,7 @@ class Node(Workstation):
         self.call("alpha", """deposit --json '{"cents": 500}'""", "null")
         self.call("gamma", "balance", "500")
 
-        row = re.search(r"(?m)^\| Node.js .*", rollout_test.SECTIONS["Dependencies"])[0]
+        row = re.search(r"(?m)^\| Node.js .*", deployed.SECTIONS["Dependencies"])[0]
         settings = re.findall(r"`(\w+ = .*?)`", row)
         file.write_text("\n".join([file.read_text(), "[deploy]", *settings, ""]))
         self.shell.run("npm install --offline")

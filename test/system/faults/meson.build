@@ -1,6 +1,6 @@
 # suite faults: real nodes, and faults of processes, machines and networks. The seed is 1, except
 # in the long forms and in ./check --all. To repeat the random choices of an earlier run:
-#   OVID_SEED=7 meson test -C build --setup regular 'faults connections' --verbose
+#   OVID_SEED=7 meson test -C build --setup regular 'faults/connections' --verbose
 faults_env = {
   'OVID': ovid.full_path(),
   'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',
@@ -18,7 +18,7 @@ faults_env += {'UNSYNCED': unsynced.full_path()}
 
 foreach name : ['account', 'relay', 'connections', 'kills', 'stop', 'veth', 'vanish',
     'handshakes', 'oneself', 'emulator', 'paths', 'strangers', 'store_kills', 'store_disks']
-  test('faults ' + name, python, args: ['-B', files(name + '_test.py'), '-v'],
+  test('faults/' + name, python, args: ['-B', files(name + '_test.py'), '-v'],
     env: faults_env, depends: [ovid, emulator, unsynced], timeout: 180,
     suite: name in ['account', 'relay', 'emulator', 'paths'] ? ['faults', 'nightly'] : 'faults')
 endforeach
@@ -26,7 +26,7 @@ endforeach
 # The long forms use the default failure timeout, so they run alone.
 foreach name : ['connections', 'kills', 'stop', 'busy', 'veth', 'vanish', 'handshakes', 'paths',
     'strangers', 'store_kills', 'store_disks']
-  test('faults ' + name + ' long', python, args: ['-B', files(name + '_test.py'), '-v'],
+  test('faults/' + name + ' long', python, args: ['-B', files(name + '_test.py'), '-v'],
     depends: [ovid, emulator, unsynced], is_parallel: false,
     kwargs: long_test + {'env': faults_env + long_test['env']})
 endforeach
@@ -40,6 +40,6 @@ if get_option('long_tests')
   # Fully optimized, because a benchmark compares it with ovid.
   ovid_planted = executable('ovid_planted', 'planted_main.cpp', planted_node,
     kwargs: planted_settings + {'override_options': []})
-  test('faults planted', python, args: ['-B', files('planted_test.py'), ovid_planted],
+  test('faults/planted', python, args: ['-B', files('planted_test.py'), ovid_planted],
     env: faults_env, depends: unsynced, suite: planted_suites, timeout: 600)
 endif

@@ -92,6 +92,17 @@ class AlertsTest(unittest.TestCase):
                      for box in "ab" for each, counts in (("ok", "0+100x10"), (outcome, values))]
             self.assert_firing(grid() + calls, *alerts)
 
+    def test_a_type_is_reported_if_most_of_its_workflows_fail(self):
+        for completed, outcome, values, alerts in (
+                ("0+5x10", "refused", "0+6x10", ("WorkflowsFailing",)),
+                ("0x10", "timed_out", "0+1x10", ("WorkflowsFailing",)),
+                ("0+5x10", "refused", "0+4x10", ()), ("0x10", "refused", "0x4 2x5", ()),
+                ("0x10", "cancelled", "0+9x10", ()), ("0x10", "refused", "90x3 stale 90x5", ())):
+            ends = [series("ovid_ended_workflows_total", counts, agent="shop", type="Order",
+                           outcome=each)
+                    for each, counts in (("completed", completed), (outcome, values))]
+            self.assert_firing(grid() + ends, *alerts)
+
     def test_a_slow_or_blocked_disk_is_reported(self):
         for values, alerts in (("0x10", ()), ("0x4 1x5", ("DiskSlow",)),
                                ("0x4 2x5", ("DiskBlocked",))):
@@ -107,6 +118,7 @@ class AlertsTest(unittest.TestCase):
     def test_the_stuck_work_of_an_application_is_reported(self):
         for metric, calm, high, alert in (("ovid_parked_events", 0, 1, "WorkParked"),
                                           ("ovid_oldest_task_seconds", 20, 400, "TaskOld"),
+                                          ("ovid_timer_lag_seconds", 5, 68, "TimersLate"),
                                           ("ovid_backlog_bytes", 5000, 2**25, "BacklogHigh"),
                                           ("ovid_limits_reached", 0, 1, "LimitReached"),
                                           ("ovid_is_paused", 0, 1, "Paused")):
@@ -146,6 +158,12 @@ class AlertsTest(unittest.TestCase):
             expiry = series("ovid_certificate_expiry_timestamp_seconds", f"{days * 86400}x10",
                             node="a")
             self.assert_firing(grid() + [expiry], *alerts)
+
+    def test_a_short_lived_certificate_is_reported_once_its_box_warns(self):
+        expiry = series("ovid_certificate_expiry_timestamp_seconds", "86400x10", node="a")
+        for time, alerts in ((40000, ()), (1, ("CertificateExpires",))):
+            warning = series("ovid_certificate_warning_timestamp_seconds", f"{time}x10", node="a")
+            self.assert_firing(grid() + [expiry, warning], *alerts)
 
     def test_a_frozen_grid_is_reported(self):
         self.assert_firing(grid(uptime="0+60x4 240x5"), "AllNodesDown")

@@ -1,6 +1,7 @@
 """The program ovid-labs beside ovid. The suite `lab` runs the labs' scripts with it."""
 import json
 import os
+import signal
 import subprocess
 import unittest
 
@@ -41,6 +42,13 @@ class LabsProgramTest(unittest.TestCase):
         chat = self.start(LABS, "chat", "0", "2", "--bind", "0.0.0.0", stdin=subprocess.PIPE)
         wait_until(lambda: "not here yet" in chat.output(), "the missing peer")
         self.assertNotRegex(chat.output() + chat.error_output(), r"ovid \w")
+
+    def test_its_node_advises_no_command_of_ovid_after_a_request_to_reload(self):
+        node = self.start(LABS, "node", "0", "1", "10000", env={**os.environ, "NOTIFY_SOCKET": ""})
+        wait_until(node.error_output, "the first log line")
+        node.send_signal(signal.SIGHUP)
+        wait_until(lambda: "nothing is reloaded" in node.error_output(), "the log line")
+        self.assertNotIn("`ovid ", node.error_output())
 
     def test_its_chat_and_its_watch_work_with_a_node_of_ovid(self):
         watch = self.start(LABS, "watch", "--nodes", "2", "--messages")

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import pytest
-from clients_test import NOT_YET, Driver, driver  # noqa: F401
+from drivers import NOT_YET, Driver
 from mock_gateways import (Gateways, events, foreign, gathered, late, ok, problem, problem_event,
                            raw, silent)
 
@@ -131,7 +131,7 @@ def run_together(command, rows):
 
 
 @pytest.fixture(scope="module")
-def runs(driver):  # noqa: F811
+def runs(driver):
     bursts = {name: row for name, row in POLICY.items() if row.command["op"] == "burst"}
     singles = {name: row for name, row in POLICY.items() if name not in bursts}
     return run_together(driver.command, singles) | run_together(driver.command, bursts)

@@ -23,83 +23,23 @@ import contextlib
 import json
 import pathlib
 import re
-import select
 import shutil
 import signal
-import subprocess
-import sys
 
 import pytest
 import support
+from drivers import NOT_YET, TOKEN
 from mock_gateways import (Gateways, events, foreign, late, ok, pause, problem, problem_event, raw,
                            reply, silent)
 from support import LONG, TIMEOUT
 from support.service import Service
 
 HERE = pathlib.Path(__file__).parent
-TOKEN = "s3cret-t0ken"
 LOST = raw(b"")
 JSON_HEAD = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
 TRUNCATED = raw(JSON_HEAD + b"Content-Length: 3\r\n\r\n12")
 NOT_EXECUTED, UNKNOWN = problem(503, "not-executed"), problem(504, "outcome-unknown")
-NOT_YET = problem(202, "not-yet")
 NO_MAJORITY = problem(503, "not-executed", "no majority")
-
-
-class Driver:
-    def __init__(self, command):
-        self.command, self._process = command, None
-
-    def send(self, op, **members):
-        self._process = self._process or subprocess.Popen(
-            self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self._process.stdin.write(json.dumps({"op": op, **members}).encode() + b"\n")
-        self._process.stdin.flush()
-
-    def receive(self):
-        if not select.select([self._process.stdout], [], [], TIMEOUT)[0]:
-            self.stop()  # The next case gets a new process.
-            raise TimeoutError("the driver does not answer")
-        line = self._process.stdout.readline().decode()
-        assert TOKEN not in line
-        return json.loads(line)
-
-    def ask(self, op, **members):
-        self.send(op, **members)
-        return self.receive()
-
-    def add(self, count=1, **options):
-        return self.ask("call", method="add", key="k", arguments={"count": count}, **options)
-
-    def total(self, least=0, op="call", **options):
-        return self.ask(op, method="total", key="k", arguments={"least": least}, **options)
-
-    def stream(self, least=0, **options):
-        """Returns the first result or error."""
-        return self.total(least, "stream", **options) or self.ask("next")
-
-    def stop(self):
-        if process := self._process:
-            self._process = None
-            process.kill()
-            process.communicate()
-
-
-@pytest.fixture(scope="module", params=["python", "asyncio", "go", "js"])
-def driver(request, tmp_path_factory):
-    program = {"go": "go", "js": "node"}.get(request.param, sys.executable)
-    if not shutil.which(program):
-        pytest.skip(f"{program} is not installed")
-    if request.param == "go":
-        command = [tmp_path_factory.mktemp("go") / "client"]
-        subprocess.run(["go", "build", "-trimpath", "-buildvcs=false", "-o", *command, "./client"],
-                       cwd=HERE / "go", check=True)
-    elif request.param == "js":
-        command = [program, HERE / "js/client.mjs"]
-    else:
-        command = [program, "-B", HERE / "python/client.py", request.param]
-    yield (made := Driver(command))
-    made.stop()
 
 
 @pytest.fixture

@@ -97,7 +97,8 @@ def test_random_workflows_agree(libraries: dict[str, Library]) -> None:
                 reached |= random_workflows.compare(seed, pairs)
             except Exception as error:
                 error.add_note(f"To replay this workflow first: OVID_SEED={seed} meson test -C "
-                               "build --setup regular libraries --test-args '-k random_workflows'")
+                               "build --setup regular libraries/libraries "
+                               "--test-args '-k random_workflows'")
                 raise
     if LONG:
         assert not random_workflows.FEATURES - reached

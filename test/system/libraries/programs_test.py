@@ -1,4 +1,4 @@
-"""Stories, unlisted checks and stale builds of programs in Go, JavaScript and TypeScript."""
+"""Stories, queries, unlisted checks and stale builds in Go, JavaScript and TypeScript."""
 import base64
 import contextlib
 import json
@@ -86,6 +86,54 @@ ovid.serve(import.meta.url, { entities: { Till }, checks: { unseen }, story, wor
 """
 GO_FILES = {"main.go": GO, "limits/limits.go": "package limits\nconst First = 7\n",
             "generate.go": "//go:build ignore\n\npackage main\n"}
+GO_QUERIES = """package main
+
+import ("fmt"; "ovid")
+
+type Factor struct{ By int }
+type Till struct{}
+type Audit struct{ ovid.Workflow[int]; Sum int }
+
+func (*Till) Times(_ *ovid.Context, f Factor) (int, error) { return 7 * f.By, nil }
+func (a *Audit) Peek(*ovid.Context, ovid.None) (int, error) { return a.Sum, nil }
+func (a *Audit) Begin(ctx *ovid.WorkflowContext, none ovid.None) (int, error) {
+    a.Sum, _ = ovid.Ask(ctx, (*Till).Times, "x", Factor{3}).Await(ctx)
+    own, err := ovid.Ask(ctx, (*Audit).Peek, ctx.Key(), none).Await(ctx)
+    a.Sum += own
+    return 0, err
+}
+func answered(w *ovid.World) error {
+    if sum := ovid.Entities[Audit](w)["a"].Sum; sum != 42 || len(ovid.Entities[Till](w)) > 0 {
+        return fmt.Errorf("got %d", sum)
+    }
+    return nil
+}
+func main() {
+    (&ovid.App{Entities: []ovid.Entity{{Type: Till{}, Queries: []any{(*Till).Times}},
+        {Type: Audit{}, Public: []any{(*Audit).Begin}, Queries: []any{(*Audit).Peek}}},
+        Checks: []ovid.Check{ovid.AtEnd("answered", answered)},
+        Story: func(c *ovid.StoryCaller) { ovid.Ask(c, (*Audit).Begin, "a", ovid.None{}) }}).Main()
+}
+"""
+JS_QUERIES = """import * as ovid from "ovid-agents";
+class Till extends ovid.Entity {
+  static api = { times: ovid.query(["by", ovid.integer]) };
+  times(by) { return 7 * by; }
+}
+class Audit extends ovid.Workflow {
+  static api = { begin: ovid.public(), peek: ovid.query() };
+  sum = 0;
+  peek() { return this.sum; }
+  async begin() {
+    this.sum = await this.call(Till, "x").times(3);
+    this.sum += await this.call(Audit, this.key).peek();
+  }
+}
+const answered = ovid.atEnd((world) =>
+  world.entities(Audit)[0]?.sum === 42 && world.entities(Till).length === 0);
+const story = (caller) => { caller.call(Audit, "a").begin(); };
+ovid.serve(import.meta.url, { entities: { Till, Audit }, checks: { answered }, story });
+"""
 EXPLORE = "explore --exhaustive --strict"
 SIM = "sim --seeds 1 --seconds 5 --faults none"
 
@@ -151,7 +199,29 @@ def test_placeholders_get_their_values(project, command):
     ("nothing", "Till.Note gives a client no result", "Till.note() is always null")])
 def test_a_mistake_in_a_story_is_an_error(project, case, in_go, in_js):
     status, output = ovid(project, EXPLORE, case)
-    assert status != 0 and (in_go in output or in_js in output), output
+    assert status != 0 and sum(map(output.count, {in_go, in_js})) == 1, output
+
+
+@pytest.mark.parametrize("language, files", [("go", {"main.go": GO_QUERIES}),
+                                             ("js", {"bank.mjs": JS_QUERIES})])
+def test_a_workflow_calls_queries_and_creates_no_entity(tmp_path, language, files):
+    project = new_project(tmp_path, language, files)
+    if language == "go":
+        build(project)
+    for command in "explore --exhaustive", SIM:
+        status, output = ovid(project, command)
+        assert status == 0 and "answered" in output, output
+
+
+def test_a_busy_machine_is_named_if_the_program_waits_for_the_processor(js):
+    pinned = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
+    explore = [*pinned, support.OVID, "explore", "bank.toml", "--seconds", "6", "--jobs", "1"]
+    with contextlib.ExitStack() as stack:
+        for _ in range(2):
+            loop = subprocess.Popen([*pinned, "sh", "-c", "while :; do :; done"])
+            stack.callback(stack.enter_context(loop).kill)
+        output = subprocess.check_output(explore, cwd=js, text=True)
+    assert "the machine was busy" in output
 
 
 def test_only_an_unlisted_check_gets_a_warning(project):
@@ -167,6 +237,15 @@ def test_a_stale_program_is_named_once(go, command):
     with edited(go / "main.go"):
         status, output = ovid(go, command)
     assert status == 0 and output.count("./bank is older than its source main.go") == 1, output
+
+
+def test_the_stepper_names_a_stale_program(go):
+    with edited(go / "main.go"), subprocess.Popen(
+            [support.OVID, "explore", "bank.toml", "--serve"], cwd=go, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as server:
+        first_line = server.stdout.readline()
+        server.kill()
+    assert "./bank is older than its source main.go" in first_line
 
 
 @pytest.mark.parametrize("target", ["main.go", "."])

@@ -133,7 +133,10 @@ def _comparable(reply: Fields) -> Fields:
         seen["awaited"] = re.sub(r" \(flow\.\w+:\d+\)$", "", reply["awaited"])
     if reply.get("state") and not reply.get("deletes"):
         seen["state"] = json.loads(reply["state"])
-        for entry in seen["state"].get("#workflow", {}).get("journal", ()):
+    if seen.get("awaited") == "":
+        seen["final_record"] = json.loads(reply["final_record"])
+    for record in seen.get("state", {}).get("#workflow", {}), seen.get("final_record", {}):
+        for entry in record.get("journal", ()):
             entry.pop("sum", None)  # Each language normalizes arguments in its own way.
     return seen
 

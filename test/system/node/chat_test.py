@@ -161,6 +161,12 @@ class ChatTest(grid.SystemTest):
         self.assertEqual(self.log(1), [b"one", b"two"])
         self.assertNotIn(b"not delivered", run.stdout)
 
+    def test_the_end_of_a_pipe_is_not_logged_as_a_signal(self) -> None:
+        run = subprocess.run([OVID, *self.arguments(), "--log-format", "text"], input=b"one\n",
+                             capture_output=True, timeout=PATIENCE, check=True)
+        self.assertIn(b"stopped normally", run.stderr)
+        self.assertNotIn(b"SIGTERM", run.stderr)
+
     def test_a_pipe_gets_its_answers_in_order(self) -> None:
         run = self.pipe(b"first\n/log\nsecond\n")
         shown = run.stdout.decode()

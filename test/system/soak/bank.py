@@ -8,6 +8,7 @@ LIFETIME = float(os.environ.get("SOAK_LIFETIME", 180))
 STATEMENT_LENGTH = 100
 APPROVAL_SECONDS = 10
 CHARGES = "charges.txt"
+HOARD_SECONDS = 10
 
 
 @ovid.task(timeout=10, fake=[None])
@@ -58,6 +59,20 @@ class Escrow(ovid.Entity):
 
     def pay_out(self, payee: str) -> None:
         self.send(Account.post, payee, sum(self.instalments.values()))
+        self.delete()
+
+
+class Hoard(ovid.Entity):
+    """Fills its shard to the capacity, and deletes itself soon after it has stopped growing."""
+
+    crates: ovid.Table[int, str]
+
+    @ovid.public
+    def grow(self, size: int) -> None:
+        self.crates[len(self.crates)] = "x" * size
+        self.after(HOARD_SECONDS, self.vanish)
+
+    def vanish(self) -> None:
         self.delete()
 
 

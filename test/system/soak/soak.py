@@ -1,7 +1,7 @@
-"""Runs an application on three real boxes under load and faults. Checks that its ledgers are
+"""Runs an application on four real boxes under load and faults. Checks that its ledgers are
 exact, and that memory, descriptors and disk level off. It needs root and an idle machine:
 
-    sudo build/ovid python test/system/soak/soak.py
+    sudo PYTHONPATH=test build/ovid python test/system/soak/soak.py
 
 $OVID names the program (default: build/ovid). docs/internals/tests.md describes the checks."""
 import argparse
@@ -24,22 +24,25 @@ import ovid
 import bank
 import resources
 from customers import SAVERS, TRADERS, Customers, savings
-from support import ROOT, TIMEOUT, eventually, isolate, namespaces, skip
+from support import TIMEOUT, eventually, isolate, namespaces, skip
+from support.chaos.nemesis import ChangeNemesis
+from support.chaos.runs import manage
 from support.cluster import OPERATOR
 from support.processes import runs
 from support.seeds import seed
 from support.service import Service
 
-sys.path.append(str(ROOT / "test/system/service"))
-
-from chaos import manage  # noqa: E402
-from nemesis import ChangeNemesis  # noqa: E402
-
-BOXES = ["a", "b", "c"]
+BOXES = ["a", "b", "c", "d"]
 HOSTS = {box: namespaces.Cables.address(index) for index, box in enumerate(BOXES)}
 PORT = 8080
 LIFETIMES_TO_LEVEL_OFF = 20
 BYTES_PER_POSTING = 80  # at most, with the key of its entry
+BYTES_PER_ORDER = 2000  # at most, with its payment and its idempotency keys
+CRATE_BYTES = 1 << 17
+HISTORY_BYTES = 1 << 17
+# The changes follow this cycle of shards and boxes, so that each quarter of the run has about as
+# many. Only rebalancing gives box d a replica in the second layout.
+LAYOUTS = [(2, "abc"), (2, "abcd"), (4, "abcd"), (1, "abc"), (3, "abc")]
 
 
 class SoakNemesis(ChangeNemesis):
@@ -48,6 +51,7 @@ class SoakNemesis(ChangeNemesis):
 
     WEIGHTS = {"kill": 4, "terminate": 1, "kill_worker": 1, "pause": 2, "partition": 4, "wipe": 1,
                "kill_apply": 1, "change": 2}
+    APPLY_OPTIONS = ("--rebalance",)
 
     def disturb(self):
         """Injects a few overlapping faults, and then waits until the service has recovered."""
@@ -57,6 +61,11 @@ class SoakNemesis(ChangeNemesis):
         time.sleep(self.random.choice((0, 0, 2, 12)))
         self.require_running()
         self.settle()
+        agent = self.current["agents"]["bank"]
+        if (agent["shards"], "".join(agent["boxes"])) == LAYOUTS[1]:
+            assert "d" in {replica["box"] for shard in self.cluster.shards()
+                           for replica in shard["replicas"]}, "rebalancing has left out box d"
+            self.counts["rounds on a rebalanced grid"] += 1
 
     def kill_worker(self):
         for box in self._some(set(self._up()) - {"a"}):
@@ -77,44 +86,52 @@ class SoakNemesis(ChangeNemesis):
             assert process.returncode in (0, -how), f"{box} exited with {process.returncode}"
 
     def _draw_target(self):
-        """The shards follow a cycle, so that each quarter of the run has about as many."""
-        self.target = self.settings_of({1: 3, 3: 2, 2: 4, 4: 1}[
-            self.current["agents"]["bank"]["shards"]])
+        self.target = self.settings_of(
+            *LAYOUTS[(self.counts["completed changes"] + 1) % len(LAYOUTS)])
         self.attempts = 0
         self.cluster.configure(self.target, self.TARGET)
 
 
 class Bank(Service):
-    """Runs the application, with a replica and a gateway on each of `hosts`."""
+    """Runs the application, with a gateway on each of `hosts`, and replicas on the first three."""
 
-    def __init__(self, hosts, lifetime, machines=None):
+    def __init__(self, hosts, lifetime, capacity, machines=None):
         super().__init__(machines=machines)
-        self.lifetime = lifetime
+        self.lifetime, self.capacity = lifetime, capacity
         self.addresses = [f"{host}:{PORT}" for host in hosts.values()]
         self.environment["SOAK_LIFETIME"] = str(lifetime)
         self.token = os.urandom(16).hex()
         (self.directory / "web.token").touch(0o600)
         (self.directory / "web.token").write_text(self.token)
         shutil.copy(bank.__file__, self.directory)
+        boxes = list(hosts)[:3]
         self.configure({
             "name": "soak", "boxes": {box: f"{host}:5000" for box, host in hosts.items()},
-            "agents": {"bank": {"type": "python:bank", "replicas": len(hosts), "shards": 2,
-                                "attrs": {"idempotency_seconds": lifetime}}},
+            "agents": {"bank": {"type": "python:bank", "replicas": len(boxes), "shards": 2,
+                                "boxes": boxes,
+                                "attrs": {"idempotency_seconds": lifetime, "capacity": capacity,
+                                          "history_capacity": HISTORY_BYTES}}},
             "gateways": {"web": {"protocol": "http", "to": "bank", "password_file": "web.token",
                                  "listen": dict(zip(hosts, self.addresses))}}})
         self.check("keys", self.file)
 
-    def settings_of(self, shards):
+    def settings_of(self, shards, boxes):
         settings = self.settings()
-        settings["agents"]["bank"]["shards"] = shards
+        settings["agents"]["bank"].update(shards=shards, boxes=list(boxes))
         return settings
 
     def listing(self, *what):
         return json.loads(self.check("entities", self.file, "bank", *what, "--json"))
 
+    def shards(self):
+        return [group for group in self.status()["groups"] if group["agent"] == "bank"]
+
     def stored_bytes(self, capacity):
-        return sum(group["capacities"][capacity]["bytes"] for group in self.status()["groups"]
-                   if group["agent"] == "bank")
+        return sum(shard["capacities"][capacity]["bytes"] for shard in self.shards())
+
+    def history_bytes(self):
+        """Returns the size of the histories in the shard that has the most."""
+        return max(shard["application"]["history_bytes"] for shard in self.shards())
 
     def ledger(self):
         """Returns the totals of all accounts, once no money is on its way any more."""
@@ -139,7 +156,7 @@ def try_backup(service, customers):
     if result.returncode:
         print("a backup has failed:", result.stderr.strip())
         return False
-    with Bank({"a": "127.0.0.1"}, service.lifetime) as trial:
+    with Bank({"a": "127.0.0.1"}, service.lifetime, service.capacity) as trial:
         trial.start_all()
         trial.check("restore", trial.file, "bank", service.directory / "bank.backup")
         trial.check("resume", trial.file, "bank")
@@ -152,6 +169,33 @@ def try_backup(service, customers):
         assert ledger[saver] in map(savings, range(before[saver][0], after[saver][0] + 2)), \
             f"a backup between {before[saver]} and {after[saver]} has {ledger[saver]} for {saver}"
     return True
+
+
+def fill_shard(service):
+    """Stores data in one shard until it refuses more. Returns whether it is indeed full, since a
+    slow call fails too. The customers' new calls then wait until the data has expired."""
+    with service.on_machine(OPERATOR), \
+            ovid.connect(service.addresses, token=service.token) as client:
+        for _ in range(service.capacity // CRATE_BYTES + 2):
+            try:
+                client.with_options(timeout=2).call(bank.Hoard.grow, "hoard", CRATE_BYTES)
+            except (ovid.NotExecuted, ovid.OutcomeUnknown):
+                return any(shard["capacities"]["capacity"]["bytes"] > service.capacity - CRATE_BYTES
+                           for shard in service.shards())
+    raise AssertionError("a shard has accepted more than its capacity")
+
+
+def check_histories(service):
+    """Returns whether a shard has used up its budget for histories."""
+    def newest_has_history():
+        newest = service.listing("workflows", "Order", "--status", "finished", "--limit", "1")
+        paths = [f"Order/{each['entity']['key']}" for each in newest]
+        return all(service.listing("show", path)["workflow"]["has_history"] for path in paths)
+
+    assert eventually(newest_has_history, TIMEOUT, 1), "the newest orders have no history"
+    assert eventually(lambda: service.history_bytes() <= HISTORY_BYTES, TIMEOUT, 1), \
+        f"a shard keeps {service.history_bytes():,} bytes of histories"
+    return service.history_bytes() > 0.9 * HISTORY_BYTES
 
 
 def take_sample(service):
@@ -183,12 +227,15 @@ def run(service, nemesis, customers, seconds):
         jobs = [threads.submit(serve_customers), threads.submit(keep_backing_up)]
         try:
             while time.monotonic() < began + seconds:
+                if len(samples) % 16 == 4:  # The faults of every fourth round meet a full shard.
+                    nemesis.counts["full shards"] += fill_shard(service)
                 nemesis.disturb()
                 for _ in range(4):
                     for ended in concurrent.futures.wait(jobs, timeout=3).done:
                         ended.result()
                     samples.append(take_sample(service))
                 customers.await_streams()
+                nemesis.counts["rounds with full histories"] += check_histories(service)
                 assert all(map(runs, workers)), "a worker of box a has ended"
                 workers.update(resources.children(service.processes["a"].pid))
                 if len(samples) % 60 == 0:
@@ -221,10 +268,11 @@ def check_ledgers(service, customers):
 def check_expiry(service):
     def remains():
         return ([key for key in service.listing("keys") if key["type"] != "Account"][:5]
-                or service.listing("timers")[:5] or service.stored_bytes("idempotency_capacity"))
+                or service.listing("timers")[:5] or service.stored_bytes("idempotency_capacity")
+                or service.history_bytes())
 
     assert eventually(lambda: not remains(), 2 * service.lifetime + TIMEOUT, 5), \
-        f"these entities, timers or bytes of idempotency keys have not expired: {remains()}"
+        f"these entities, timers or bytes of keys or histories have not expired: {remains()}"
     stored = service.stored_bytes("capacity")
     assert stored <= len(SAVERS + TRADERS) * bank.STATEMENT_LENGTH * BYTES_PER_POSTING, \
         f"{stored:,} bytes are more than the accounts need"
@@ -239,7 +287,8 @@ def check_long_run(samples, counts, options):
     if options.minutes * 60 < LIFETIMES_TO_LEVEL_OFF * options.lifetime:
         print(f"resources: not checked, since that takes {LIFETIMES_TO_LEVEL_OFF} lifetimes")
         return
-    for name in ("kills", "partitions", "completed changes"):
+    for name in ("kills", "partitions", "completed changes", "rounds on a rebalanced grid",
+                 "full shards", "rounds with full histories"):
         assert counts[name], f"the run had no {name}"
     assert counts["restored backups"] > counts["failed backups"], "most backups have failed"
     assert not resources.growing(quarters), f"still growing: {resources.growing(quarters)}"
@@ -280,7 +329,8 @@ def main():
     with contextlib.ExitStack() as stack:
         cables = stack.enter_context(contextlib.closing(namespaces.Cables(len(BOXES) + 1)))
         machines = dict(zip([*BOXES, OPERATOR], cables.machines))
-        service = manage(Bank(HOSTS, options.lifetime, machines), options, stack)
+        capacity = (1 << 20) + int(BYTES_PER_ORDER * options.rate * options.lifetime)
+        service = manage(Bank(HOSTS, options.lifetime, capacity, machines), options, stack)
         print(f"{options.minutes:g} minutes, seed {options.seed}, in {service.directory}")
         service.start_all()
         nemesis = SoakNemesis(service, BOXES, cables, random.Random(options.seed),

@@ -149,11 +149,13 @@ void print_records() {
               app::BackupHeader>("root");
   schema.describe<entities::Request>("request to an application");
   schema.describe<entities::Outgoing>("outgoing");
+  schema.describe<base::LogFields>("fields of a note");
   schema.describe<entities::Tombstone>("tombstone");
   schema.each<entities::Space, entities::PartitionHeader, entities::StoredState,
               entities::StoredTimer, entities::TaskProgress, entities::Parked,
               entities::RecordedReply, entities::ReplyGeneration, entities::Page,
-              entities::Observation, entities::StoredEntry>("application");
+              entities::Observation, entities::StoredEntry, entities::Timeline,
+              entities::HistoryRank, entities::ProvisionalDeadlines>("application");
 }
 
 /// The layers below the records, which have encodings of their own.

@@ -17,16 +17,16 @@ if get_option('long_tests')
     override_options: warm + ['unity=off'], link_args: test_linker,
     dependencies: [app_dep, scripting, xxhash])
   upgrade_env = {'OVID': ovid.full_path(), 'OVID_NEXT': ovid_next.full_path()}
-  test('upgrade guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
+  test('upgrade/guide', python, args: ['-B', files('guide_test.py')], env: upgrade_env,
     depends: [ovid, ovid_next], suite: long_nightly, timeout: 600)
-  test('upgrade planted', python, args: ['-B', files('planted_test.py'), ovid_next],
+  test('upgrade/planted', python, args: ['-B', files('planted_test.py'), ovid_next],
     suite: planted_suites, timeout: 900)
   # Its first run builds the previous release.
-  test('upgrade previous release', python, args: ['-B', files('previous_release_test.py')],
+  test('upgrade/previous_release', python, args: ['-B', files('previous_release_test.py')],
     env: upgrade_env, depends: [ovid, ovid_next], suite: ['long', 'upgrade'], is_parallel: false,
     timeout: 1800)
   if python_package.length() > 0
-    test('upgrade previous application', package_python,
+    test('upgrade/previous_application', package_python,
       args: ['-B', files('previous_application_test.py')], env: upgrade_env,
       depends: [ovid, python_package], suite: ['long', 'upgrade'], is_parallel: false, timeout: 1800)
   endif
@@ -36,4 +36,4 @@ endif
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
   link_args: test_linker, link_with: [cluster, kvs, replication_labs], dependencies: core_dep)
-test('upgrade formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'regular'])
+test('upgrade/formats', python, args: ['-B', files('formats_test.py'), formats], suite: ['unit', 'regular'])

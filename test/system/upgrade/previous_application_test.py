@@ -110,7 +110,8 @@ class Upgrade(unittest.TestCase):
 
     def connect(self, agent):
         client = self.enterContext(ovid.connect(list(ADDRESSES[agent].values())))
-        return client.with_options(timeout=120)
+        # No call may fail because an old box or an old library knows nothing of traces.
+        return client.with_options(timeout=120, traceparent=f"00-{'a' * 32}-{'b' * 16}-01")
 
     def deposit(self, client, amount):
         """The amounts of a client are 1, 2, 3 and so on, so each reply tells what has counted."""

@@ -6,27 +6,22 @@ import contextlib
 import itertools
 import os
 import random
-import sys
 import threading
 import unittest
 
 from releases import LEVELS, MixedService, previous_release
-from support import OVID, ROOT, eventually, has_scripts, isolate, skip, wait_until
+from support import OVID, eventually, has_scripts, isolate, skip, wait_until
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.service_case import ServiceCase, apply, wait_for_log
-
-sys.path.append(str(ROOT / "test/system/service"))
-
-import chaos  # noqa: E402
-import script_commands  # noqa: E402
-import stream_commands  # noqa: E402
-from clients import RedisClient  # noqa: E402
-from ledger import Ledger  # noqa: E402
-from locks_and_jobs import LocksAndJobs  # noqa: E402
-from nemesis import RollingRestart  # noqa: E402
-from redis_differential_test import comparable_replies, random_requests  # noqa: E402
-from workload import Workload  # noqa: E402
+from support.chaos.clients import RedisClient
+from support.chaos.ledger import Ledger
+from support.chaos.locks_and_jobs import LocksAndJobs
+from support.chaos.nemesis import RollingRestart
+from support.chaos.runs import check, check_counters
+from support.chaos.workload import Workload
+from support.redis_commands import script_commands, stream_commands
+from support.redis_commands.requests import comparable_replies, random_requests
 
 PROGRAMS = {"new": OVID}
 BOXES = "abc"
@@ -97,8 +92,8 @@ class Clients(contextlib.ExitStack):
 
     def check(self):
         self.workload.finish(BOXES, share_keys=True)
-        chaos.check(self.service, self.workload.history)
-        chaos.check_counters(self.workload.counters)
+        check(self.service, self.workload.history)
+        check_counters(self.workload.counters)
         self.locks.check()
         self.ledger.check()
 

@@ -4,9 +4,9 @@ if get_option('b_sanitize') == 'none'
   cable_env = {'OVID': ovid.full_path()}
   foreach name : ['capture', 'dissector', 'doubt']
     cable_args = ['-B', files(name + '_test.py')]
-    test('cable ' + name, python, args: cable_args, env: cable_env,
+    test('wireshark/' + name, python, args: cable_args, env: cable_env,
       depends: ovid, suite: 'cable', timeout: 300)
-    test('cable ' + name + ' long', python, args: cable_args, env: cable_env + {'OVID_LONG': '1'},
+    test('wireshark/' + name + ' long', python, args: cable_args, env: cable_env + {'OVID_LONG': '1'},
       depends: ovid, suite: 'long', timeout: 300)
   endforeach
 endif

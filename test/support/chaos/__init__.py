@@ -1,0 +1,1 @@
+"""The clients, workloads and faults with which tests disturb the replicated store."""

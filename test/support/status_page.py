@@ -1,0 +1,25 @@
+"""Drives the page of `ovid status --serve` in a browser."""
+import os
+import pathlib
+import re
+
+from support import TIMEOUT, eventually
+
+MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
+
+
+def serve(service, *options, name="page"):
+    terminal = service.spawn(name, "status", service.file, "--serve", *options)
+    return re.search(r"http://\S+", terminal.receive())[0]
+
+
+def shows(page, element, text):
+    assert eventually(lambda: text in page.text(element), TIMEOUT, 0.05), page.text(element)
+
+
+def click(page, selector):
+    page.run("document.querySelector(arguments[0]).click()", selector)
+
+
+def photograph(page, name):
+    page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / f"status-{name}.png")

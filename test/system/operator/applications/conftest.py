@@ -1,0 +1,1 @@
+from support.package import installed, page, service  # noqa: F401

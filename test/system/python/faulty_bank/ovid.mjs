@@ -1,1 +1,0 @@
-../../../../src/sdk/js/ovid.mjs

@@ -1,0 +1,1 @@
+from support.package import installed, load, service  # noqa: F401

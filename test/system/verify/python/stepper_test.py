@@ -1,0 +1,112 @@
+"""The page of `ovid explore --serve`, in Chromium."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+
+import pytest
+import support
+from support import browser
+from support.stepper import ask, request, serving
+
+SERVICE = """name = "register"
+boxes = { a = "127.0.0.1:5401", b = "127.0.0.1:5402" }
+agents.primary = { type = "python:traced.Register", box = "a", routes = { 1 = "backup" } }
+agents.backup = { type = "python:traced.Register", box = "b" }
+"""
+CLICK = """
+  const [selector, text, label] = arguments;
+  const line = [...document.querySelectorAll(selector)]
+    .find((each) => each.innerText.includes(text));
+  [...line.querySelectorAll('button')].find((each) => each.textContent.includes(label)).click();
+"""
+
+
+@pytest.fixture
+def address(tmp_path):
+    shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
+    with serving(support.OVID, tmp_path, SERVICE, "unreliable") as served:
+        yield served
+
+
+def test_only_its_own_page_is_served(address):
+    status, page, headers = request(address, "/")
+    assert status == 200 and address.partition("#")[2] not in page
+    assert "default-src 'none'" in headers["Content-Security-Policy"]
+    assert request(address, "/position", "[]")[0] == 200
+    assert request(address, "/", Host="site.invalid")[0] == 403
+    assert request(address, "/position", "[]", Origin="http://site.invalid")[0] == 403
+    assert request(address, "/position", "[]", **{"X-Ovid-Token": ""})[0] == 403
+
+
+def test_replies_are_not_compressed(address):
+    headers = request(address, "/position", "[]", **{"Accept-Encoding": "gzip, br"})[2]
+    assert "Content-Encoding" not in headers
+
+
+def test_bad_input_gets_an_error_and_files_come_back(address):
+    for path, body, error in [("/position", "{", "JSON array"), ("/position", "[1]", "string"),
+                              ("/position", '["start", "timer backup x"]', "not possible"),
+                              ("/open", "start\nrestart nobody", "line 2")]:
+        status, text, _ = request(address, path, body)
+        assert status == 400 and error in text
+    steps = ["seed 7", "start", "call caller2 -> primary write \\xff", "restart backup"]
+    file = json.loads(request(address, "/save", json.dumps(steps))[1])["file"]
+    assert json.loads(request(address, "/open", file)[1])["schedule"] == steps
+
+
+def test_the_ordered_network_queues_messages_and_loses_them_only_with_a_channel(tmp_path):
+    shutil.copy(pathlib.Path(__file__).with_name("traced.py"), tmp_path)
+    with serving(support.OVID, tmp_path, SERVICE, "ordered") as address:
+        def fates(steps):
+            return [each["verb"] for each in ask(address, "/position", steps)["choices"]
+                    if "Update" in each["text"]]
+
+        steps = ["start", "call primary write 1", "timer primary flush", "call primary write 2",
+                 "timer primary flush"]
+        assert fates(steps) == ["deliver", "queued"]
+        assert fates([*steps, "disconnect backup -> primary"]) == []
+
+
+@pytest.mark.skipif(not (shutil.which("chromium") and shutil.which("chromedriver")),
+                    reason="needs chromium and chromedriver")
+def test_a_user_steps_branches_and_searches(address):
+    with contextlib.closing(browser.Browser()) as page:
+        def settle():
+            page.wait(lambda: page.run("return document.body.ariaBusy") == "false")
+
+        def click(selector, text, label):
+            page.run(CLICK, selector, text, label)
+            settle()
+
+        def diagram():
+            return page.run("return document.querySelector('main').textContent")
+
+        page.visit(address)
+        settle()
+        click(".line", "write <script>\\xff\\n", "call")
+        assert "value='<script>" in page.text("agents")
+        click(".line", "timer flush", "fire")
+        click(".line", "from primary", "lose")
+        assert "from primary" not in page.text("agents")
+        click("header", "", "Back")
+        click(".line", "from primary", "deliver")
+        assert "4. deliver primary -> backup" in page.text("steps")
+        assert "or: lose primary -> backup" in page.text("steps")
+        click("details", "repeat", "repeat")
+        click(".name", "backup", "restart")
+        assert "(repeated)" in diagram() and "restart" in diagram()
+        page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / "stepper.png")
+        click("header", "", "Search")
+        assert "the end" in page.text("violation")
+        click("#steps", "", "or: lose")
+        assert "repeated" not in diagram()
+
+        page.run("""const files = new DataTransfer(), input = document.getElementById('file');
+                    files.items.add(new File(['start\\ncall primary write opened'], 'steps'));
+                    input.files = files.files;
+                    input.dispatchEvent(new Event('change'));""")
+        settle()
+        assert "write opened" in diagram()
+        assert page.run("return document.scripts.length") == 2 and page.errors() == []

@@ -1,0 +1,1 @@
+../../../../src/sdk/js/ovid.mjs
