@@ -8,7 +8,7 @@ import subprocess
 
 import ovid
 import pytest
-from support import ROOT, wait_until
+from support import ROOT, TIMEOUT, wait_until
 from support.service import Service
 
 TYPES = {"go": "worker:hooked", "node": "worker:hooked.mjs"}
@@ -19,7 +19,9 @@ in_each_language = pytest.mark.parametrize("style", ["plain", *TYPES])
 class Hooked(Service):
     def begin(self):
         self.start_all()
-        self.app = self.enter_context(ovid.Client(self.directory / self.file)).application("it")
+        client = self.enter_context(ovid.Client(self.directory / self.file))
+        # A call that crashes its worker waits for two restarts, which may outlast the default.
+        self.app = client.application("it").with_options(timeout=TIMEOUT)
 
     def do(self, key, what):
         with contextlib.suppress(ovid.HandlerFailed, ovid.Refused, ovid.InvalidCall):

@@ -100,6 +100,7 @@ def test_a_trace_survives_a_failover_and_a_resharding():
         settings["agents"]["it"]["shards"] = 4
         app.configure(settings)
         app.check("apply", app.file, "--yes")
+        app.wait_healthy()  # Each new shard needs its replicas on both of the other boxes.
         app.kill(leader)
         app.do(None, "Order/17/approve")
         assert {app.seen_by(step) for step in LATER_STEPS} == {TRACED}
