@@ -119,7 +119,7 @@ def test_the_manual_finds_one_failed_order_among_a_thousand(service):
     with manual.Shell("bash", service.directory) as shell:
         for session in re.findall(r"(?s)```console\n(.*?)```", GUIDE):
             shell.follow(re.sub(r"2030-\S+Z|\d+ ms", "...", session))
-    assert re.search(r"```text\n(.*)", GUIDE)[1] in service.log("a")
+    service.await_log(re.search(r"```text\n(.*)", GUIDE)[1])
     shop.wait_for("Order/617")
     again = json.loads(shop.entities("show", "Order/617", "--json"))["workflow"]
     charge, parcel = again["journal"]
@@ -203,10 +203,15 @@ def test_ends_are_counted_without_histories_and_never_in_part(service):
     def ends():
         return scrape("ovid_ended_workflows_total", "type", "outcome")
 
+    def leaders():
+        """A status lacks the leader of a shard while its box is suspected."""
+        found = {each["leader"] for each in service.status()["groups"] if each["agent"] == "shop"}
+        return all(found) and found
+
     counts = {"Order completed": 20, "Order refused": 1,
               "Parcel completed": 20, "Parcel refused": 1}
     wait_until(lambda: ends() == counts, "the counts")
-    box, _ = {each["leader"] for each in service.status()["groups"] if each["agent"] == "shop"}
+    box, _ = wait_until(leaders, "a leader of each shard")
     service.kill(box)
     wait_until(lambda: not ends(), "the series to disappear")
     service.start_all()
