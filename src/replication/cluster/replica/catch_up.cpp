@@ -55,9 +55,10 @@ void CatchUp::start(const Applier& applier, const paxos::Learner& learner, const
     // Installing it erases the older journal, which may hold a part of the recovered backlog.
     const bool covers_backlog =
         next >= recovered_end || status_of(box_.up, *better, group_)->applied >= recovered_end;
+    // The journal may lack the slots after a snapshot that ends before the learner's next one.
     if (covers_backlog && box_.now() >= no_snapshot_until_ && may_ask())
-      state_.emplace<FetchingSnapshot>(box_, *better, Fetch{group_, group_}).oldest =
-          learner.next();
+      state_.emplace<FetchingSnapshot>(
+          box_, *better, Fetch{.group = group_, .receiver = group_, .log_first = learner.next()});
     return;
   }
   if (!donor || next < learner.next() || !may_ask()) return;
@@ -92,7 +93,8 @@ void CatchUp::store_values(FetchingSnapshot& download, base::Rope values, bool a
   if (values.empty()) return cancel_snapshot();
   if (!download.is_stored) {
     const auto header = decode<SnapshotHeader>(values.front().view());
-    if (!header || header->position.next < download.oldest) {
+    // A donor of an earlier release sends its snapshot even if that ends too early.
+    if (!header || header->position.next < download.request().log_first) {
       if (const ReplicaStatus* donor = status_of(box_.up, download.source(), group_))
         no_snapshot_until_ = box_.now() + ReplayCost::of_bytes(donor->bytes);
       return cancel_snapshot();

@@ -71,7 +71,6 @@ class CatchUp {
   };
   struct FetchingSnapshot : Download {
     using Download::Download;
-    paxos::Slot oldest = 0;  ///< the journal may lack the slots after an older snapshot
     bool is_stored = false;  ///< The store has begun to write it.
   };
   struct Installing {};

@@ -346,10 +346,12 @@ void Replica::receive(BoxNumber from, const Confirm& message) {
 
 void Replica::receive(BoxNumber from, const Fetch& fetch) {
   if (fetch.move > 0 && !term()) return relay_.forward(from, fetch);
-  if (const Running* run = running(); run && fetch.index == 0 && fetch.move == 0)
-    uploads_.open(
-        from, fetch,
-        fetch.log_end > 0 ? log_.applied_slots(fetch, run->position()) : run->applier.snapshot());
+  if (const Running* run = running(); run && fetch.index == 0 && fetch.move == 0) {
+    if (fetch.log_end > 0)
+      uploads_.open(from, fetch, log_.applied_slots(fetch, run->position()));
+    else if (run->position().next >= fetch.log_first)  // The peer would discard an older snapshot.
+      uploads_.open(from, fetch, run->applier.snapshot());
+  }
   if (fetch.index == 0 && fetch.move > 0)
     if (auto pieces = term()->export_move(fetch.move))
       uploads_.open(from, fetch, *std::move(pieces));

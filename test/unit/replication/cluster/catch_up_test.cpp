@@ -73,6 +73,31 @@ TEST_F(ReturningReplica, WritesASnapshotAsItArrivesAndOutlivesItsDonors) {
   await_c();
 }
 
+TEST_F(ReturningReplica, GetsNoSnapshotThatEndsBeforeTheSlotsThatItHasLearned) {
+  write(kKeys, 'n');
+  grid.run(500);
+  const paxos::Slot applied = grid.status('a').applied;
+  paxos::Slot learned = 0;
+  std::size_t snapshot_bytes = 0;
+  // The donors are told that c has learned more than they have applied, as after their restart.
+  grid.edit = [&](char to, std::string& text) {
+    auto message = cluster::decode<cluster::Message>(text);
+    if (!message) return;
+    if (const auto* chunk = std::get_if<cluster::Chunk>(&*message); chunk && to == 'c')
+      snapshot_bytes += chunk->bytes.size();
+    if (auto* fetch = std::get_if<cluster::Fetch>(&*message); fetch && fetch->log_end == 0) {
+      learned = std::exchange(fetch->log_first, 2 * applied);
+      text = cluster::tagged(*fetch);
+    }
+  };
+  grid.start("c");
+  grid.run(1000);
+  EXPECT_GT(learned, 0U);
+  EXPECT_EQ(snapshot_bytes, 0U);
+  grid.edit = nullptr;
+  await_c();
+}
+
 TEST_F(ReturningReplica, StopsFetchingWhileItsDiskHangs) {
   for (int i = 0; i < 200; ++i)
     same(grid.call('a', "put k" + std::to_string(i) + " " + std::string(20'000, 'n')), "ok");
