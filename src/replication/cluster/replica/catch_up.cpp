@@ -85,6 +85,8 @@ std::optional<CatchUp::LogPage> CatchUp::receive(const Chunk& chunk) {
       store_values(*download, *std::move(last), true);
     else if (base::Rope values = download->take_values(); !values.empty())
       store_values(*download, std::move(values), false);
+    // After a refusal, the replica must be idle until it asks again, so that it can trim its log.
+    drop_failed();
   }
   return {};
 }
