@@ -173,6 +173,16 @@ def test_a_simulation_shows_checks_the_same_world(service):
                       seeds=200, seconds=10, options=["--jobs", "1"])
 
 
+@pytest.mark.parametrize("checks, faults, restores",
+                         [("", "all", True), ("", "none", False), (CONSERVED, "all", False)],
+                         ids=["faults", "no faults", "checks"])
+def test_a_simulation_claims_restores_only_if_it_may_try_them(service, checks, faults, restores):
+    summary = ovid.simulate(service(SHOP.replace("900", "0.01"), checks), seeds=1, seconds=10,
+                            faults=faults, options=["--jobs", "1"])
+    assert "checked: backups hold" in summary
+    assert ("restores fence" in summary) == restores
+
+
 def test_a_test_passes_checks_and_a_workload(service, tmp_path):
     file = service(SHOP)
     script = written(tmp_path, f"""

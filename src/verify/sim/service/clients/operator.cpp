@@ -12,6 +12,8 @@
 #include <utility>
 #include <variant>
 
+#include <fmt/format.h>
+
 #include "agents/entities/limits.hpp"
 #include "agents/entities/requests.hpp"
 #include "core/base/cannot_start.hpp"
@@ -124,8 +126,8 @@ class Operator final : public Plugin {
       return invariants && !(run.kind_of(run.id_of(store)).application && observer &&
                              observer->tolerates_restores());
     };
-    restores_ =
-        one_in(3) && !run.scenario.faults.empty() && std::ranges::none_of(stores_, has_invariants);
+    may_restore_ = !run.scenario.faults.empty() && std::ranges::none_of(stores_, has_invariants);
+    restores_ = one_in(3) && may_restore_;
     loses_majority_ =
         restores_ && !run.scenario.checks_progress && may_inject(sim::Verb::DiskWipe) && one_in(2);
     run.holds_clients = restores_ && one_in(2);
@@ -156,7 +158,8 @@ class Operator final : public Plugin {
     if (specs_.size() > 1)
       lines = "checked: each change, run as with --delete-data, ends unless a fault is permanent\n";
     if (!stores_.empty() && run_.scenario.randomize)
-      lines += "checked: backups hold all acknowledged writes, restores fence the old groups\n";
+      lines += fmt::format("checked: backups hold all acknowledged writes{}\n",
+                           may_restore_ ? ", restores fence the old groups" : "");
     return lines;
   }
 
@@ -560,6 +563,7 @@ class Operator final : public Plugin {
   EntityChecker& entities_;
   BackupChecker checker_;
   std::vector<std::string> stores_;  // those whose history is checked, and applications
+  bool may_restore_ = false;
   // What this seed draws:
   bool backs_up_ = false;
   bool restores_ = false;
