@@ -65,13 +65,13 @@ type callSite struct {
 // if a comment accepts the call. The source is "clock" or "random".
 func (s *sourceScan) advice(chain []callSite, source string) string {
 	var packages, others []string
-	for _, each := range chain[:len(chain)-1] {
+	for _, each := range chain {
 		if importPath, _ := each.file.qualified(bareType(each.call.Fun)); importPath != "" {
 			packages = append(packages, importPath)
 		}
 	}
 	text := fmt.Sprintf("if it is harmless, add `// ovid: accept %s` to that line", source)
-	if len(packages) > 0 {
+	if len(packages) > 1 { // The last one is the hazard's own, such as time.
 		text += fmt.Sprintf(", or `// ovid: accept %s in %s` to the workflow's file", source, packages[0])
 	}
 	for _, each := range chain {

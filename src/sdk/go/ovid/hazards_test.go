@@ -83,6 +83,7 @@ func TestTheSourceOfAWorkflowShowsItsHazards(t *testing.T) {
 		"metrics.Count()":                                        "`// ovid: accept clock in shop/metrics`",
 		"metrics.Count() // ovid: accept clock in x":             "it is not in x",
 		"metrics.Count()\n// ovid: accept clock in shop/metrics": "",
+		"_ = rand.Intn(6)\n// ovid: accept random in math/rand":  "",
 	} {
 		directory := t.TempDir()
 		text := strings.Replace(hazardousSource, "BODY", body, 1)
