@@ -123,6 +123,13 @@ def check(directory, is_js, body, helper, report, edit=("", "")):
         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TIMEOUT, check=False)
     assert done.returncode == bool(report), done.stdout
     assert (report or "; complete within") in done.stdout, done.stdout
+    return done.stdout
+
+
+def test_a_long_name_does_not_cut_off_the_advice(tmp_path, is_js):
+    report = check(tmp_path, is_js, "dates.parse()", "0", CLOCK,
+                   edit=("DataLogger", "InvoicingOfBusinessCustomersInOtherCountries"))
+    assert "ovid: accept clock in dates` to its file" in report.splitlines()[0]
 
 
 @pytest.mark.parametrize("python, js, report", BODIES)

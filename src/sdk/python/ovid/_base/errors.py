@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 from .. import _native
 from . import coverage
 from .package import DIRECTORY
-from .step import SEVERITIES
+from .step import SEVERITIES, StepError
 
 _INTERNAL = (DIRECTORY, "<frozen ", "<ovid>")
 _TRACEBACK_CHARACTERS_MAX = 16384
@@ -65,7 +65,9 @@ def _explained(error: BaseException, for_log: bool) -> tuple[str, str]:
         text, places = error.msg, [(error.filename, error.lineno)]
     if not text or not isinstance(error, AssertionError):
         text = f"{type(error).__name__}: {text}".removesuffix(": ")
-    text = text[:300] + "".join(f" ({os.path.basename(file)}:{line})" for file, line in places[-1:])
+    # Ovid's own errors end with their remedy, so they get more room.
+    text = text[:800 if isinstance(error, StepError) else 300]
+    text += "".join(f" ({os.path.basename(file)}:{line})" for file, line in places[-1:])
     return text.encode(errors="backslashreplace").decode(), trace
 
 
