@@ -251,6 +251,12 @@ def test_strict_fails_for_a_workflow_that_always_refuses_and_for_an_unreached_aw
     assert "--strict" in str(failure_of(file, exhaustive=True, strict=True))
 
 
+def test_strict_ignores_the_await_of_a_library_that_does_not_suspend(service):
+    file = service("import contextlib\n", flow(
+        "await contextlib.AsyncExitStack().aclose()\n        await self.sleep(1)"))
+    assert ovid.explore(file, exhaustive=True).not_covered == ()
+
+
 def test_a_method_that_rejects_every_invented_argument_fails_both_commands(service):
     picky = """
 import dataclasses

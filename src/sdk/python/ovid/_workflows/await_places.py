@@ -2,6 +2,7 @@
 import ast
 import inspect
 import os
+import re
 import sys
 import types
 from collections.abc import Iterable, Iterator, Mapping
@@ -60,11 +61,20 @@ def awaits_of(starts: Iterable[tuple[type, Any]], sources: Mapping[str, Source])
                 continue
             for each in _awaits_in(node):
                 helper = _helper_of(each, cls, inspect.unwrap(function).__globals__)
-                if not helper:
+                if not helper and not _is_of_library(each, cls, sources.values()):
                     places.add((code.co_filename, each.lineno))
-                elif (cls, helper) not in functions:
+                elif helper and (cls, helper) not in functions:
                     functions.append((cls, helper))
     return list(dict.fromkeys(_label(*each) for each in sorted(places)))
+
+
+def _is_of_library(node: ast.Await, cls: type, sources: Iterable[Source]) -> bool:
+    """Recognizes a method that is neither Ovid's nor the project's, which note_await never sees."""
+    match node.value:
+        case ast.Call(func=ast.Attribute(attr=name)):
+            return not (hasattr(cls, name) or name in ("within", "succeeded") or any(
+                re.search(rf"def {name}\b".encode(), each.code) for each in sources))
+    return False
 
 
 def _helper_of(node: ast.Await, cls: type, scope: dict[str, Any]) -> Any:
