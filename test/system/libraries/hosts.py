@@ -408,9 +408,9 @@ class Worker(contextlib.ExitStack):
             arguments=arguments, state=None, state_version=0, choices=[], now=0, unix_time=0,
             level=LEVEL, reply_to=PARENT)))
 
-    def trap(self, name: str) -> Fields:
+    def trap(self, name: str, key: str = "k") -> Fields:
         reply = self._checked(self._process("handlers").ask(
-            type="handle", cause="send", entity_type=name, entity_key="k", method="act",
+            type="handle", cause="send", entity_type=name, entity_key=key, method="act",
             arguments=json.dumps([PLAN]), state=None, state_version=0, choices=[], now=0,
             unix_time=0, level=LEVEL, in_test=self._in_test))
         return reply | {"warnings": [each["text"] for each in reply.get("log", ())

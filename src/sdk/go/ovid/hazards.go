@@ -39,21 +39,35 @@ var hazardousCalls = []struct {
 		useATask, ""},
 }
 
-// reportHazard returns an error in a test. Otherwise it warns, once in each process.
+// reportHazard returns an error in a test. Otherwise it warns, in one step of each process. A box
+// may discard a run with its log, so a repetition of that step warns again.
 func (c *Context) reportHazard(text string) error {
 	if c.request.InTest || !c.program.isWorker {
 		return errors.New(text)
 	}
 	if c.request.Type == "handle" {
-		if _, isKnown := warnedHazards.LoadOrStore(text, true); !isKnown {
+		own := hazardOrigin{c.request.ID, c.request.EntityKey, c.request.State}
+		last, isKnown := warnedHazards.LoadOrStore(text, own)
+		if !isKnown || own.repeats(last.(hazardOrigin)) {
+			warnedHazards.Store(text, own)
 			c.Logf(Warning, "%s: %s", c.holder(), text)
 		}
 	}
 	return nil
 }
 
+// A hazardOrigin is the run that has warned of a hazard.
+type hazardOrigin struct {
+	request    uint64
+	key, state string
+}
+
+func (o hazardOrigin) repeats(earlier hazardOrigin) bool {
+	return o.request != earlier.request && o.key == earlier.key && o.state == earlier.state
+}
+
 var (
-	warnedHazards sync.Map // by text
+	warnedHazards sync.Map // has the hazardOrigin for each text
 	sourceHazards sync.Map // has the text for each workflow's reflect.Type, which may be empty
 	watchedSteps  sync.Map // has the Context of each goroutine that runs a watched handler, by name
 )

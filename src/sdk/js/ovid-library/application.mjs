@@ -318,6 +318,7 @@ export class Application {
       replyTo: request.reply_to ?? undefined,
       pending: request.pending,
       isTested: request.in_test,
+      state: request.state,
     });
     if (step.isTested) installGuards();
     let outcome;

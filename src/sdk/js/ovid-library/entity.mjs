@@ -137,8 +137,8 @@ export class Step {
   awaited; // This describes a new await. It is empty if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
-  constructor(key, { now, unixTime, random, names, replyTo, pending, isTested } = {}) {
-    Object.assign(this, { key, now, unixTime, random, names, replyTo, pending, isTested });
+  constructor(key, { now, unixTime, random, names, replyTo, pending, isTested, state } = {}) {
+    Object.assign(this, { key, now, unixTime, random, names, replyTo, pending, isTested, state });
   }
 
   /** Fails the running replay, and any later one of this step. */

@@ -17,15 +17,23 @@ const OTHER_NUMBER = "each replay would get another one, so use this.random or a
 
 /** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
 export const tested = new AsyncLocalStorage();
-const warned = new Set();
+const warned = new Map(); // This has the key and the state of the step that has logged each text.
 let hasGuards = false;
 let isInThePast = false;
 
 export function noteHazard(step, deed, remedy) {
   const text = `the code has ${deed}; ${remedy}`;
   if (step.isTested) step.hazard ??= new Error(text);
-  else if (!warned.has(text)) step.log.push({ severity: "warning", text });
-  if (!step.isTested) warned.add(text);
+  else warnOnce(step, text);
+}
+
+/** A box may discard a run with its log, so a repetition of the same step warns again. */
+function warnOnce(step, text) {
+  if (!warned.has(text)) warned.set(text, { key: step.key, state: step.state });
+  const { key, state } = warned.get(text);
+  if (key === step.key && state === step.state && !step.log.some((line) => line.text === text)) {
+    step.log.push({ severity: "warning", text });
+  }
 }
 
 /** Reports what the running handler is doing now. */

@@ -226,7 +226,8 @@ class Application:
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
-        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested, pending)
+        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested, pending,
+                    state)
         values = None
         try:
             if not kind or not handler:

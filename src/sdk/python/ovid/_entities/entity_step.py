@@ -129,18 +129,19 @@ class Step:
 
     `members` has the classes and tasks of the application, if there is one. If a workflow has
     called the handler, `reply_to` is as in the worker protocol, and so are `pending`, `awaited`,
-    `sends_before_restart` and `final_record`. hazards.py uses `is_tested` and `hazard`.
+    `sends_before_restart` and `final_record`. hazards.py uses `is_tested`, `hazard` and the
+    entity's `state` before the step.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
                  "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart",
-                 "final_record", "is_tested", "hazard", "pending")
+                 "final_record", "is_tested", "hazard", "pending", "state")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
                  reply_to: dict[str, str] | None = None, is_tested: bool = False,
-                 pending: Sequence[str] = ()) -> None:
-        self.key, self.environment = key, environment
+                 pending: Sequence[str] = (), state: str | None = None) -> None:
+        self.key, self.state, self.environment = key, state, environment
         self.read_only, self.members = read_only, members
         self.reply_to, self.is_tested, self.pending = reply_to, is_tested, pending
         self.hazard: StepError | None = None

@@ -40,7 +40,7 @@ _SUSPECTS = frozenset({*_CLOCKS, *_DEFAULTING_CLOCKS, *_DATES, "sleep", "send", 
                        "getrandbits", "urandom"})
 _USE_A_TASK = "only a task may reach the network or other programs, so move that into one"
 _tested: list[tuple[Step, list[threading.Thread]]] = []  # with the threads that it has not started
-_warned: set[str] = set()
+_warned: dict[str, tuple[str, str | None]] = {}  # by text, with the step's key and state
 _running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("running")
 
 
@@ -161,10 +161,13 @@ def _report(frame: types.FrameType, deed: str, remedy: str, source: Source | Non
 
 
 def note_hazard(step: Step, text: str) -> None:
-    """Raises in a test. Otherwise it warns, once in each process."""
+    """Raises in a test. Otherwise it warns, in one step of each process.
+
+    A box may discard a run with its log, so a repetition of that step warns again.
+    """
     if step.is_tested:
         step.hazard = step.hazard or StepError(text)
         raise step.hazard
-    if text not in _warned:
-        _warned.add(text)
-        step.write_log(severity_of("warning"), text)
+    line, origin = (severity_of("warning"), text), (step.key, step.state)
+    if _warned.setdefault(text, origin) == origin and line not in step.log:
+        step.write_log(*line)
