@@ -51,18 +51,21 @@ ovid::sim::CampaignOptions campaign_of(const std::string& arguments) {
   return std::get<ovid::app::SimOptions>(sim_options_of(raw)).campaign;
 }
 
+/// Reads only the campaigns that bugs name, because others may need agents that this program lacks.
 std::map<std::string, ovid::sim::CampaignOptions> read_campaigns() {
-  std::map<std::string, ovid::sim::CampaignOptions> campaigns;
+  std::map<std::string, std::string> arguments;
   std::ifstream file("test/sim/cluster/campaigns.ini");
   std::string name;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with('[')) name = line.substr(1, line.size() - 2);
-    const bool has_own_program = name == "tickets" || name == "election" || name == "next release";
-    if (line.starts_with("run = ") && !has_own_program)
-      campaigns[name] = campaign_of(line.substr(6));
+    if (line.starts_with("run = ")) arguments[name] = line.substr(6);
   }
-  campaigns[""] = campaigns.at("store");
-  campaigns["changes"] = campaigns.at("store changes");
+  arguments[""] = arguments.at("store");
+  arguments["changes"] = arguments.at("store changes");
+  std::map<std::string, ovid::sim::CampaignOptions> campaigns;
+  for (const ovid::test::PlantedBug& bug : ovid::test::kPlanted)
+    if (arguments.contains(bug.scenario) && !campaigns.contains(bug.scenario))
+      campaigns[bug.scenario] = campaign_of(arguments.at(bug.scenario));
   return campaigns;
 }
 

@@ -64,12 +64,16 @@ OVID_SCENARIO(a_campaign_deposes_nobody_before_it_is_durable) {
   grid.kill("a");
   grid.run(1000);
   grid.start("a");
-  grid.run(500);
+  grid.run(5000);
   grid['a'].disk_hangs = true;  // while it is idle, so that it does not know
+  bool is_offered = false;
   for (int ms = 0; ms < 12'000; ms += 10, grid.run(10))
-    for (const auto& [group, plan] : grid.layout('b').groups)
+    for (const auto& [group, status] : grid.report_of('b').replicas) {
+      is_offered |= status.successor.has_value();
       require(leader_of(grid['b'].supervisor->reports(), group).has_value(),
               "a group has no leader");
+    }
+  require(is_offered, "box a has had no reason to campaign");
 }
 
 OVID_SCENARIO(a_shutdown_hands_over_and_answers) {
