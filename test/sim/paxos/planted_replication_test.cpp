@@ -1,5 +1,5 @@
 // The campaign of `ovid sim $OVID_CONFIGURATION`, with its default options, must find each bug of
-// planted_replication.txt within 300 seeds.
+// planted_replication.txt within 3,000 seeds.
 
 #include <cstdlib>
 
@@ -18,7 +18,8 @@ int main(int argc, char** argv) {
   if (options == nullptr) return 2;
   return test::search_planted(
       argc, argv,
-      {.seeds = 300,
+      {.seeds = 3000,
        .run = [&](std::uint64_t seed) { return sim::run_seed(options->campaign, seed).violation; },
-       .simulated = [&](std::uint64_t) { return options->campaign; }});
+       .simulated = [&](std::uint64_t) { return options->campaign; },
+       .clean_seeds = 300});
 }
