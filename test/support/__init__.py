@@ -82,10 +82,12 @@ def python_with(*modules):
 
 def optional_import(name):
     """Returns the top-level package, or None. Restarts the test in the system's interpreter if
-    only that one has it."""
+    only that one has it, unless this is pytest, whose interpreter must match Ovid's package."""
     try:
         return __import__(name)
     except ImportError:
+        if "pytest" in sys.modules:
+            return None
         if (python := python_with(name.partition(".")[0])) not in (None, sys.executable):
             export_support(True)
             os.execv(python, [python, *sys.orig_argv[1:]])
