@@ -65,14 +65,18 @@ type callSite struct {
 // if a comment accepts the call. The source is "clock" or "random".
 func (s *sourceScan) advice(chain []callSite, source string) string {
 	var packages, others []string
-	for _, each := range chain {
+	suggested := "" // It is never the package of the hazard itself, such as time.
+	for i, each := range chain {
 		if importPath, _ := each.file.qualified(bareType(each.call.Fun)); importPath != "" {
 			packages = append(packages, importPath)
+			if i < len(chain)-1 {
+				suggested = orDefault(suggested, importPath)
+			}
 		}
 	}
 	text := fmt.Sprintf("if it is harmless, add `// ovid: accept %s` to that line", source)
-	if len(packages) > 1 { // The last one is the hazard's own, such as time.
-		text += fmt.Sprintf(", or `// ovid: accept %s in %s` to the workflow's file", source, packages[0])
+	if suggested != "" {
+		text += fmt.Sprintf(", or `// ovid: accept %s in %s` to the workflow's file", source, suggested)
 	}
 	for _, each := range chain {
 		for _, comment := range each.file.ovidComments() {

@@ -81,6 +81,7 @@ func TestTheSourceOfAWorkflowShowsItsHazards(t *testing.T) {
 		"stamp() // ovid: accept clock\nstamp()":                 "time.Now",
 		"_ = now() // ovid: accept clok":                         "invalid comment `ovid: accept clok` (job.go:18)",
 		"metrics.Count()":                                        "`// ovid: accept clock in shop/metrics`",
+		"metrics.Tick()":                                         "`// ovid: accept clock in shop/metrics`",
 		"metrics.Count() // ovid: accept clock in x":             "it is not in x",
 		"metrics.Count()\n// ovid: accept clock in shop/metrics": "",
 		"_ = rand.Intn(6)\n// ovid: accept random in math/rand":  "",
@@ -92,7 +93,8 @@ func TestTheSourceOfAWorkflowShowsItsHazards(t *testing.T) {
 		s.module, s.root = "shop", directory
 		succeed(t, os.Mkdir(filepath.Join(directory, "metrics"), 0o700))
 		succeed(t, os.WriteFile(filepath.Join(directory, "metrics/count.go"),
-			[]byte(`package metrics; import "time"; func Count() { last = time.Now() }`), 0o600))
+			[]byte(`package metrics; import "time"; func Count() { last = time.Now() }
+var now = time.Now; func Tick() { last = now() }`), 0o600))
 		s.parsePackage(directory)
 		if found := s.firstHazard(s.method("Job", "Work")); !strings.Contains(found, wanted) ||
 			wanted == "" && found != "" {
