@@ -61,9 +61,10 @@ def awaits_of(starts: Iterable[tuple[type, Any]], sources: Mapping[str, Source])
                 continue
             for each in _awaits_in(node):
                 helper = _helper_of(each, cls, inspect.unwrap(function).__globals__)
-                if not helper and not _is_of_library(each, cls, sources.values()):
-                    places.add((code.co_filename, each.lineno))
-                elif helper and (cls, helper) not in functions:
+                if not helper:
+                    if not _is_of_library(each, cls, sources.values()):
+                        places.add((code.co_filename, each.lineno))
+                elif (cls, helper) not in functions:
                     functions.append((cls, helper))
     return list(dict.fromkeys(_label(*each) for each in sorted(places)))
 
