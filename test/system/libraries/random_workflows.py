@@ -123,8 +123,8 @@ def _comparable(reply: Fields) -> Fields:
             if name in reply}
     seen |= {name: reply[name] for name in ("refusal_class", "deletes", "queue_full", "used_time")
              if reply.get(name)}
-    if reply.get("log"):  # The advice to restart is in the terms of each language.
-        seen["log"] = [(each["severity"], "restart" in each["text"] or each["text"])
+    if reply.get("log"):  # Only the libraries log warnings, each in the terms of its language.
+        seen["log"] = [(each["severity"], each["severity"] == "warning" or each["text"])
                        for each in reply["log"]]
     for name in "sends", "timers", "tasks", "cancellations":
         if reply.get(name):
