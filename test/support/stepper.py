@@ -12,6 +12,18 @@ import pytest
 from support import TIMEOUT
 
 
+def _read_address(output):
+    """Skips the warnings that may precede the server's address."""
+    printed = ""
+    for line in output:
+        if address := re.search(r"http://\S+", line):
+            return address[0]
+        printed += line
+    if "cpp-httplib" in printed:
+        pytest.skip("built without cpp-httplib")
+    raise AssertionError(f"the server has ended without an address:\n{printed}")
+
+
 @contextlib.contextmanager
 def serving(program, tmp_path, service, network, *options):
     (tmp_path / "service.toml").write_text(service)
@@ -21,10 +33,7 @@ def serving(program, tmp_path, service, network, *options):
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True) as server:
         try:
-            line = server.stdout.readline()
-            if "cpp-httplib" in line:
-                pytest.skip("built without cpp-httplib")
-            yield re.search(r"http://\S+", line)[0]
+            yield _read_address(server.stdout)
             server.send_signal(signal.SIGINT)
             assert server.wait(TIMEOUT) == 0
         finally:
