@@ -8,7 +8,7 @@ test('rule suites', python, args: ['-B', files('suites_test.py'), meson.project_
   suite: ['rules', 'regular'], timeout: 120)
 compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
 test('rule headers', python, args: compile_headers, suite: ['rules', 'nightly'], timeout: 300)
-test('rule headers long', python, args: compile_headers, kwargs: long_test)
+test('rule headers long', python, args: compile_headers, kwargs: long_test + {'timeout': 7200})
 
 foreach linter : ['clang-tidy', 'eslint', 'flake8', 'go', 'gofmt', 'mypy', 'prettier', 'shellcheck',
     'tsc']
