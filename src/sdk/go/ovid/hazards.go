@@ -42,32 +42,35 @@ var hazardousCalls = []struct {
 // reportHazard returns an error in a test. Otherwise it warns, in one step of each process. A box
 // may discard a run with its log, so a repetition of that step warns again.
 func (c *Context) reportHazard(text string) error {
+	return c.reportHazardOfKind(text, text)
+}
+
+// reportHazardOfKind serves a text that quotes data. It warns only of the first text of each kind.
+func (c *Context) reportHazardOfKind(kind, text string) error {
 	if c.request.InTest || !c.program.isWorker {
 		return errors.New(text)
 	}
 	if c.request.Type == "handle" {
-		own := hazardOrigin{c.request.ID, c.request.EntityKey, c.request.State}
-		last, isKnown := warnedHazards.LoadOrStore(text, own)
-		if !isKnown || own.repeats(last.(hazardOrigin)) {
-			warnedHazards.Store(text, own)
-			c.Logf(Warning, "%s: %s", c.holder(), text)
+		line := logLine{Warning, truncated(c.holder()+": "+text, logBytesMax)}
+		own := hazardWarning{c.request.EntityKey, c.request.State, line}
+		if first, _ := warnedHazards.LoadOrStore(kind, own); first == own {
+			defer c.enter("Context.Logf").Unlock()
+			if !contains(c.reply.Log, line) {
+				c.reply.Log = append(c.reply.Log, line)
+			}
 		}
 	}
 	return nil
 }
 
-// A hazardOrigin is the run that has warned of a hazard.
-type hazardOrigin struct {
-	request    uint64
+// A hazardWarning is a line of the log, with the key and the state of the step that has logged it.
+type hazardWarning struct {
 	key, state string
-}
-
-func (o hazardOrigin) repeats(earlier hazardOrigin) bool {
-	return o.request != earlier.request && o.key == earlier.key && o.state == earlier.state
+	line       logLine
 }
 
 var (
-	warnedHazards sync.Map // has the hazardOrigin for each text
+	warnedHazards sync.Map // has the first hazardWarning of each kind
 	sourceHazards sync.Map // has the text for each workflow's reflect.Type, which may be empty
 	watchedSteps  sync.Map // has the Context of each goroutine that runs a watched handler, by name
 )

@@ -298,7 +298,8 @@ func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
 }
 
 func (c *WorkflowContext) noteHazard(deed, remedy string) {
-	if err := c.step.reportHazard(fmt.Sprintf("it %s (%s); %s", deed, c.site(), remedy)); err != nil {
+	kind := fmt.Sprintf("(%s); %s", c.site(), remedy)
+	if err := c.step.reportHazardOfKind(kind, fmt.Sprintf("it %s %s", deed, kind)); err != nil {
 		c.step.hazard.CompareAndSwap(nil, &err)
 	}
 }

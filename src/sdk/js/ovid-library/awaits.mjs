@@ -217,8 +217,9 @@ export class Thread {
     await undefined; // The handlers of the rejected promises run first.
     if (rejections.length === 0) return;
     const { error, traceback } = failure(rejections[0]);
-    const deed = `left a rejection unhandled, ${error}${placeIn(traceback, { isOfError: true })}`;
-    noteHazard(this.step, deed, "write await before the helper, and use try in place of then");
+    const place = placeIn(traceback, { isOfError: true });
+    const remedy = "write await before the helper, and use try in place of then";
+    noteHazard(this.step, `left a rejection unhandled, ${error}`, place, remedy);
     if (this.step.hazard) throw this.step.hazard;
   }
 

@@ -17,20 +17,20 @@ const OTHER_NUMBER = "each replay would get another one, so use this.random or a
 
 /** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
 export const tested = new AsyncLocalStorage();
-const warned = new Map(); // This has the key and the state of the step that has logged each text.
+const warned = new Map(); // This has the first warning for each place and remedy, with its step.
 let hasGuards = false;
 let isInThePast = false;
 
-export function noteHazard(step, deed, remedy) {
-  const text = `the code has ${deed}; ${remedy}`;
+export function noteHazard(step, deed, place, remedy) {
+  const text = `the code has ${deed}${place}; ${remedy}`;
   if (step.isTested) step.hazard ??= new Error(text);
-  else warnOnce(step, text);
+  else warnOnce(step, place + remedy, text); // The deed may quote data, which has no bound.
 }
 
 /** A box may discard a run with its log, so a repetition of the same step warns again. */
-function warnOnce(step, text) {
-  if (!warned.has(text)) warned.set(text, { key: step.key, state: step.state });
-  const { key, state } = warned.get(text);
+function warnOnce(step, kind, firstText) {
+  if (!warned.has(kind)) warned.set(kind, { key: step.key, state: step.state, text: firstText });
+  const { key, state, text } = warned.get(kind);
   if (key === step.key && state === step.state && !step.log.some((line) => line.text === text)) {
     step.log.push({ severity: "warning", text });
   }
@@ -38,7 +38,7 @@ function warnOnce(step, text) {
 
 /** Reports what the running handler is doing now. */
 export function reportHazard(deed, remedy, stack = stackTrace()) {
-  noteHazard(runningStep(), `${deed}${placeIn(stack)}`, remedy);
+  noteHazard(runningStep(), deed, placeIn(stack), remedy);
 }
 
 /**

@@ -21,7 +21,7 @@ class NoFunds extends Declined {
 const { now } = Date;
 const log = () => new Date().toISOString();
 
-function hazard(kind) {
+function hazard(kind, detail = "") {
   if (kind === "clock" && Date.now() < 0) log();
   if (kind === "alias") now();
   if (kind === "date") new Date();
@@ -34,6 +34,7 @@ function hazard(kind) {
     );
   }
   if (kind === "rejection") (async () => log().missing())().then(() => {});
+  if (kind === "error") (async () => Promise.reject(new Error(detail)))().then(() => {});
 }
 
 export class Desk extends ovid.Entity {
@@ -112,7 +113,7 @@ export class Flow extends ovid.Workflow {
       const { handle } = await this.first(...members, { timeout });
       note(`won ${words[1 + members.indexOf(handle)]}`);
     } else if (verb === "cancel") handles[first].cancel();
-    else if (verb === "hazard") hazard(first);
+    else if (verb === "hazard") hazard(first, second);
     else if (verb === "poor") throw new NoFunds(5);
     else if (verb === "sleep") await this.sleep(Number(first));
     else if (verb === "receive") note(await this.receive(this.tell, { timeout: Number(first) }));
