@@ -257,6 +257,14 @@ def test_strict_ignores_the_await_of_a_library_that_does_not_suspend(service):
     assert ovid.explore(file, exhaustive=True).not_covered == ()
 
 
+def test_an_await_is_reached_or_not_whatever_the_name_of_its_method(service):
+    file = service("class Chain:\n    async def run(self) -> None: pass\n", flow(
+        "await Chain().run()\n        await self.sleep(1)\n"
+        "        while pending := list(()):\n            await pending.pop(0)"))
+    assert ovid.explore(file, exhaustive=True).not_covered == (
+        f"never reached: the await at shop.py:{line_of(file, 'pending.pop')} (shop)",)
+
+
 def test_a_method_that_rejects_every_invented_argument_fails_both_commands(service):
     picky = """
 import dataclasses

@@ -6,6 +6,7 @@ import contextvars
 import decimal
 import dis
 import functools
+import inspect
 import os
 import random
 import socket
@@ -42,6 +43,8 @@ _USE_A_TASK = "only a task may reach the network or other programs, so move that
 _tested: list[tuple[Step, list[threading.Thread]]] = []  # with the threads that it has not started
 _warned: dict[str, tuple[str, str | None]] = {}  # by text, with the step's key and state
 _running: contextvars.ContextVar[tuple[Step, bool]] = contextvars.ContextVar("running")
+# This has the file and the line of each await that a test has reached; see await_places.py.
+reached_lines: set[tuple[str, int]] = set()
 
 
 def outside_deed(event: str, arguments: tuple[Any, ...]) -> str | None:
@@ -127,6 +130,9 @@ def _check_thread(deed: str) -> None:
 
 
 def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
+    if event == "call" and _tested and (caller := frame.f_back) and (
+            frame.f_code.co_flags & inspect.CO_COROUTINE or frame.f_code.co_name == "__await__"):
+        reached_lines.add((caller.f_code.co_filename, caller.f_lineno))  # It may never suspend.
     if event != "c_call" or (name := function.__name__) not in _SUSPECTS:
         return
     owner = getattr(function, "__self__", None)

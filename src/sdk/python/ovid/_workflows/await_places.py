@@ -2,16 +2,13 @@
 import ast
 import inspect
 import os
-import re
 import sys
 import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from .._base.source import Source
-from .._entities.hazards import unwatched
-
-_reached: set[tuple[str, int]] = set()  # the file and the line
+from .._entities.hazards import reached_lines, unwatched
 
 
 @unwatched
@@ -20,7 +17,7 @@ def note_await() -> None:
     frame: types.FrameType | None = sys._getframe(1)
     while frame and frame.f_code.co_name != "_resume":
         if frame.f_code.co_flags & inspect.CO_COROUTINE:
-            _reached.add((frame.f_code.co_filename, frame.f_lineno))
+            reached_lines.add((frame.f_code.co_filename, frame.f_lineno))
         frame = frame.f_back
 
 
@@ -29,7 +26,7 @@ def _label(file: str, line: int) -> str:
 
 
 def reached_awaits() -> list[str]:
-    return sorted(_label(*each) for each in _reached)
+    return sorted(_label(*each) for each in reached_lines)
 
 
 def _awaits_in(node: ast.AST) -> Iterator[ast.Await]:
@@ -62,20 +59,10 @@ def awaits_of(starts: Iterable[tuple[type, Any]], sources: Mapping[str, Source])
             for each in _awaits_in(node):
                 helper = _helper_of(each, cls, inspect.unwrap(function).__globals__)
                 if not helper:
-                    if not _is_of_library(each, cls, sources.values()):
-                        places.add((code.co_filename, each.lineno))
+                    places.add((code.co_filename, each.lineno))
                 elif (cls, helper) not in functions:
                     functions.append((cls, helper))
     return list(dict.fromkeys(_label(*each) for each in sorted(places)))
-
-
-def _is_of_library(node: ast.Await, cls: type, sources: Iterable[Source]) -> bool:
-    """Recognizes a method that is neither Ovid's nor the project's, which note_await never sees."""
-    match node.value:
-        case ast.Call(func=ast.Attribute(attr=name)):
-            return not (hasattr(cls, name) or name in ("within", "succeeded") or any(
-                re.search(rf"def {name}\b".encode(), each.code) for each in sources))
-    return False
 
 
 def _helper_of(node: ast.Await, cls: type, scope: dict[str, Any]) -> Any:
