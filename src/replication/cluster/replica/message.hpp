@@ -102,8 +102,8 @@ struct Fetch {
   Version move = 0;
   std::uint64_t transfer = 0;
   std::uint64_t index = 0;
-  paxos::Slot log_first = 0;
-  paxos::Slot log_end = 0;  ///< 0 unless it asks for log slots
+  paxos::Slot log_first = 0;  ///< A snapshot must not end before this slot.
+  paxos::Slot log_end = 0;    ///< 0 unless it asks for log slots
 
   static auto fields(auto& self) {
     return std::tie(self.group, self.receiver, self.move, self.transfer, self.index);

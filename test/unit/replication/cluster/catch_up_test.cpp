@@ -148,5 +148,26 @@ TEST_F(ReturningReplica, LacksDataOnceItStopsFollowingTheLog) {
   contains(missing_data(), "log slots behind");
 }
 
+TEST(OutvotedReplica, TrimsItsLogWhileDistantDonorsRefuseTheirSnapshots) {
+  ProbeGrid grid("snapshotting");
+  grid['c'].delay = std::chrono::milliseconds(150);
+  int refused = 0;
+  grid.edit = [&](char /*to*/, std::string& text) {
+    auto message = cluster::decode<cluster::Message>(text);
+    auto* fetch = message ? std::get_if<cluster::Fetch>(&*message) : nullptr;
+    if (!fetch || fetch->log_end != 0) return;
+    ++refused;
+    fetch->log_first += 1'000'000;
+    text = cluster::tagged(*fetch);
+  };
+  grid.call('a', "skew count");
+  grid.call('a', "count");
+  grid.until([&] { return refused > 0; });
+  const paxos::Slot applied = grid.status('a').applied;
+  for (int i = 0; i < 100; ++i) grid.call('a', "count " + std::string(1000, 'x'));
+  EXPECT_GT(refused, 3);
+  EXPECT_GT(grid.status('c').retained, applied);
+}
+
 }  // namespace
 }  // namespace ovid::test
