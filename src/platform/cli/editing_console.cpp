@@ -106,7 +106,8 @@ class EditingConsole final : public Console {
         });
   }
   ~EditingConsole() override {
-    el_end(editor_);  // gives the terminal back as it was
+    el_set(editor_, EL_BIND, "-r", "^W", nullptr);  // el_end would leak the text of this macro.
+    el_end(editor_);                                // gives the terminal back as it was
     history_end(history_);
   }
 
