@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import select
 import signal
 import socket
@@ -139,6 +140,11 @@ class Cluster(contextlib.ExitStack):
 
     def _shut_down(self, error_type, *_):
         self.kill(*self.processes)
-        for log in sorted(self.directory.glob("*.stderr")) if error_type else ():
-            for line in self.log(log.stem).splitlines()[-8:]:
-                print(f"{log.stem} | {line[:300]}", file=sys.stderr)
+        logs = {path.stem: self.log(path.stem) for path in sorted(self.directory.glob("*.stderr"))}
+        for name, log in logs.items():
+            for line in log.splitlines()[-8:] if error_type else ():
+                print(f"{name} | {line[:300]}", file=sys.stderr)
+        # The other replicas would otherwise hide that a sanitizer has ended one of them.
+        for name, log in logs.items():
+            if found := re.search(r"(?m)^SUMMARY: \w+Sanitizer: .*", log):
+                raise AssertionError(f"{name}: {log[:found.end()][-20_000:]}")
