@@ -20,11 +20,13 @@ isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
 # A setup can only exclude suites. So that plain `meson test` runs just the suite `quick`, every other
 # test is in one of these; the label `regular` is for the suites that also have quick tests.
 not_quick = ['bench', 'cable', 'faults', 'fuzz', 'lint', 'long', 'net', 'nightly', 'regular', 'view']
-add_test_setup('quick', exe_wrapper: isolate, exclude_suites: not_quick, env: {'OVID_QUICK': '1'},
-  is_default: true)
-add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint', 'nightly'])
-add_test_setup('regular', exe_wrapper: isolate, exclude_suites: ['long', 'lint'])
-add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint')
+setup_env = {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'}
+add_test_setup('quick', exe_wrapper: isolate, exclude_suites: not_quick,
+  env: setup_env + {'OVID_QUICK': '1'}, is_default: true)
+add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint', 'nightly'],
+  env: setup_env)
+add_test_setup('regular', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], env: setup_env)
+add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint', env: setup_env)
 quick_system = ['system', 'quick']
 long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
 regular_system = ['system', 'regular']

@@ -35,7 +35,6 @@ test('replay', python, args: ['-B', files('replay_command_test.py'), ovid], suit
 
 # If results cannot be written, the program fails; success means that at least one seed was run.
 test('results', python, args: ['-B', files('results_test.py'), ovid],
-  env: {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'},
   suite: ['sim', 'regular'], timeout: 120)
 
 # The commands of symptoms.toml reproduce the messages of docs/labs/troubleshooting.md.

@@ -1,8 +1,4 @@
 # Tests of real processes, by subject. docs/internals/tests.md says how they are named.
-system_env = {
-  'OVID': ovid.full_path(),
-  'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',
-}
 plain = [python, '-B']
 ovid_env = {'OVID': ovid.full_path()}
 long_env = long_test['env']
@@ -66,7 +62,7 @@ rows = [
   ['operator/service', ['disks', 'doctor', 'edits', 'pipes', 'replicas', 'service_file',
     'service_monitor', 'startup'], plain, holding],
   ['operator/service', ['catch_up'], plain, holding + nightly],
-  ['operator/service', ['damage'], plain, regular + {'env': system_env}],
+  ['operator/service', ['damage'], plain, regular],
   ['operator/service', ['wrong_date'], plain, regular + {'depends': [ovid, wrong_date],
     'env': ovid_env + {'OVID_WRONG_DATE': wrong_date.full_path()}}],
   ['operator/service', ['backup long'], plain,
@@ -131,11 +127,11 @@ if python_package.length() > 0
   installing = package_long + {'depends': installable, 'timeout': 3600}
   in_process = {'depends': python_package}
   with_two_phase = {'depends': [python_package, two_phase]}
-  maelstrom = regular + {'env': system_env, 'timeout': 600}
+  maelstrom = regular + {'timeout': 600}
   rows += [
     ['sdk/python', ['pip long'], pytest, installing],
     ['sdk/examples', ['examples long', 'recipes long', 'trips long'], pytest, installing],
-    ['sdk/javascript', ['client', 'javascript', 'package'], pytest, regular + {'env': system_env}],
+    ['sdk/javascript', ['client', 'javascript', 'package'], pytest, regular],
     ['gateways/http', ['http long'], pytest, installing + {'suite': long_nightly}],
     ['workers', ['transfers long'], pytest, installing],
 

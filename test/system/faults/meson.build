@@ -1,15 +1,11 @@
 # suite faults: real nodes, and faults of processes, machines and networks. The seed is 1, except
 # in the long forms and in ./check --all. To repeat the random choices of an earlier run:
 #   OVID_SEED=7 meson test -C build --setup regular 'faults/connections' --verbose
-faults_env = {
-  'OVID': ovid.full_path(),
-  'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1',
-}
 
 # Part of the network, not of what is tested: always as fast as it can be.
 emulator = executable('emulator', 'emulator.cpp', dependencies: [cli11, fmt],
   override_options: ['optimization=2', 'b_sanitize=none'])
-faults_env += {'EMULATOR': emulator.full_path()}
+faults_env = ovid_env + {'EMULATOR': emulator.full_path()}
 
 # Keeps what a node has synced; see the file.
 unsynced = shared_module('unsynced', 'unsynced.cpp',
