@@ -57,7 +57,7 @@ class ShardStep::StepEnvironment final : public Environment {
 
   base::Duration now() override {
     step_.has_read_time_ = true;
-    return step_.asked_time_.emplace(step_.records.now(partition_));
+    return step_.ask_time(partition_);
   }
   base::Duration unix_time() override {
     step_.has_read_time_ = true;
@@ -99,7 +99,7 @@ std::optional<Outcome> ShardStep::run(const Message& message, std::uint64_t arri
   if (awaits_round()) return std::nullopt;
   base::check(!is_interrupted(), "an interrupted step runs no further handler");
   asked_time_.reset();
-  if (event.cause == Event::Cause::Timer) asked_time_ = records.now(partition);
+  if (event.cause == Event::Cause::Timer) ask_time(partition);
   if (auto obstacle = order_obstacle(*this, message, arrival)) return obstacle;
   HandlerResult handled = handle(message, arrival);
   if (auto* const suspended = std::get_if<Suspended>(&handled))
@@ -284,7 +284,8 @@ void ShardStep::apply(const Message& message, const Outcome& outcome,
   write_log(outcome, fields);
   const std::uint64_t sequence = event.cause == Event::Cause::Query ? 0 : write(message, outcome);
   if (access.is_observed())
-    observe({Observation::Kind::Handled, message, outcome, idempotency_key, sequence, asked_time_});
+    observe({Observation::Kind::Handled, message, outcome, idempotency_key, sequence,
+             asked_time_of(event)});
 }
 
 std::uint64_t ShardStep::write(const Message& message, const Outcome& outcome) {
@@ -404,6 +405,7 @@ void ShardStep::write_timer(const EntityId& entity, const TimerChange& timer,
   // The next start may come at once after a short retention, and end_grace_period() needs its end.
   if (rules.has_provisional_deadlines && timer.method == kForgetMethod &&
       *timer.delay >= kResultLifetimeMin) {
+    asked_partition_ = partition_of(entity.key);
     asked_time_ = start_retention(*this, entity, *timer.delay);
     return;
   }
@@ -425,16 +427,25 @@ void ShardStep::end_grace_period(const Event& event) {
   if (!timer || !wait_of(event.entity).has_ended()) return;
   if (provisional_deadlines(*this, event.entity).retention) return;
   const Event forget = timer_in(key);
-  asked_time_ = records.now(partition_in(key));
-  if (*asked_time_ < timer->deadline - grace || forgets_too_early(*this, forget)) return;
+  const base::Duration now = ask_time(partition_in(key));
+  if (now < timer->deadline - grace || forgets_too_early(*this, forget)) return;
   // The host deletes the workflow without its handler. The event's own handler would otherwise be
   // the step's second, and a client's call fails if that one is late.
   apply({.event = forget, .from = event.entity}, {.deletes = true});
 }
 
+base::Duration ShardStep::ask_time(Partition partition) {
+  asked_partition_ = partition;
+  return asked_time_.emplace(records.now(partition));
+}
+
+std::optional<base::Duration> ShardStep::asked_time_of(const Event& event) const {
+  return asked_partition_ == partition_of(event.entity.key) ? asked_time_ : std::nullopt;
+}
+
 void ShardStep::set_timer(const std::string& key, base::Duration delay, const TraceParent& trace) {
   base::check(delay >= base::Duration(), "a timer is not set in the past");
-  const base::Duration deadline = asked_time_.emplace(records.now(partition_in(key))) + delay;
+  const base::Duration deadline = ask_time(partition_in(key)) + delay;
   put_timer(key, {deadline, records.unix_time() + delay, trace});
   wake_within(delay);
 }
@@ -647,7 +658,8 @@ void ShardStep::report_failure(const Message& message, const Outcome& outcome,
   // An event that only has to wait for its turn has not been handled, unless a client is told so.
   if (access.is_observed() && (event.has_caller() || !is_transient(outcome) ||
                                outcome.obstacle == Outcome::Obstacle::Suspension))
-    observe({Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_});
+    observe(
+        {Observation::Kind::Handled, message, outcome, idempotency_key, 0, asked_time_of(event)});
 }
 
 base::LogFields ShardStep::fields_of(const Message& message, const Outcome& outcome) const {

@@ -197,6 +197,9 @@ class ShardStep {
   /// The group discards a read that has asked for the time, with its lines, and repeats it as a
   /// write.
   bool is_discarded_read() const { return access.is_read() && has_read_time_; }
+  base::Duration ask_time(Partition partition);
+  /// An operator's step may act on several partitions, and each has a time of its own.
+  std::optional<base::Duration> asked_time_of(const Event& event) const;
   /// Returns how often the outcome's traceback has occurred, or 0 if it has none.
   std::uint64_t write_log(const Outcome& outcome, const base::LogFields& fields);
   /// Call it before the outcome is applied, which may end a workflow and its trace.
@@ -209,6 +212,7 @@ class ShardStep {
   std::vector<FailureReport> failures_;  // They are reported when the step commits.
   std::optional<HandlerResult> interruption_;
   std::optional<base::Duration> asked_time_;  // by the current handler, or for its timers
+  Partition asked_partition_{};
 };
 
 }  // namespace ovid::entities
