@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "platform/zeromq/master_door.hpp"
+#include "platform/zeromq/now.hpp"
 
 namespace ovid::net_test {
 
@@ -86,6 +87,7 @@ class Door {
       poll(items, 2, left || door_.has_readable() ? 0 : replies_left ? 1 : 1000);
       if (items[0].revents != 0) return;
       door_.read_held(on_line);
+      door_.find_closed(net::now());
       left = door_.receive_some(on_line, 32, true);
       replies_left = door_.flush();
       left |= door_.sending_took_news();
