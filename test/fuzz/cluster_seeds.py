@@ -5,7 +5,7 @@ import pathlib
 import re
 from typing import Dict, Iterator, List
 
-FORMATS = pathlib.Path(__file__).resolve().parents[1] / "system/upgrade/formats/level-3.txt"
+FORMATS = pathlib.Path(__file__).resolve().parents[1] / "system/upgrade/formats"
 LETTERS = ("p1a 9.1 1", "p2b 9.1 9.1 1", "decision 1 1:x", "ask 1 1", "heartbeat 9.1 1 1")
 DEPTH_MAX = 5  # of records; deeper lists and options are empty, so that inputs stay short
 
@@ -13,8 +13,9 @@ DEPTH_MAX = 5  # of records; deeper lists and options are empty, so that inputs 
 def messages() -> Dict[str, bytes]:
     members: Dict[str, Dict[str, List[str]]] = collections.defaultdict(dict)
     variants: Dict[str, Dict[str, str]] = collections.defaultdict(dict)
+    formats = "".join((FORMATS / f"level-{level}.txt").read_text() for level in (2, 3))
     for owner, kind, key, text in re.findall(r"(?m)^(\S+) (fields|added|alternative) (\S+): (.*)",
-                                             FORMATS.read_text()):
+                                             formats):
         if kind == "alternative":
             variants[owner][key] = text
         else:

@@ -1,7 +1,7 @@
 """formats_test.py FORMATS [--write]: a service stores and sends what its level has recorded.
 
-FORMATS is the program of formats.cpp. --write records the formats of the highest level, unless an
-earlier version of Ovid has released it.
+FORMATS is the program of formats.cpp. Each file in formats/ has what its level adds to the lower
+ones. --write records that for the highest level, unless an earlier version of Ovid has released it.
 """
 import difflib
 import pathlib
@@ -12,9 +12,10 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DIRECTORIES = ["replication/cluster", "runtime/operator", "app/commands/operate"]
-HEADER = "# The formats of level {}, which Ovid {} introduces. Written by formats_test.py.\n"
+HEADER = "# The formats that level {} adds, which Ovid {} introduces. Written by formats_test.py.\n"
 # A build that cannot run scripts prints none of these.
 OF_SCRIPTS = re.compile(r"(script|command eval\w*) at level ")
+LEVEL_MIN = 2
 TOKEN = re.compile(r"\b(?:namespace|struct|class) ([\w:]+)[^;{(]*\{|[{}]"
                    r"|static auto (fields|added)\(auto&[^{]*\{([^}]*)\}")
 
@@ -81,18 +82,19 @@ def main(program, option=None):
         lines = path.read_text().splitlines()[1:]
         return [line for line in lines if has_scripts or not OF_SCRIPTS.match(line)]
 
-    earlier = HERE / f"formats/level-{level - 1}.txt"
-    if earlier.exists():
-        if found := breaks(read(earlier), facts, level - 1):
-            return "\n".join(found)
-    path, header = HERE / f"formats/level-{level}.txt", HEADER.format(level, version)
+    *lower, path = (HERE / f"formats/level-{each}.txt" for each in range(LEVEL_MIN, level + 1))
+    earlier = [line for each in lower for line in read(each)]
+    if found := breaks(earlier, facts, level - 1):
+        return "\n".join(found)
+    added = [line for line in facts if line not in earlier]
+    header = HEADER.format(level, version)
     is_open = not path.exists() or path.read_text().startswith(header)
     if option == "--write" and is_open:
-        path.write_text(header + "".join(line + "\n" for line in facts))
+        path.write_text(header + "".join(line + "\n" for line in added))
     recorded = read(path) if path.exists() else []
-    if recorded == facts:
+    if recorded == added:
         return 0
-    print(*difflib.unified_diff(recorded, facts, path.name, "this build", lineterm="", n=0),
+    print(*difflib.unified_diff(recorded, added, path.name, "this build", lineterm="", n=0),
           sep="\n")
     return (f"the formats of level {level} have changed. Add a level (docs/internals/levels.md)" +
             (f", or if {version} is not released yet, run this with --write" if is_open else ""))
