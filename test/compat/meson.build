@@ -29,6 +29,11 @@ if get_option('b_sanitize') == 'none'  # otherwise there is no library
     env: {'OVID': frozen_program.full_path(), 'OVID_BUILD': meson.project_build_root()},
     depends: frozen_program, suite: compat_suites, timeout: 300)
 
+  frozen_mesh = executable('frozen_mesh', '27731871/mesh.cc', include_directories: '../../include',
+    link_with: libovid_mesh, override_options: ['optimization=0'])
+  test('compat mesh', python, args: ['-B', files('mesh_test.py')],
+    env: {'OVID': frozen_mesh.full_path()}, depends: frozen_mesh, suite: compat_suites, timeout: 300)
+
   foreach source, case : {
     '4413bac/program.cpp': 'Cpp', '04cb7be6/program.cpp': 'CppPeers',
     '25aac058/program.cpp': 'CppChoices', '82039310/program.cc': 'CppNames',

@@ -43,6 +43,9 @@ class ProgramTest(unittest.TestCase):
         headers = [fact.split()[1] for fact in frozen("interface.txt", "header")]
         self.assertTrue(headers)
         self.assertEqual([each for each in headers if "/" + each not in installed], [])
+        for name in "ovid", "ovid-mesh":
+            for file in f"lib{name}.so", f"pkgconfig/{name}.pc", f"{name}/{name}-config.cmake":
+                self.assertIn(f"/{file}\n", installed + "\n")
         self.assertNotRegex(installed, r"libovid\.so\.0\.[1-7]\b", "the ABI has changed")
 
 

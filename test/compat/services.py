@@ -16,7 +16,7 @@ from support import TIMEOUT, configurations, wait_until
 from support.service import Service
 
 V0_2, V0_3, V0_4, V0_5 = (HERE / name for name in ("4413bac", "04cb7be6", "25aac058", "82039310"))
-V0_6, V0_7 = HERE / "e00cf7eb", HERE / "92bb4c98"
+V0_6, V0_7, V0_8 = (HERE / name for name in ("e00cf7eb", "92bb4c98", "27731871"))
 LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7 = (HERE / f"services-{level}" for level in (4, 5, 6, 7))
 DAY = 86400  # seconds
 CENTURY = 100 * 365 * DAY
