@@ -9,10 +9,10 @@ import unittest
 
 from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
-from services import (DAY, LEVEL_5, LEVEL_6, LEVEL_7, MAIL_SEARCH, V0_5, application_fields,
-                      entities, entity_contents, pending_work, post, request, stored_work, unpacked)
+from services import (DAY, LEVEL_5, LEVEL_6, LEVEL_7, MAIL_SEARCH, TRACEPARENT, V0_5,
+                      application_fields, ended_workflows, entities, entity_contents, pending_work,
+                      post, request, stored_work, unpacked)
 from support import has_feature, isolate, wait_until
-TRACEPARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 
 def read(key, at_least=0):
@@ -297,10 +297,6 @@ class StateOfLevels(unittest.TestCase):
 
     def test_workflows_keep_their_histories_and_the_counts_of_their_ends(self):
         def check(service):
-            def refusals():
-                return sum(each["outcomes"]["refused"] for group in service.status()["groups"]
-                           for each in (group["application"] or {}).get("ended_workflows", ()))
-
             for place in PLACES:
                 self.assertEqual(post(place + "-open/note", text="full"), (200, True))
             expected = json.loads((service.directory / "expected.json").read_text())
@@ -309,7 +305,7 @@ class StateOfLevels(unittest.TestCase):
                 self.assertEqual((shown["outcome"], shown["arguments"]), ("refused", "[8]"))
                 self.assertEqual([{name: each[name] for name in tasks[0]}
                                   for each in shown["journal"][:-1]], tasks)
-            wait_until(lambda: refusals() == 4, "the counts")
+            wait_until(lambda: ended_workflows(service)["refused"] == 4, "the counts")
 
         self.open_twice("histories", 1, check, LEVEL_7)
 

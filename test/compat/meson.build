@@ -10,7 +10,8 @@ foreach name, programs : {
 endforeach
 
 application_env = {'OVID': ovid.full_path(), 'OVID_WRONG_DATE': wrong_date.full_path()}
-workflow_tests = {'workflows': files('workflow_test.py'), 'races': files('race_test.py')}
+workflow_tests = {'workflows': files('workflow_test.py'), 'races': files('race_test.py'),
+  'histories': files('history_test.py')}
 foreach case : ['Go', 'JavaScript']
   test('compat application ' + case.to_lower(), python,
     args: ['-B', files('application_test.py'), case], env: application_env,

@@ -29,6 +29,8 @@ def set_date(service, unix_time):
 class Project:
     """A subclass sets `release`, `language`, `days_later` and `bug_variable`."""
 
+    search = MAIL_SEARCH  # The options with which `ovid explore` finds the bug.
+
     def setUp(self):
         if not has_feature("http"):
             self.skipTest("this build has no HTTP gateway")
@@ -77,7 +79,7 @@ class Project:
 
     def test_its_bug_is_found_and_its_counterexample_replays_exactly(self):
         self.service.environment[self.bug_variable] = "1"
-        for options in MAIL_SEARCH, ["--replay", "bug.schedule"]:
+        for options in self.search, ["--replay", "bug.schedule"]:
             result = self.result("explore", *options)
             self.assertIn("planted bug", result["violation"])
             self.assertIn(("violation", "error"),

@@ -9,8 +9,8 @@ import unittest
 
 from fixtures import frozen
 from interface import features
-from services import (LEVEL_4, LEVEL_7, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, contents, secure_redis,
-                      status_fields, unpacked)
+from services import (LEVEL_4, LEVEL_7, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, contents,
+                      secure_redis, status_fields, unpacked)
 from support import TIMEOUT, configurations, isolate, optional_import, require_scripts, wait_until
 from support.resp import ReplyError
 from support.service import Service
@@ -165,10 +165,12 @@ class Level7(StoreCase):
     """The snapshots hold packed collections, and the logs a restore, zones and a rebalancing."""
 
     def test_its_directories_open_and_are_salvaged_whole(self):
-        self.check_directories("packed", LEVEL_7)
-        with unpacked("packed", LEVEL_7) as (old, entries):
-            self.check_restores([old.directory / "kv.backup"], entries)
-            self.check_restores([old.data("a")], entries, "--salvage")
+        for release in LEVEL_7, V0_8:
+            with self.subTest(release.name):
+                self.check_directories("packed", release)
+                with unpacked("packed", release) as (old, entries):
+                    self.check_restores([old.directory / "kv.backup"], entries)
+                    self.check_restores([old.data("a")], entries, "--salvage")
 
 
 class Streams(StoreCase):
@@ -244,6 +246,9 @@ class Monitoring(unittest.TestCase):
 
     def test_recordings_of_races_and_preemptions_keep_every_event(self):
         self.check_recordings(V0_7)
+
+    def test_recordings_of_traces_and_stories_keep_every_event(self):
+        self.check_recordings(V0_8)
 
     def check_recordings(self, release):
         with unpacked("service-recording", release) as (service, expected):

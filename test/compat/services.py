@@ -1,4 +1,5 @@
 """Unpacks and reads the fixtures of services. Tests and the generator of a release share it."""
+import collections
 import contextlib
 import http.client
 import json
@@ -29,6 +30,9 @@ FAIR_SEARCH = ["--exhaustive", "--calls", "0", "--crashes", "1", "--ordered-time
 MAIL_SEARCH = ["--exhaustive", "--calls", "1"]
 APPLICATION_METRIC = re.compile(
     r"metric ovid_(entit|open_tasks|oldest_task|parked|backlog|limits_reached|is_paused)")
+HISTORY_METRICS = "ovid_ended_workflows_total", "ovid_history_bytes"
+TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
+TRACEPARENT = f"00-{TRACE_ID}-00f067aa0ba902b7-01"
 
 
 @contextlib.contextmanager
@@ -170,6 +174,37 @@ def workflow_fields(service):
     for action in "workflows", "tasks", "parked", "timers":
         facts.update(fields("entities." + action, entities(service, action)))
     return without_nulls(facts)
+
+
+def history_fields(service):
+    """The JSON fields and the metrics of a running application with finished workflows."""
+    facts = {*(fact for fact in fields("status", service.status()) if ".application." in fact),
+             *fields("entities.workflows", entities(service, "workflows", "--all"))}
+    facts = without_nulls(facts) | workflow_fields(service)
+    if features()["metrics"] == "yes":
+        service.spawn("metrics", "metrics", service.file)
+        wait_until(lambda: service.log("metrics"), "the exporter")
+        for name in HISTORY_METRICS:
+            page = wait_until(lambda: name + "{" in (page := scrape()) and page, name)
+            facts.update(fact for fact in metric_facts(page) if fact.split()[1] == name)
+    return facts
+
+
+def history(service, key):
+    """What `ovid entities show` says of a Visit, without the texts for people."""
+    shown = entities(service, "show", "Visit/" + key)["workflow"]
+    names = "kind", "name", "to", "outcome", "value", "started_at", "ended_at"
+    return {"journal": [{name: each.get(name) for name in (*names, "attempts", "last_error")}
+                        for each in shown["journal"]],
+            **{name: shown[name] for name in ("outcome", "started_at", "ended_at", "has_history",
+                                              "trace_id", "arguments", "parent")}}
+
+
+def ended_workflows(service):
+    """The counts of all shards, by outcome."""
+    return sum((collections.Counter(each["outcomes"]) for group in service.status()["groups"]
+                for each in (group["application"] or {}).get("ended_workflows", ())),
+               collections.Counter())
 
 
 def program_settings(language, **attributes):
