@@ -1,5 +1,5 @@
 project('ovid', 'cpp',
-  version: '0.8.0',
+  version: '0.9.0',
   license: 'MIT',
   meson_version: '>=1.0.0',
   default_options: [

@@ -46,7 +46,7 @@ class ProgramTest(unittest.TestCase):
         for name in "ovid", "ovid-mesh":
             for file in f"lib{name}.so", f"pkgconfig/{name}.pc", f"{name}/{name}-config.cmake":
                 self.assertIn(f"/{file}\n", installed + "\n")
-        self.assertNotRegex(installed, r"libovid\.so\.0\.[1-7]\b", "the ABI has changed")
+        self.assertNotRegex(installed, r"libovid(-mesh)?\.so\.0\.[1-8]\b", "the ABI has changed")
 
 
 if __name__ == "__main__":
