@@ -110,7 +110,7 @@ class Upgrade(unittest.TestCase):
 
     def connect(self, agent):
         client = self.enterContext(ovid.connect(list(ADDRESSES[agent].values())))
-        # No call may fail because an old box or an old library knows nothing of traces.
+        # Each call has a trace, so each release must read the traces that the other has stored.
         return client.with_options(timeout=120, traceparent=f"00-{'a' * 32}-{'b' * 16}-01")
 
     def deposit(self, client, amount):

@@ -9,8 +9,8 @@ from support import OVID, ROOT, require_programs, skip
 from support.cluster import OPERATOR
 from support.service import Service
 
-PREVIOUS = "92bb4c98a5e8338f476a5e95acfcfa60841d9546"  # 0.7.0
-LEVELS = {"old": 6, "new": 7}
+PREVIOUS = "2773187111674a6ba42a2890e0c120699e76cb50"  # 0.8.0
+LEVELS = {"old": 7, "new": 7}
 
 
 class MixedService(Service):
