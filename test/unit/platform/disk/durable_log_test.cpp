@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "../zeromq/patience.hpp"
 #include "temporary_folder.hpp"
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -25,7 +26,7 @@ class ALog : public ::testing::Test {
   static DurableLog::News next_news(DurableLog& log) {
     for (;;) {
       pollfd news{log.descriptor(), POLLIN, 0};
-      EXPECT_EQ(poll(&news, 1, 20000), 1);
+      EXPECT_EQ(poll(&news, 1, net_test::kPatienceMs), 1);
       if (auto taken = log.take_news()) return *taken;
     }
   }
@@ -194,7 +195,7 @@ TEST_F(ALog, CommitsACheckpointBeforeItHasRemovedAllObsoleteSegments) {
   EXPECT_GT(folder.names().size(), 15U);
   while (folder.names().size() > 2) {
     pollfd news{log->descriptor(), POLLIN, 0};
-    ASSERT_EQ(poll(&news, 1, 20000), 1);
+    ASSERT_EQ(poll(&news, 1, net_test::kPatienceMs), 1);
     EXPECT_FALSE(log->take_news());
   }
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "../zeromq/patience.hpp"
 #include "../zeromq/ports.hpp"
 #include "../zeromq/tcp.hpp"
 #include "stage.hpp"
@@ -23,7 +24,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kPatience = 120s;
+const std::chrono::seconds kLifetimeMax = net_test::scaled(120s);
 /// So many attempts certainly fill the queue of a listener whose queue has room for one.
 constexpr int kFull = 8;
 
@@ -119,7 +120,7 @@ class RealStage final : public Stage {
   }
   bool wait() override {
     std::this_thread::sleep_for(100us);
-    return std::chrono::steady_clock::now() - began_ < kPatience;
+    return std::chrono::steady_clock::now() - began_ < kLifetimeMax;
   }
 
  private:

@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "../zeromq/patience.hpp"
 #include "player.hpp"
 #include "stage.hpp"
 #include <gtest/gtest.h>
@@ -116,7 +117,7 @@ TEST(Farewell, WhatIsSaidTogetherWithACrashWhenSentIsNoReset) {
 TEST(Farewell, ACrashWhenSentToTwoLivingPeersDoesNotWaitForTheNextPing) {
   constexpr int kNodes = 3;
   constexpr int kCrashes = 5;
-  const auto stage = real_stage(kNodes, 2min);
+  const auto stage = real_stage(kNodes, net_test::scaled(2min));
   for (int crash = 1; crash <= kCrashes; ++crash) {
     meet(*stage, crash, kNodes);
     stage->line(0, "crash when sent bye");

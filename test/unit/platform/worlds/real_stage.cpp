@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "../zeromq/patience.hpp"
 #include "../zeromq/ports.hpp"
 #include "../zeromq/tcp.hpp"
 #include "file_store.hpp"
@@ -21,7 +22,7 @@
 namespace ovid::worlds_test {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(100);
+const std::chrono::seconds kLifetimeMax = net_test::scaled(std::chrono::seconds(100));
 
 /// A folder that is removed with its contents.
 class Folder {
@@ -94,7 +95,7 @@ class RealStage final : public Stage {
   }
   bool wait() override {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    return std::chrono::steady_clock::now() - began_ < kPatience;
+    return std::chrono::steady_clock::now() - began_ < kLifetimeMax;
   }
 
  private:

@@ -252,7 +252,7 @@ TEST(Mesh, AStrangerAtAPeersPortIsNotThatPeer) {
     {
       zmq::socket_t stranger(context, static_cast<zmq::socket_type>(type));
       stranger.set(zmq::sockopt::linger, 0);
-      stranger.set(zmq::sockopt::rcvtimeo, 20000);
+      stranger.set(zmq::sockopt::rcvtimeo, kPatienceMs);
       ASSERT_TRUE(eventually([&] {
         return zmq_bind(stranger.handle(),
                         fmt::format("tcp://127.0.0.1:{}", grid.ports().mesh(1)).c_str()) == 0;

@@ -15,7 +15,7 @@ namespace ovid::net_test {
 namespace {
 
 using net::RequestError;
-constexpr std::chrono::seconds kOperatorPatience{60};
+const std::chrono::seconds kOperatorPatience = scaled(60s);
 
 /// Echoes requests. "join" and "part" change its peers, and "ignore" gets no reply.
 class EchoBox {

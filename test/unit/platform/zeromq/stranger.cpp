@@ -21,8 +21,7 @@ unsigned long misshapen_dropped(const Witness& witness) {
 Stranger::Stranger(Grid& grid, int victim)
     : grid_(grid), victim_(victim), context_(1), dealer_(context_, zmq::socket_type::dealer) {
   dealer_.set(zmq::sockopt::linger, 0);
-  dealer_.set(zmq::sockopt::sndtimeo,
-              static_cast<int>(std::chrono::milliseconds(kPatience).count()));
+  dealer_.set(zmq::sockopt::sndtimeo, kPatienceMs);
   dealer_.connect(fmt::format("tcp://127.0.0.1:{}", grid.ports().mesh(victim)));
 }
 

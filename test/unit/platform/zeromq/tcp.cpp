@@ -28,8 +28,7 @@ sockaddr_in loopback(int port) {
 
 bool ready(int socket, short events) {
   pollfd item{socket, events, 0};
-  const auto patience = std::chrono::milliseconds(kPatience).count();
-  return poll(&item, 1, static_cast<int>(patience)) == 1;
+  return poll(&item, 1, kPatienceMs) == 1;
 }
 
 bool leads_to(int descriptor, int port) {

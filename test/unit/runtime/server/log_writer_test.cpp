@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "../../platform/zeromq/patience.hpp"
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -46,7 +47,7 @@ class Pipe {
 
   int writer() const { return ends_[1]; }
   /// The next bytes; empty if none come for so long.
-  std::string read_some(std::chrono::milliseconds patience = 10s) const {
+  std::string read_some(std::chrono::milliseconds patience = net_test::kPatience) const {
     pollfd item{ends_[0], POLLIN, 0};
     if (poll(&item, 1, static_cast<int>(patience.count())) <= 0) return {};
     std::string bytes(kPipeBytes, '\0');
@@ -239,7 +240,7 @@ TEST(LogWriter, LinesThatCannotBeWrittenAreCountedAndATruncatedLineGetsAnEnd) {
     LogWriter writer(descriptor, LogFormat::Text, {3});
     writer.push(std::string(79, 'a') + "\n");
     writer.push(std::string(79, 'b') + "\n");  // of which 20 fit
-    const auto end = Clock::now() + 10s;
+    const auto end = Clock::now() + net_test::kPatience;
     while (!has_met_the_limit() && Clock::now() < end) std::this_thread::yield();
     setrlimit(RLIMIT_FSIZE, &before);
     writer.push("after\n");
@@ -265,7 +266,7 @@ TEST(LogWriter, ItsThreadBlocksAllSignals) {
   sigset_t before;
   pthread_sigmask(SIG_BLOCK, &set, &before);
   kill(getpid(), SIGUSR1);
-  timespec patience{10, 0};
+  timespec patience{net_test::kPatience.count(), 0};
   EXPECT_EQ(sigtimedwait(&set, nullptr, &patience), SIGUSR1);
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }

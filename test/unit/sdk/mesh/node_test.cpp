@@ -8,6 +8,7 @@
 #include <future>
 #include <thread>
 
+#include "../../platform/zeromq/patience.hpp"
 #include "../../platform/zeromq/ports.hpp"
 #include "../../platform/zeromq/tcp.hpp"
 #include <gtest/gtest.h>
@@ -23,7 +24,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kLong = 60s;
+const std::chrono::seconds kLong = net_test::scaled(60s);
 
 template <typename Expected>
 Expected next(Node& node) {
