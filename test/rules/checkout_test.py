@@ -10,6 +10,8 @@ import tempfile
 import unittest
 from typing import List, Sequence
 
+from support import TIMEOUT
+
 sys.dont_write_bytecode = True
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -76,7 +78,7 @@ class CheckoutTest(unittest.TestCase):
                 for command in COMMANDS:
                     done = subprocess.run([str(clone / command), "--version"], text=True,
                                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                          stderr=subprocess.STDOUT, timeout=60, check=False)
+                                          stderr=subprocess.STDOUT, timeout=TIMEOUT, check=False)
                     self.assertRegex(done.stdout, r"^ovid \d", command)
 
     def test_an_archive_has_the_same_bytes(self) -> None:

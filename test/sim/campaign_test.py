@@ -10,9 +10,11 @@ import tempfile
 import unittest
 from typing import List
 
+from support import scaled
+
 _OVID = sys.argv.pop()
 _SCALE = 10 if os.environ.get("OVID_LONG") == "1" else 1
-_TIME_LIMIT_S = 300  # on a busy machine a sanitized campaign takes more than 100 s
+_TIME_LIMIT_S = scaled(300)  # on a busy machine a sanitized campaign takes more than 100 s
 
 
 def _ovid(*arguments: object) -> List[str]:

@@ -24,6 +24,8 @@ import unittest
 import unittest.mock
 from typing import List, NamedTuple
 
+from support import TIMEOUT
+
 sys.dont_write_bytecode = True
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -34,7 +36,6 @@ from lab import namespace
 
 PROGRAMS = ("bash", "nc", "setpriv", "unshare", "prlimit")  # that may be missing here
 FOR_ROOT = ("setpriv", "unshare")
-PATIENCE = 60  # seconds for one row
 # Standard input ends when the row may kill its nodes. Other signals are part of the scenario.
 WAITS = """exec {release}<&0 </dev/null
 sleep() { command sleep 0.02; }
@@ -100,12 +101,12 @@ class PageTest(unittest.TestCase):
                                  env={**os.environ, "PATH": path}, stdin=subprocess.PIPE,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                  preexec_fn=namespace.enter if needs_ports(row) else None)
-        output, end = b"", time.monotonic() + PATIENCE
+        output, end = b"", time.monotonic() + TIMEOUT
         while (missing(row.seen, output.decode(errors="replace"))
                and select.select([shell.stdout], [], [], max(0, end - time.monotonic()))[0]
                and (piece := os.read(shell.stdout.fileno(), 1 << 16))):
             output += piece
-        output += shell.communicate(timeout=PATIENCE)[0]
+        output += shell.communicate(timeout=TIMEOUT)[0]
         return output.decode(errors="backslashreplace")
 
     def test_the_page_quotes_only_what_a_row_shows(self) -> None:

@@ -10,8 +10,9 @@ import tempfile
 import unittest
 from typing import List
 
+from support import TIMEOUT
+
 _OVID = sys.argv.pop()
-_TIME_LIMIT_S = 60
 _TRACE_ME, _CONTINUE = 0, 7  # ptrace(2)
 _SCENARIO = "t=1 line 0 broadcast hello\nt=2 crash 1\nt=4 restart 1\n"
 
@@ -32,7 +33,7 @@ class AReplay(unittest.TestCase):
 
     def ovid(self, *arguments: object, status: int = 0) -> "subprocess.CompletedProcess[str]":
         done = subprocess.run([_OVID, *map(str, arguments)], capture_output=True, text=True,
-                              check=False, timeout=_TIME_LIMIT_S)
+                              check=False, timeout=TIMEOUT)
         self.assertEqual(done.returncode, status, done.stdout[-1000:] + done.stderr)
         return done
 

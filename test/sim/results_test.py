@@ -14,9 +14,11 @@ import tempfile
 import unittest
 from typing import List
 
+from support import scaled
+
 _OVID = sys.argv.pop()
 _SANITIZED = os.environ.get("OVID_SANITIZED") == "1"
-_TIME_LIMIT_S = 100
+_TIME_LIMIT_S = scaled(100)
 _SHORT = ("--seeds", "1..2", "--seconds", "7")
 
 

@@ -32,10 +32,14 @@ import sys
 import tempfile
 from typing import List, NamedTuple, Sequence
 
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))  # for a run by hand
+
+from support import TIMEOUT  # noqa: E402
+
 _RULE = "----\n"
 _SIZE = re.compile(r"^nodes=(\d+) seconds=([\d.]+)$", re.M)
 _TIME = re.compile(r"t=([\d.]+) ")
-_TIME_LIMIT_S = 60
 
 
 class BadScript(Exception):
@@ -85,7 +89,7 @@ def run(ovid: str, parts: Sequence[Part]) -> str:
         done = subprocess.run(
             [ovid, "sim", "--nodes", size[1], "--seconds", size[2], "--seeds", "1",
              "--script", file.name],
-            capture_output=True, text=True, timeout=_TIME_LIMIT_S)
+            capture_output=True, text=True, timeout=TIMEOUT)
     if done.returncode != 0:
         raise BadScript(f"ends with {done.returncode}: {done.stderr}{done.stdout}")
     return done.stdout

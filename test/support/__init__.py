@@ -5,6 +5,7 @@ the default signal dispositions, an empty signal mask, and a PYTHONPATH without 
 """
 import ctypes
 import functools
+import math
 import os
 import pathlib
 import shutil
@@ -21,11 +22,27 @@ OVID = os.path.abspath(os.environ.get("OVID", ROOT / "build" / "ovid"))
 NATIVE_OVID = OVID  # This stays when a test sets OVID to the command of the Python package.
 LONG = os.environ.get("OVID_LONG") == "1"
 SANITIZED = os.environ.get("OVID_SANITIZED") == "1"  # slower, and its use of memory says nothing
-TIMEOUT = 60  # seconds; only a failing test waits this long
-PATIENCE = 20.0  # seconds; far longer than any time that a node promises
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 MS_REC, MS_PRIVATE = 0x4000, 0x40000
 LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+def scaled(seconds):
+    """Multiplies the limit of a wait by $OVID_TIMEOUT_MULTIPLIER, and rounds up to whole seconds.
+    It is only for limits that a passing test never reaches."""
+    text = os.environ.get("OVID_TIMEOUT_MULTIPLIER", "1")
+    try:
+        multiplier = float(text)
+    except ValueError:
+        multiplier = math.nan
+    if not 0 < multiplier < math.inf:
+        sys.exit(f"OVID_TIMEOUT_MULTIPLIER is '{text}'; expected a positive number")
+    return math.ceil(seconds * multiplier)
+
+
+# Only a failing test waits for this many seconds. Ovid's clients accept at most an hour.
+TIMEOUT = min(scaled(60), 3600)
+PATIENCE = scaled(20)  # seconds; far longer than any time that a node promises
 
 
 def ignore_signal(_number, _frame):

@@ -9,9 +9,7 @@ import tempfile
 import urllib.request
 from typing import Any, Callable, Dict, List
 
-from support import wait_until
-
-WAIT_MAX = 60  # seconds for the browser to do anything
+from support import TIMEOUT, wait_until
 
 
 class Browser:
@@ -44,7 +42,7 @@ class Browser:
     def _call(self, method: str, path: str, body: Any = None) -> Any:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self._address + path, data, method=method)
-        with urllib.request.urlopen(request, timeout=WAIT_MAX) as answer:
+        with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
             return json.load(answer)["value"]
 
     def close(self) -> None:

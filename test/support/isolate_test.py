@@ -7,6 +7,8 @@ import sys
 import tempfile
 import unittest
 
+from support import TIMEOUT
+
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 ISOLATE = [sys.executable, "-B", str(TESTS / "isolate.py")]
 WITHOUT_NAMESPACES = [sys.executable, "-B", "-c", """import isolate, sys
@@ -24,7 +26,7 @@ class Isolate(unittest.TestCase):
         return process
 
     def output(self, script):
-        return self.start(script).communicate(timeout=60)[0].split()
+        return self.start(script).communicate(timeout=TIMEOUT)[0].split()
 
     def require_namespace(self, kind):
         if self.output(f"readlink /proc/self/ns/{kind}") == [os.readlink(f"/proc/self/ns/{kind}")]:
@@ -45,7 +47,7 @@ class Isolate(unittest.TestCase):
         directory = process.stdout.readline().strip()
         self.assertTrue(os.path.isdir(directory))
         process.terminate()
-        self.assertNotEqual(process.wait(60), 0)
+        self.assertNotEqual(process.wait(TIMEOUT), 0)
         self.assertFalse(os.path.exists(directory))
 
     def test_ignored_and_blocked_signals_are_not_inherited(self):
@@ -56,7 +58,7 @@ class Isolate(unittest.TestCase):
 
         # Not through a shell, which resets some of them itself.
         masks = subprocess.check_output([*ISOLATE, "grep", "^Sig[BI]", "/proc/self/status"],
-                                        preexec_fn=disable_signals, text=True, timeout=60)
+                                        preexec_fn=disable_signals, text=True, timeout=TIMEOUT)
         usable = sum(1 << number - 1 for number in signal.valid_signals())
         self.assertEqual([int(mask, 16) & usable for mask in masks.split()[1::2]], [0, 0])
 
@@ -65,7 +67,7 @@ class Isolate(unittest.TestCase):
                              stdin=subprocess.PIPE)
         self.assertEqual(process.stdout.readline(), "started\n")
         process.send_signal(signal.SIGHUP)
-        self.assertEqual(process.communicate("alive\n", timeout=60)[0], "alive\n")
+        self.assertEqual(process.communicate("alive\n", timeout=TIMEOUT)[0], "alive\n")
         self.assertEqual(process.returncode, 0)
 
     def test_no_process_outlives_the_test(self):

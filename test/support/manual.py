@@ -11,14 +11,14 @@ import shutil
 import signal
 import subprocess
 
-from support import ROOT
+from support import ROOT, scaled
 from support.cluster import Lines
 
 # zsh is interactive, because only then does it expand `!` and pass comments on as arguments.
 STARTS = {"bash": ["bash"], "zsh": ["zsh", "--no-rcs", "--interactive", "--no-zle", "-s"]}
 SHELLS = [name for name in STARTS if name == "bash" or shutil.which(name)]
 SLOW = re.compile(r"^(meson|ninja) | (test|sim|explore|draw|maelstrom) ")
-PATIENCE = 600  # seconds, for a command on a busy machine
+COMMAND_TIMEOUT = scaled(600)  # seconds
 
 
 def application_topics() -> dict[str, str]:
@@ -65,7 +65,7 @@ class Shell(contextlib.ExitStack):
     def run(self, command, quoted=""):
         self.lines.send(f"{{ {command}\n}} < /dev/null\necho exit status $?")
         output = ""
-        while not re.search(r"exit status \d+$", line := self.lines.receive(PATIENCE)):
+        while not re.search(r"exit status \d+$", line := self.lines.receive(COMMAND_TIMEOUT)):
             output += line + "\n"
         assert line.endswith(f"exit status {exit_status(quoted)}"), f"$ {command}\n{output}{line}"
         assert matches(quoted, output), f"$ {command}\n{output}"

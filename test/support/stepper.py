@@ -42,7 +42,7 @@ def serving(program, tmp_path, service, network, *options):
 
 def request(address, path, body=None, **headers):
     url = urllib.parse.urlsplit(address)
-    with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=60)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=TIMEOUT)) as connection:
         connection.request("GET" if body is None else "POST", path, body,
                            {"X-Ovid-Token": url.fragment, **headers})
         response = connection.getresponse()

@@ -5,8 +5,9 @@ import socket
 import struct
 from typing import Sequence
 
+from support import PATIENCE
+
 GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32)
-PATIENCE = 20.0
 
 
 def frame(body: bytes, flags: int = 0) -> bytes:

@@ -10,9 +10,10 @@ import sys
 import time
 
 from campaigns import REPOSITORY, is_skipped, read_campaign
+from support import scaled
 
 BATCH = 20
-HANG_S = 1200
+HANG_S = scaled(1200)
 WITHOUT_SERVICE_FILE = {
     "links": "--faults all",
     "links on poor paths": "--faults all,poor",

@@ -6,6 +6,7 @@ import unittest
 from unittest import mock
 
 import fresh_seeds
+from support import TIMEOUT
 
 
 class FreshSeedsTest(unittest.TestCase):
@@ -36,7 +37,7 @@ class FreshSeedsTest(unittest.TestCase):
         for code, report in (("exit('seed 7')", "exit status 1\nseed 7"),
                              ("import signal; signal.pause()", "no result after")):
             with contextlib.redirect_stdout(io.StringIO()) as output, \
-                    mock.patch.object(fresh_seeds, "HANG_S", 0.2 if "pause" in code else 60):
+                    mock.patch.object(fresh_seeds, "HANG_S", 0.2 if "pause" in code else TIMEOUT):
                 self.assertFalse(fresh_seeds.passes([sys.executable, "-c", code]))
             self.assertIn(f"FAILED: {sys.executable} -c ", output.getvalue())
             self.assertIn(report, output.getvalue())

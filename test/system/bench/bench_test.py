@@ -12,7 +12,7 @@ import time
 import unittest
 from unittest import mock
 
-from support import LONG, OVID, has_feature
+from support import LONG, OVID, has_feature, scaled
 
 OVID_BENCH = os.path.abspath(os.environ.get("OVID_BENCH", "build/ovid-bench"))
 SMALL = ("--deliveries", "3000", "--rounds", "2", "--trials", "2", "--pairs", "2", "--bytes", "40")
@@ -60,7 +60,7 @@ class BenchTest(unittest.TestCase):
               path: str = "") -> "subprocess.CompletedProcess[str]":
         """`path` instead of PATH, if given."""
         done = subprocess.run([OVID_BENCH, *arguments], stdin=subprocess.DEVNULL, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=200,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=scaled(200),
                               check=False, env={**os.environ, **({"PATH": path} if path else {})})
         self.assertEqual(done.returncode, status, done.stderr)
         return done
@@ -270,7 +270,7 @@ class BenchTest(unittest.TestCase):
             with open("/dev/full", "wb") as full:
                 done = subprocess.run([OVID_BENCH, "start", "--nodes", "1", *json_too],
                                       stdin=subprocess.DEVNULL, stdout=full, stderr=subprocess.PIPE,
-                                      text=True, timeout=200, check=False)
+                                      text=True, timeout=scaled(200), check=False)
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertIn("standard output cannot be written: No space left on device",
                           done.stderr.splitlines()[-1])
@@ -284,7 +284,8 @@ class BenchTest(unittest.TestCase):
         folder = pathlib.Path(self.program("")).parent
         alone = shutil.copy(OVID_BENCH, folder / "ovid-bench")
         done = subprocess.run([alone, "start", "--nodes", "1"], stdin=subprocess.DEVNULL, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=200, check=False)
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=scaled(200),
+                              check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
         self.assertIn(f"{folder}/ovid cannot be run: No such file", done.stderr)
         self.assertEqual(len(done.stderr.splitlines()), 1, done.stderr)

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from support import LONG
+from support import LONG, scaled
 
 OVID_BENCH = os.path.abspath(os.environ.get("OVID_BENCH", "build/ovid-bench"))
 
@@ -49,7 +49,8 @@ class HttpBenchTest(unittest.TestCase):
         before = self.files()
         done = subprocess.run(
             [OVID_BENCH, figure, "--json", "--rounds", "1", "--seconds", "1", *arguments],
-            cwd=self.directory, capture_output=True, text=True, timeout=200, check=False, **options)
+            cwd=self.directory, capture_output=True, text=True, timeout=scaled(200), check=False,
+            **options)
         self.assertEqual(done.returncode, status, done.stderr)
         self.assertEqual(self.files(), before)
         return done

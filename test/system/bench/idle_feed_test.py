@@ -7,7 +7,7 @@ import subprocess
 import sys
 from typing import Tuple
 
-from support import require_programs
+from support import require_programs, scaled
 
 
 def counted(program: str, feed: str) -> Tuple[int, int]:
@@ -15,7 +15,7 @@ def counted(program: str, feed: str) -> Tuple[int, int]:
     ended = subprocess.run(
         ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null",
          "--toggle-collect=*Talk::turn*", program, feed],
-        capture_output=True, text=True, timeout=120, check=True)
+        capture_output=True, text=True, timeout=scaled(120), check=True)
     found = re.search(r"Collected : (\d+)", ended.stderr)
     assert found, ended.stderr
     return int(found.group(1)), int(ended.stdout)

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from typing import Any, Dict
 
-from support import require_programs
+from support import TIMEOUT, require_programs
 
 PLOT = pathlib.Path(__file__).resolve().parent / "plot"
 
@@ -33,7 +33,7 @@ class PlotTest(unittest.TestCase):
     def run_plot(self, *arguments: str, status: int = 0) -> "subprocess.CompletedProcess[str]":
         done = subprocess.run([sys.executable, "-B", str(PLOT), *arguments], text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, timeout=60, check=False)
+                              stderr=subprocess.PIPE, timeout=TIMEOUT, check=False)
         self.assertEqual(done.returncode, status, done.stderr)
         self.assertNotIn("Traceback", done.stderr)
         return done

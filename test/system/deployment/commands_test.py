@@ -192,7 +192,7 @@ class Commands(unittest.TestCase):
         self.wait_ready()
         self.check_store()
         key = (self.home / "store.keys/operator.key_secret").read_text()
-        for words in (["status", "--wait", "60"], ["apply", "--yes"]):
+        for words in (["status", "--wait", str(TIMEOUT)], ["apply", "--yes"]):
             result = self.service.run(*words, "out/service.toml", "--key", "/dev/stdin", stdin=key)
             self.assertEqual(result.returncode, 0, result)
         self.service.kill("beta")

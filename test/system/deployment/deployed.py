@@ -106,7 +106,7 @@ class Deployed(unittest.TestCase):
         self.assertTrue(placed)
         with self.connect("beta") as connection:
             for number in placed:
-                path = f"/Order/t{number}/receipt?wait=30"
+                path = f"/Order/t{number}/receipt?wait={TIMEOUT // 2}"
                 status, receipt = self.request(connection, "GET", path)
                 self.assertEqual(status, 200, number)
                 text, signature = receipt.split(".")

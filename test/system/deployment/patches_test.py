@@ -10,7 +10,7 @@ import tomllib
 import unittest
 
 from guide import prepared
-from support import ROOT, isolate
+from support import ROOT, TIMEOUT, isolate
 from support.manifests import write_files
 from support.service import Service
 
@@ -79,7 +79,7 @@ class Workspace(unittest.TestCase):
         with Service("") as host:
             file = shutil.copytree(self.home / "out/a/etc", host.directory / "etc") / "service.toml"
             host.spawn("a", "run", file, "a")
-            host.check("status", file, "--wait", "60")
+            host.check("status", file, "--wait", str(TIMEOUT))
             self.assertEqual(json.loads(host.check("call", file, "app", "A/1/get")),
                              ["patched", "overridden"])
         self.assertNotRegex(said, "imports packages|than you have tested")

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-from support import ROOT, has_feature, isolate, wait_until
+from support import ROOT, TIMEOUT, has_feature, isolate, wait_until
 from support.manifests import ESCAPED_FILES, needs_yaml, objects_in, projected_files, write_files
 from support.service import Service
 
@@ -82,7 +82,7 @@ class Pod(unittest.TestCase):
             each["args"].append("of-an-earlier-release")
         self.start()
         file = self.etc / "service.toml"
-        self.service.check("status", file, "--wait", "60")
+        self.service.check("status", file, "--wait", str(TIMEOUT))
         self.update_volume(2)
         self.service.check("call", file, "app", "A/1/start")
         wait_until(lambda: "dear customer" in self.service.check("entities", file, "app", "show",

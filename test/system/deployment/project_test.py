@@ -87,7 +87,8 @@ class Project(unittest.TestCase):
 
     def assert_replies(self, value):
         """The code that runs must also count as the same as the project's."""
-        self.assertNotIn("differ", self.service.check("status", "project/app.toml", "--wait", "60"))
+        self.assertNotIn("differ", self.service.check("status", "project/app.toml",
+                                                      "--wait", str(TIMEOUT)))
         self.assertEqual(json.loads(self.service.check("call", "project/app.toml", "app",
                                                        "A/1/get")), value)
         self.assertFalse(self.has_new_code())

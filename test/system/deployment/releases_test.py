@@ -187,7 +187,7 @@ class Releases(Host):
         self.deploy(setup="false; touch done")
         self.assertIn("setup has failed", self.install(status=1))
         self.assertEqual(self.releases(), {first})
-        self.deploy(setup="touch begun; sleep 60")
+        self.deploy(setup="touch begun; sleep 3600")
         with subprocess.Popen(["sh", self.home / "out/a/install.sh"], env=self.environment,
                               start_new_session=True) as script:
             wait_until(lambda: list(RELEASES.glob("*/begun")), "the setup")

@@ -90,7 +90,8 @@ class Shop(Operator, deployed.Deployed):
         self.shell.run(f"shop https://alpha:8443/Job/{key}/start --json {body}")
 
     def job_output(self, key):
-        return json.loads(self.shell.run(f"shop 'https://alpha:8443/Job/{key}/output?wait=30'"))
+        return json.loads(self.shell.run(
+            f"shop 'https://alpha:8443/Job/{key}/output?wait={TIMEOUT // 2}'"))
 
     def test_the_guide_loses_no_call_and_installs_its_requirements_once(self):
         for box in BOXES:

@@ -17,7 +17,7 @@ import account
 from faults import FaultsTest, either
 from machines import GridOfMachines, run_tests
 from talk import Talker
-from support import PATIENCE, emulated, eventually
+from support import PATIENCE, emulated, eventually, scaled
 from support.emulated import EmulatedNetwork, Path
 
 N = 3
@@ -28,7 +28,6 @@ AHEAD_SECONDS = 2.0  # for so long the path has enough to carry, if nothing more
 AHEAD_BYTES_MAX = either(4, 16) << 20
 # The path carries less than its rate: headers, acknowledgements, lost packets.
 CARRIED_SLOWER_MAX = 4.0
-MEETING_SECONDS_MAX = 20.0
 # Between two questions to a node. Many grids run at a time, and questions cost time too.
 PAUSE = 0.05
 
@@ -50,7 +49,7 @@ class Trial(NamedTuple):
     path: Path
     load: Load
     seconds: float  # of talk
-    meeting_seconds_max: float = MEETING_SECONDS_MAX
+    meeting_seconds_max: float = PATIENCE
     ends_max: int = 0  # sessions of one pair that may end
 
     @property
@@ -94,7 +93,7 @@ ALWAYS: List[Trial] = [
     *(Trial(FAST, load, FAST_SECONDS) for load in (MEGABYTES, KILOBYTES)),
     *(Trial(FAR, load, FAR_SECONDS) for load in (MEGABYTES, KILOBYTES)),
     *(Trial(SLOW, load, SECONDS) for load in (MEGABYTES, KILOBYTES)),
-    Trial(VERY_FAR, SELDOM, either(5, 120), meeting_seconds_max=45),
+    Trial(VERY_FAR, SELDOM, either(5, 120), meeting_seconds_max=scaled(45)),
     Trial(lossy(1, 1), SELDOM, SECONDS),
     Trial(lossy(100, 5), SELDOM, SECONDS),
 ]

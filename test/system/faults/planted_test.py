@@ -5,8 +5,9 @@ import subprocess
 import sys
 import unittest
 
+from support import TIMEOUT
+
 HERE = pathlib.Path(__file__).resolve().parent
-SECONDS_MAX = 120
 CUTS = "connections_test.py Connections.test_cuts_lose_nothing_and_end_no_session"
 HELD_BACK = ("connections_test.py "
              "Connections.test_what_was_held_back_is_not_delivered_in_a_later_session")
@@ -23,7 +24,7 @@ class Planted(unittest.TestCase):
             [sys.executable, "-B", str(HERE / file), "--failfast", *name.split()],
             env={**os.environ, "OVID": str(PROGRAM), "PLANTED_BUG": bug, "OVID_LONG": "0"},
             stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS_MAX, check=False)
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=2 * TIMEOUT, check=False)
         told = ran.stdout.decode(errors="replace")
         self.assertEqual(ran.returncode, 1, told)
         self.assertIn(complaint, told)

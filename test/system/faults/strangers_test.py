@@ -10,13 +10,13 @@ from typing import Dict, List, Tuple
 
 from faults import FaultsTest
 from machines import GridOfMachines, run_tests
-from support import PATIENCE, emulated, eventually, grid
+from support import PATIENCE, emulated, eventually, grid, scaled
 from support.emulated import EmulatedNetwork, Path
 
 STRANGERS = 500
 FAR = Path(rate_kbit=10_000, rtt_ms=2000, queue_ms=300)
 HANDSHAKE_SECONDS = 5.0  # for connections from others
-MEETING_SECONDS_MAX = 45.0
+MEETING_SECONDS_MAX = scaled(45)
 LOCAL = "127.0.0.1"
 
 

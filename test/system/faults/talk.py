@@ -6,9 +6,7 @@ import threading
 import time
 from typing import List
 
-from support import LONG, grid
-
-PATIENCE = 120.0  # seconds; a node may be stopped for some time, and then its client has to wait
+from support import LONG, TIMEOUT, grid
 
 
 class History:
@@ -52,7 +50,7 @@ class Talker:
         self.history = History(burst)
         self.failure = ""
         self._client = client
-        self._client.socket.settimeout(PATIENCE)
+        self._client.socket.settimeout(2 * TIMEOUT)  # The node may be stopped for some time.
         self._pause = pause
         self._prefix = b"broadcast %d.%d." % (node, life)
         self._places = len(str(burst)) - 1

@@ -5,12 +5,11 @@ from typing import List, Tuple
 
 from faults import LONG, either
 from machines import GridOfMachines, run_tests
-from support import eventually, grid, namespaces
+from support import TIMEOUT, eventually, grid, namespaces
 
 ESTABLISHED = "01"
 KEEPALIVE = 2  # the kind of timer in /proc/net/tcp
 IDLE_SECONDS_MAX = 20.0
-GONE_SECONDS_MAX = 60.0
 TICKS_PER_SECOND = 100  # in /proc/net/tcp
 
 
@@ -55,7 +54,7 @@ class Vanish(grid.SystemTest):
             self.assertTrue(eventually(lambda: self.is_kept_alive(port)), self.inbound(port))
         self.assertGreater(len(self.inbound(mesh)), 1, "none has vanished without a word")
         if LONG:
-            self.assertTrue(eventually(lambda: len(self.inbound(mesh)) == 1, GONE_SECONDS_MAX),
+            self.assertTrue(eventually(lambda: len(self.inbound(mesh)) == 1, TIMEOUT),
                             self.inbound(mesh))
             self.assertEqual(self.g.alive(0), [0, 1])
 

@@ -6,7 +6,7 @@ import sys
 import unittest
 
 from lab_case import PYTHON_DIR, LabCase
-from support import LONG
+from support import LONG, TIMEOUT
 from lab import arguments, checkout
 
 REPOSITORY = PYTHON_DIR.parent
@@ -44,7 +44,7 @@ class ProgramTest(LabCase):
     def refusal(self, program: pathlib.Path, *options: str, **environment: str) -> str:
         """The one line of a usage error."""
         done = subprocess.run([sys.executable, str(program), *options], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False, timeout=60,
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT,
                               env={**os.environ, **environment})
         self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
         self.assertEqual(len(done.stderr.splitlines()), 1, done.stderr)
@@ -82,7 +82,7 @@ class ProgramTest(LabCase):
                 self.assertIn(f"{option} is given twice: {one} and {other}", words)
         done = subprocess.run([sys.executable, PYTHON_DIR / "grading.py", self.folder,
                                "--process", self.nodes, "--repeat", "2", "--repeat", "02"],
-                              capture_output=True, text=True, check=False, timeout=60)
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
         self.assertEqual(done.stdout, "a correct\na correct\n2 correct, 0 wrong\n")
 
     def test_a_base_port_of_the_environment_is_held_to_the_same(self) -> None:

@@ -8,6 +8,7 @@ import unittest
 from typing import Iterable, Tuple
 
 from lab_case import PYTHON_DIR, LabCase
+from support import TIMEOUT
 from support.ports import free_ports
 from lab import boxes
 from masters import MasterTest
@@ -131,7 +132,7 @@ class GradingTest(BoxesCase):
         command = [sys.executable, PYTHON_DIR / "grading.py", self.scripts, "--process",
                    self.nodes, *options]
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False, timeout=60)
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.await_no_process()
         return done.stdout

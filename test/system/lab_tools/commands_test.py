@@ -68,7 +68,8 @@ class CheckoutTest(LabCase):
     def run_command(self, *command: object, status: int = 0, **options: object) -> str:
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              check=False, timeout=60, **options)  # type: ignore[call-overload]
+                              check=False, timeout=TIMEOUT,
+                              **options)  # type: ignore[call-overload]
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
 
@@ -283,7 +284,7 @@ class BuildTest(CheckoutTest):
         link.symlink_to(self.checkout / "python" / "build")
         calls = [self.start(link, stdout=subprocess.PIPE) for _ in range(4)]
         for call in calls:
-            self.assertEqual(call.communicate(timeout=60), (b"", b""))
+            self.assertEqual(call.communicate(timeout=TIMEOUT), (b"", b""))
             self.assertEqual(call.returncode, 0)
         self.assertEqual(self.builds(), 1)
         self.assertEqual(self.run_command("./build", cwd=self.checkout / "python"), "")

@@ -8,7 +8,7 @@ import sys
 import unittest
 
 from lab_case import PYTHON_DIR
-from support import ROOT
+from support import ROOT, TIMEOUT
 from lab import grading, namespace, side_by_side, verdict
 from lab.side_by_side import Outcome
 import grading_test
@@ -72,7 +72,7 @@ class ShapesTest(grading_test.GraderCase):
         done = subprocess.run(
             [sys.executable, PYTHON_DIR / "master.py", "--process", self.nodes, "--short-sleeps"],
             input=f"0 start 1 {self.port}\n0 broadcast a\nsleep 3600000\n0 get\n",
-            capture_output=True, text=True, timeout=60, check=True)
+            capture_output=True, text=True, timeout=TIMEOUT, check=True)
         self.assertEqual(done.stdout, "messages a\n")
 
     @unittest.skipIf(namespace.refusal(), "needs network namespaces")

@@ -38,7 +38,8 @@ class DemoTest(LabCase):
     def demo(self, *options: str, status: int = 0, **more: str) -> Tuple[str, str]:
         command = [sys.executable, str(self.program), "--process", str(self.nodes), *options]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              check=False, timeout=60, cwd=self.folder, env={**os.environ, **more})
+                              check=False, timeout=TIMEOUT, cwd=self.folder,
+                              env={**os.environ, **more})
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.await_no_process()
         return done.stdout, done.stderr

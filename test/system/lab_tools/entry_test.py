@@ -9,6 +9,7 @@ import unittest
 import commands_test
 import grading_test
 from lab_case import PYTHON_DIR
+from support import TIMEOUT
 
 OTHER_USER = 65534
 SYSTEM_PYTHON = "/usr/bin/python3"  # sys.executable may be in a directory that only root can read
@@ -17,7 +18,7 @@ SYSTEM_PYTHON = "/usr/bin/python3"  # sys.executable may be in a directory that 
 class ScriptFileTest(grading_test.GraderCase):
     def run_tool(self, name, *words, status=0, script=""):
         done = subprocess.run([sys.executable, PYTHON_DIR / name, *words, "--process", self.nodes],
-                              input=script, capture_output=True, text=True, timeout=60)
+                              input=script, capture_output=True, text=True, timeout=TIMEOUT)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout, done.stderr
 

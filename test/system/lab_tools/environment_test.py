@@ -48,7 +48,7 @@ class EnvironmentTest(LabCase):
         """What it printed, and the words on standard error."""
         streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
         done = subprocess.run([str(word) for word in command], input=script.encode(), check=False,
-                              timeout=60, **streams)  # type: ignore[call-overload]
+                              timeout=TIMEOUT, **streams)  # type: ignore[call-overload]
         words = (done.stderr or b"").decode()
         self.assertEqual(done.returncode, status, words)
         for nonsense in ("Traceback", "Exception ignored"):
@@ -192,7 +192,8 @@ class KernelTest(EnvironmentTest):
             with self.subTest(count=count):
                 done = subprocess.run(
                     [sys.executable, str(MASTER), "--process", str(self.nodes)], check=False,
-                    input=(self.start_line + "0 alive\n").encode(), capture_output=True, timeout=60,
+                    input=(self.start_line + "0 alive\n").encode(), capture_output=True,
+                    timeout=TIMEOUT,
                     preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (count, count)))
                 words = done.stderr.decode()
                 self.assertNotIn("Traceback", words)
@@ -226,7 +227,7 @@ class KernelTest(EnvironmentTest):
                          "needs root for a mount namespace")
     def test_without_proc_everything_is_ended_too(self) -> None:
         self.add("a")
-        (self.scripts / "b.input").write_text(self.start_line + "0 alive\nsleep 100000\n")
+        (self.scripts / "b.input").write_text(self.start_line + "0 alive\nsleep 3600000\n")
         (self.scripts / "b.output").write_text("alive 0\n")
         command = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs none /proc; exec "$@"', "sh",
                    sys.executable, GRADING, self.scripts, "--process", self.nodes, "--timeout", 2]
@@ -262,7 +263,7 @@ class HangupTest(EnvironmentTest):
                 self.await_no_process()
 
     def test_others_end_at_a_hangup(self) -> None:
-        (self.scripts / "a.input").write_text(self.start_line + "sleep 100000\n")
+        (self.scripts / "a.input").write_text(self.start_line + "sleep 3600000\n")
         (self.scripts / "a.output").write_text("")
         grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes)
         self.await_condition(lambda: processes_with(f"{self.nodes}/state"), "node")
@@ -271,7 +272,7 @@ class HangupTest(EnvironmentTest):
         self.await_no_process()
 
     def test_a_grader_that_ignores_sigterm_still_ends_its_masters(self) -> None:
-        (self.scripts / "a.input").write_text(self.start_line + "sleep 100000\n")
+        (self.scripts / "a.input").write_text(self.start_line + "sleep 3600000\n")
         (self.scripts / "a.output").write_text("")
         grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes,
                              env={**os.environ, "TMPDIR": str(self.folder)},  # it leaves some there

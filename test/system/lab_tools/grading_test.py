@@ -35,7 +35,7 @@ class GraderCase(LabCase):
     def grade(self, *options: object, status: int = 0) -> Tuple[str, str]:
         command = [sys.executable, GRADING, self.scripts, "--process", self.nodes, *options]
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False, timeout=60)
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.assertNotIn("Traceback", done.stderr)
         self.await_no_process()
@@ -68,7 +68,7 @@ class GradingTest(GraderCase):
         self.assertEqual(output, "crash1 correct\ncrash2 correct\n" * 2 + "4 correct, 0 wrong\n")
 
     def test_the_time_limit_ends_master_and_nodes(self) -> None:
-        self.add("slow", "0 alive\nsleep 100000\n", "alive 0")
+        self.add("slow", "0 alive\nsleep 3600000\n", "alive 0")
         output, _ = self.grade("--timeout", 0.5, status=1)
         self.assertIn("timed out after 0.5 s", output)
 
@@ -154,7 +154,7 @@ sys.exit(grading.main())"""
         self.assertRegex(output, r"python/stopall, .* master ports in \S+\.input .* --base-port")
 
     def test_signals_leave_nothing(self) -> None:
-        self.add("slow", "0 alive\nsleep 100000\n", "alive 0")
+        self.add("slow", "0 alive\nsleep 3600000\n", "alive 0")
         for signum in (signal.SIGINT, signal.SIGTERM):
             with self.subTest(signal=signum.name):
                 grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes)
@@ -253,7 +253,7 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
 
     def test_signals_leave_nothing(self) -> None:
         for name in ("a", "b", "c"):
-            self.add(name, "0 alive\nsleep 100000\n", "alive 0")
+            self.add(name, "0 alive\nsleep 3600000\n", "alive 0")
         temporary = self.folder / "tmp"
         temporary.mkdir()
         for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGKILL):
@@ -302,7 +302,7 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
             self.add(name, "0 alive\n", "alive 0")
         grading = self.start(sys.executable, "-c", REFUSED, self.scripts, "--process", self.nodes,
                              "--jobs", 2, env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
-        output, words = grading.communicate(timeout=60)
+        output, words = grading.communicate(timeout=TIMEOUT)
         self.assertEqual(output, b"a correct\nb correct\n2 correct, 0 wrong\n")
         self.assertEqual(words.decode().splitlines()[:2], [
             "grading: network namespaces unavailable (Operation not permitted); running "

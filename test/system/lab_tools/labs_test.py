@@ -9,6 +9,7 @@ from lab_case import FAKE_NODE
 from lab import chat_sets
 from lab.script import PAXOS, THREE_PHASE, Command, Refused, parse
 from masters import MASTER, MasterTest
+from support import TIMEOUT
 
 FAKE_LAB_NODE = FAKE_NODE.with_name("fake_lab_node.py")
 
@@ -66,7 +67,7 @@ class LabsTest(MasterTest):
                 ) -> Tuple[List[bytes], str]:
         master = self.start(sys.executable, MASTER, "--lab", lab, "--process", self.nodes, *options,
                             env={**os.environ, "FAKE_LAB": lab, "FAKE_STRANGER": stranger})
-        output, words = master.communicate(script, timeout=60)
+        output, words = master.communicate(script, timeout=TIMEOUT)
         self.assertEqual(master.returncode, status, words.decode())
         self.await_no_process()
         return output.split(b"\n")[:-1], words.decode()

@@ -21,7 +21,7 @@ NO_TIMEOUT = ("--answer-seconds", "1e6")  # a master that waits for a dead node 
 class EndTest(MasterTest):
     def test_signals_end_everything_wherever_the_master_waits(self) -> None:
         for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            for line in (b"", b"sleep 100000\n", b"0 broadcast !mute\n0 get\n"):
+            for line in (b"", b"sleep 3600000\n", b"0 broadcast !mute\n0 get\n"):
                 with self.subTest(signal=signum.name, line=line):
                     master = self.interactive(2)
                     master.stdin.write(line)
@@ -46,7 +46,7 @@ class EndTest(MasterTest):
         master = self.interactive(1)
         master.stdout.close()
         master.stdout = None
-        master.stdin.write(b"0 alive\nsleep 100000\n")
+        master.stdin.write(b"0 alive\nsleep 3600000\n")
         master.stdin.flush()
         self.assertEqual(self.end_of(master), (1, b""))
 
@@ -119,7 +119,7 @@ class LastWordsTest(MasterTest):
                            f">'{self.folder}/pid'\n"
                            "while :; do seq 20000 >&2; sleep 0.01; done\n")
         master = self.start_master()
-        master.stdin.write(self.starts(1) + b"sleep 100000\n")
+        master.stdin.write(self.starts(1) + b"sleep 3600000\n")
         master.stdin.flush()
         pid = self.folder / "pid"
         self.await_condition(lambda: pid.is_file() and pid.read_text(), "a node")

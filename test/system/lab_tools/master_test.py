@@ -145,7 +145,7 @@ class PatienceTest(MasterTest):
                  "sys.exit(master.main())")
         master = self.start(sys.executable, "-c", short, "--lab-timing", "--process", self.nodes,
                             env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
-        output, words = master.communicate(self.starts(1) + b"0 alive\n", timeout=60)
+        output, words = master.communicate(self.starts(1) + b"0 alive\n", timeout=TIMEOUT)
         self.assertEqual((master.returncode, output), (1, b""))
         self.assertIn(b"timed out", words)
         self.await_no_process()
@@ -181,7 +181,7 @@ class BasePortTest(MasterTest):
         self.write_program(self.nodes / "process", "#!/bin/sh\n"
                            f"echo \"${{OVID_BASE_PORT-none}}\" >'{self.folder}/said'\n")
         master = self.start_master(*options, env={**os.environ, **environment})
-        master.communicate(self.starts(1), timeout=60)
+        master.communicate(self.starts(1), timeout=TIMEOUT)
         return (self.folder / "said").read_text().strip()
 
     def test_the_option_wins_over_the_environment(self) -> None:

@@ -25,7 +25,7 @@ class MasterTest(LabCase):
     def run_script(self, script: bytes, *options: str, status: int = 0) -> Tuple[List[bytes], str]:
         """The lines that the script printed, and the reports on standard error."""
         master = self.start_master(*options)
-        output, words = master.communicate(script, timeout=60)
+        output, words = master.communicate(script, timeout=TIMEOUT)
         self.assertEqual(master.returncode, status, words.decode())
         self.assertNotIn(b"Traceback", words)
         self.await_no_process()

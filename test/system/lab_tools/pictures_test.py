@@ -7,6 +7,7 @@ import unittest
 
 import support
 from lab_case import PYTHON_DIR, LabCase
+from support import TIMEOUT
 from support.ports import free_ports
 
 OVID = pathlib.Path(support.OVID)
@@ -28,7 +29,7 @@ class PicturesTest(LabCase):
             [sys.executable, self.folder / "python" / name, "--base-port", str(self.base_port),
              *map(str, options)],
             cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, text=True, timeout=60, check=False)
+            stderr=subprocess.PIPE, text=True, timeout=TIMEOUT, check=False)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.await_no_process()
         return done.stdout

@@ -13,6 +13,7 @@ import pytest
 from drivers import NOT_YET, Driver
 from mock_gateways import (Gateways, events, foreign, gathered, late, ok, problem, problem_event,
                            raw, silent)
+from support import scaled
 
 ADD = {"op": "call", "method": "add", "arguments": {"count": 1}}
 TOTAL = {"op": "call", "method": "total", "arguments": {"least": 0}}
@@ -114,7 +115,7 @@ POLICY = {
 
 def run_together(command, rows):
     # The drivers that are still starting must not take the CPU from a row whose time is running.
-    connected = threading.Barrier(len(rows), timeout=120)
+    connected = threading.Barrier(len(rows), timeout=scaled(120))
 
     def run(row):
         own = Driver(command)

@@ -169,7 +169,7 @@ def test_a_retry_repeats_the_call_at_the_next_address_and_stays_there(driver, se
 
 def test_a_silent_address_is_asked_only_once_while_another_replies(driver, serve):
     requests = serve(silent, NOT_EXECUTED, NOT_EXECUTED, ok(1)).requests
-    assert driver.add(timeout=30) == {"result": 1}
+    assert driver.add(timeout=TIMEOUT / 2) == {"result": 1}
     assert [each.server for each in requests].count(requests[0].server) == 1
 
 
@@ -289,7 +289,7 @@ def test_a_stream_yields_whole_results_and_closes_its_connection(driver, serve, 
     request, = gateways.requests
     assert request.headers["Accept"] == "text/event-stream"
     assert request.parameters == {"least": ["1"]}
-    assert driver.ask("close") == {} and gateways.hung_up.wait(10)
+    assert driver.ask("close") == {} and gateways.hung_up.wait(TIMEOUT)
 
 
 def test_a_busy_consumer_gets_only_the_latest_result(driver, serve):

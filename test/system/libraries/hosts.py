@@ -24,9 +24,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from stored_tables import Reads, Tables, changed
+from support import TIMEOUT
 from table import FAILURES, Fields
 
-TIMEOUT = 60  # seconds; as in support, which scripts that import this module may lack
 FEATURES = ("cancel_tasks", "task_limits", "retry_after", "unstorable_results", "tables",
             "workflows")
 LEVEL = 6

@@ -5,10 +5,8 @@ import subprocess
 import unittest
 from typing import Dict, List, Optional
 
-from support import OVID, ROOT
+from support import OVID, ROOT, TIMEOUT
 from support.case import Case
-
-PATIENCE = 60  # seconds
 
 
 Operation = Dict[str, object]
@@ -34,7 +32,7 @@ class Linearizable(Case):
     @staticmethod
     def command(*arguments: str) -> "subprocess.CompletedProcess[str]":
         return subprocess.run([OVID, "linearizable", *arguments], text=True,
-                              capture_output=True, timeout=PATIENCE, check=False)
+                              capture_output=True, timeout=TIMEOUT, check=False)
 
     def test_an_order_is_found(self) -> None:
         done = self.run_it([operation(1, "put", "a", 0, 10), operation(2, "get", None, 5, 6)])
@@ -82,7 +80,7 @@ class Linearizable(Case):
         run = str(self.folder / "run.ovr")
         subprocess.run([OVID, "sim", str(ROOT / "examples" / "kvs.json"),
                         "--seeds", "3", "--seconds", "10", "--draw", "none", "--record", run],
-                       check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
+                       check=True, stdout=subprocess.DEVNULL, timeout=TIMEOUT)
         done = self.command(run, "--history", str(self.file))
         self.assertEqual((done.returncode, done.stderr), (0, ""), done)
         self.assertGreater(len(self.file.read_text(encoding="utf-8").splitlines()), 5)
@@ -96,7 +94,7 @@ class Linearizable(Case):
         file.write_text(json.dumps(agents), encoding="utf-8")
         subprocess.run([OVID, "sim", str(file), "--seeds", "1", "--seconds", "10",
                         "--faults", "none", "--record", run], check=True, stdout=subprocess.DEVNULL,
-                       timeout=PATIENCE)
+                       timeout=TIMEOUT)
         self.assertEqual(self.command(run, "--history", str(self.file)).returncode, 0)
         history = [json.loads(line) for line in self.file.read_text("utf-8").splitlines()]
         self.assertEqual([(each["operation"], each["key"], each["value"]) for each in history],

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from typing import List, Optional, Sequence, Tuple
 
-from support import LONG, ROOT, zmtp
+from support import LONG, ROOT, scaled, zmtp
 
 DISSECTOR = ROOT / "share" / "ovid.lua"
 NOBODY = 65534
@@ -113,7 +113,7 @@ class CableTest(unittest.TestCase):
             environment.pop(name, None)
         done = subprocess.run(["tshark", *(str(each) for each in arguments)], env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, timeout=120, check=False,
+                              stderr=subprocess.PIPE, timeout=scaled(120), check=False,
                               **unprivileged(self.home))
         self.assertEqual(done.returncode, status, done.stderr.decode())
         return done.stdout.decode()

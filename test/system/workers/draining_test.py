@@ -13,12 +13,12 @@ import time
 import ovid
 import pytest
 from payments import PROVIDER, Payment
-from support import TIMEOUT, wait_until
+from support import TIMEOUT, scaled, wait_until
 from support.seeds import seed
 from support.service import Service
 
 # With this, a test that holds the provider's replies does not depend on the machine's speed.
-PATIENT = {"drain_seconds": 150}
+PATIENT = {"drain_seconds": min(scaled(150), 3600)}
 
 
 class Provider(http.server.ThreadingHTTPServer):

@@ -142,7 +142,7 @@ def test_a_grid_shows_what_the_exit_handlers_print(service):
     service.wait_healthy()
     grid = service.processes["a"]
     grid.terminate()
-    assert grid.wait(60) == 0 and service.notes("exited")
+    assert grid.wait(TIMEOUT) == 0 and service.notes("exited")
 
 
 @pytest.mark.parametrize("style", ["plain"])

@@ -16,15 +16,15 @@ def request(path: str) -> None:
         connection.close()
 
 
-@ovid.task(timeout=200)
+@ovid.task(timeout=3600)
 def charge(task: ovid.Task, path: str) -> None:
     request(path)
 
 
-@ovid.task(timeout=200)
+@ovid.task(timeout=3600)
 def watch(task: ovid.Task) -> None:
     request("/watching/0")
-    if not task.sleep(200):
+    if not task.sleep(3600):
         request("/cancelled/0")
 
 

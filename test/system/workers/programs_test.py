@@ -103,9 +103,9 @@ class Boxes(unittest.TestCase):
         self.start()
         for key, expression in ("a", "os.getpid()"), ("b", "False"):
             self.assertEqual(call(f"/Probe/{key}/start", {"expression": expression}), (200, None))
-        self.assertCountEqual([call("/Probe/a/noted?wait=60")[1], run("os.getpid()")[1]],
+        self.assertCountEqual([call(f"/Probe/a/noted?wait={TIMEOUT}")[1], run("os.getpid()")[1]],
                               self.service.children())
-        self.assertEqual(call("/Probe/b/noted?wait=60"), (200, 'a "false" result'))
+        self.assertEqual(call(f"/Probe/b/noted?wait={TIMEOUT}"), (200, 'a "false" result'))
 
     def test_no_reply_to_a_task_ends_its_worker_and_a_postponement_is_a_warning(self):
         service = self.start()
@@ -115,13 +115,13 @@ class Boxes(unittest.TestCase):
         wait_until(lambda: "box a: the task worker of it postpones tasks: no module"
                    in service.status()["warnings"], "the warning")
         (service.directory / "go").touch()
-        self.assertEqual(call("/Probe/a/noted?wait=60"), (200, "cut \ufffd"))
+        self.assertEqual(call(f"/Probe/a/noted?wait={TIMEOUT}"), (200, "cut \ufffd"))
         self.assertEqual(service.log("a").count("task worker"), 1)
 
     def test_tasks_wait_while_their_program_has_changed(self):
         service = self.start()
         call("/Probe/a/start", {"expression": "os.getpid()"})
-        worker = call("/Probe/a/noted?wait=60")[1]
+        worker = call(f"/Probe/a/noted?wait={TIMEOUT}")[1]
         service.install("PROTOCOL, VERSION = 1, 1", "PROTOCOL, VERSION = 1, 2")
         os.kill(worker, signal.SIGKILL)
         wait_until(lambda: len(service.status()["warnings"]) == 2, "the warnings")
@@ -130,7 +130,7 @@ class Boxes(unittest.TestCase):
         self.assertIn("the files of it differ from the running code", of_files)
         call("/Probe/b/start", {"expression": "[VERSION, request['attempt']]"})
         service.install()
-        self.assertEqual(call("/Probe/b/noted?wait=60"), (200, [1, 1]))
+        self.assertEqual(call(f"/Probe/b/noted?wait={TIMEOUT}"), (200, [1, 1]))
 
     def test_printing_and_large_messages_are_harmless(self):
         self.start()

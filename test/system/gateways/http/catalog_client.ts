@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import createClient from "openapi-fetch";
 import type { components, paths } from "./api.js";
 
-const [baseUrl, token] = process.argv.slice(2);
+const [baseUrl, token, seconds] = process.argv.slice(2);
+const wait = Number(seconds);
 const client = createClient<paths>({ baseUrl, headers: { Authorization: `Bearer ${token}` } });
 const path = { key: "a/b c?é%" };
 const item: components["schemas"]["Item"] = { title: "tea", place: [1, "x"] };
@@ -12,7 +13,7 @@ const item: components["schemas"]["Item"] = { title: "tea", place: [1, "x"] };
 const early = await client.GET("/Shelf/{key}/first", { params: { path } });
 assert.equal(early.error?.type, "urn:ovid:problem:not-yet");
 
-const waiting = client.GET("/Shelf/{key}/first", { params: { path, query: { wait: 60 } } });
+const waiting = client.GET("/Shelf/{key}/first", { params: { path, query: { wait } } });
 const params = { path, header: { "Idempotency-Key": "once" } };
 for (const _ of [1, 2]) {
   assert.equal((await client.POST("/Shelf/{key}/put", { params, body: { item } })).data, 1);

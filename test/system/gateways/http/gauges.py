@@ -8,7 +8,7 @@ RUNS = pathlib.Path(__file__).with_name("runs")
 HELD = pathlib.Path(__file__).with_name("held")
 
 
-@ovid.task(timeout=150, fake=[None])
+@ovid.task(timeout=3600, fake=[None])
 def hold(task: ovid.Task) -> None:
     """Creates a file, and runs until the test has deleted it."""
     HELD.touch()

@@ -121,8 +121,8 @@ def test_curl(grid):
     add = URL + "/Tally/curl/add", "--json"
     assert curl(*add, '{"count": 1}') == "1\n"
     assert curl(*add, "@-", "-H", "Transfer-Encoding: chunked", input='{"count": 1}') == "2\n"
-    assert curl(*add, '{"count": 1}', "-H", "Expect: 100-continue", "--expect100-timeout", "600",
-                "--max-time", str(TIMEOUT)) == "3\n"
+    assert curl(*add, '{"count": 1}', "-H", "Expect: 100-continue",
+                "--expect100-timeout", str(10 * TIMEOUT), "--max-time", str(TIMEOUT)) == "3\n"
     total = URL + "/Tally/curl/total"
     assert curl(total, total, "-w", "%{num_connects}\n").split() == ["3", "1", "3", "0"]
     assert curl(total, "--http1.0") == curl(total, "--http2") == "3\n"
@@ -148,9 +148,10 @@ def test_requests(grid):
 
 @needs("node")
 def test_fetch_of_node(grid):
-    assert output_of("node", "--no-warnings", "--input-type=module", "-", URL, input="""
+    command = "node", "--no-warnings", "--input-type=module", "-", URL, str(TIMEOUT)
+    assert output_of(*command, input="""
         const entity = `${process.argv[2]}/Tally/${encodeURIComponent("node/é")}`;
-        const waiting = fetch(`${entity}/total?at_least=20&wait=60`);
+        const waiting = fetch(`${entity}/total?at_least=20&wait=${process.argv[3]}`);
         const add = (key) => fetch(`${entity}/add`, {
           method: "POST", body: JSON.stringify({count: 1}),
           headers: {"Content-Type": "application/json", "Idempotency-Key": key},
@@ -292,7 +293,8 @@ def test_slow_clients_delay_nobody(grid):
 
 def test_a_box_that_stops_answers_what_it_has_executed(grid):
     box = leader(grid)
-    wait = get_request("/Tally/drain/name") + get_request("/Tally/never/total?at_least=1&wait=60")
+    wait = (get_request("/Tally/drain/name")
+            + get_request(f"/Tally/never/total?at_least=1&wait={TIMEOUT}"))
     with Connection(box, wait) as waiter, \
             Connection(box, post_request("/Tally/drain/add", count=1) * 300) as writer:
         assert waiter.reply() == (200, "drain")
@@ -465,4 +467,4 @@ def test_clients_that_retry_through_nginx_lose_and_double_nothing(grid, nginx):
     for client, total in enumerate(totals):
         assert wait_until(lambda: add(client, 1), "the first result") == 1
         assert call(f"/Tally/n{client}/total") == (200, total)
-    assert call(f"/Tally/sum/total?at_least={sum(totals)}&wait=50") == (200, sum(totals))
+    assert call(f"/Tally/sum/total?at_least={sum(totals)}&wait={TIMEOUT}") == (200, sum(totals))

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import support
-from support import TIMEOUT, wait_until
+from support import TIMEOUT, scaled, wait_until
 from support.http_gateway import (NGINX_PORT, PORTS, TLS_PORT, Connection, apply, call, get_request,
                                   leader, needs, post_request, running_nginx)
 from support.service import Service
@@ -29,7 +29,8 @@ def grid():
     if not support.has_feature("http"):
         pytest.skip("this build has no HTTP gateway")
     listen = {box: f"127.0.0.1:{port}" for box, port in PORTS.items()}
-    agent = {"type": "python:gauges", "replicas": 3, "attrs": {"drain_seconds": 150}}
+    agent = {"type": "python:gauges", "replicas": 3,
+             "attrs": {"drain_seconds": min(scaled(150), 3600)}}
     with Service({"name": "test",
                   "boxes": {box: f"127.0.0.1:{port}" for port, box in enumerate(PORTS, 5401)},
                   "agents": {"it": agent},

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 import urllib.request
 
-from support import isolate, python_with, require_scripts, wait_until
+from support import TIMEOUT, isolate, python_with, require_scripts, scaled, wait_until
 from support.configurations import store_service
 from support.service import Service
 
@@ -14,7 +14,7 @@ PROGRAMS = pathlib.Path(__file__).with_name("redis_applications")
 
 def run(*command):
     return subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          timeout=200)
+                          timeout=scaled(200))
 
 
 class Applications(unittest.TestCase):
@@ -39,7 +39,7 @@ class Applications(unittest.TestCase):
     def check_python(self, program, *modules):
         if not (python := python_with("redis", *modules)):
             self.skipTest(f"no Python has {', '.join(('redis', *modules))}")
-        self.check(python, "-B", PROGRAMS / program)
+        self.check(python, "-B", PROGRAMS / program, str(TIMEOUT))
 
     def background(self, *command):
         process = self.enterContext(subprocess.Popen(command, text=True, stdout=subprocess.PIPE,

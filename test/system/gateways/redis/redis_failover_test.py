@@ -17,14 +17,14 @@ import threading
 import unittest
 
 from support import (TIMEOUT, eventually, isolate, namespaces, python_with, require_scripts,
-                     wait_until)
+                     scaled, wait_until)
 from support.cluster import OPERATOR
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
 
 PROGRAMS = pathlib.Path(__file__).with_name("redis_applications") / "failover"
-PATIENCE = 200  # seconds; a queue takes over a minute to find a stalled job
+JOB_TIMEOUT = scaled(200)  # seconds; a queue takes over a minute to find a stalled job
 
 
 def master_of(client):
@@ -151,7 +151,7 @@ class Libraries(unittest.TestCase):
 
         def await_progress():
             before = set(jobs["added"])
-            self.assertTrue(eventually(lambda: len(jobs["done"] - before) > 10, PATIENCE, 0.1))
+            self.assertTrue(eventually(lambda: len(jobs["done"] - before) > 10, JOB_TIMEOUT, 0.1))
 
         threading.Thread(target=read, daemon=True).start()
         await_progress()
@@ -163,7 +163,8 @@ class Libraries(unittest.TestCase):
             service.wait_healthy()
         process.stdin.close()
         due = set(jobs["added"]) - lost_in_flight(list(events))
-        self.assertTrue(eventually(lambda: len(due - jobs["done"]) <= 3 * may_lose, PATIENCE, 0.1),
+        self.assertTrue(eventually(lambda: len(due - jobs["done"]) <= 3 * may_lose,
+                                   JOB_TIMEOUT, 0.1),
                         due - jobs["done"])
         runs = [number for word, number in list(events) if word == "done"]
         duplicates = len(runs) - len(set(runs))

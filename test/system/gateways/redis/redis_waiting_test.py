@@ -4,7 +4,7 @@ import select
 import socket
 import unittest
 
-from support import isolate, require_scripts, wait_until
+from support import TIMEOUT, isolate, require_scripts, wait_until
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
@@ -51,7 +51,7 @@ class OneGrid(unittest.TestCase):
         await_blocked(self.client, 42)
         self.client("SET", "after the first attempts", 1)
         self.connect("b")("XADD", "x", "2-1", "f", "new")
-        served, = select.select(consumers, [], [], 30)[0]
+        served, = select.select(consumers, [], [], TIMEOUT)[0]
         for each in (*readers, served):
             self.assertEqual(each.receive(), [["x", [["2-1", ["f", "new"]]]]])
         self.client("XGROUP", "DESTROY", "x", "g")

@@ -10,7 +10,7 @@ import time
 
 import pytest
 import support
-from support import wait_until
+from support import TIMEOUT, wait_until
 
 
 class Operator:
@@ -27,7 +27,7 @@ class Operator:
         return json.loads(result.stdout)
 
     def read(self, key, at_least=0):
-        return self.call(key + "/read", "--wait", "60", at_least=at_least)
+        return self.call(key + "/read", "--wait", str(TIMEOUT), at_least=at_least)
 
     def entities(self, *arguments):
         result = self.run("entities", *arguments, "--json")

@@ -7,11 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 import ovid
 import pytest
 import support
-from support import TIMEOUT, wait_until
+from support import PATIENCE, TIMEOUT, wait_until
 from support.service import Service
 
 GATEWAYS = {box: f"127.0.0.1:{port}" for port, box in enumerate("abc", 8081)}
-WAIT = 10
 QUOTES = """import ovid
 class Quote(ovid.Workflow, retention=0):
     @ovid.public
@@ -51,7 +50,7 @@ def ask(path, box="a", **arguments):
 def test_each_start_of_one_key_gets_its_own_result_at_any_box():
     for box in GATEWAYS:
         for ms in 0, 1, 50:
-            reply = ask(f"same/make?wait={WAIT}", box, ms=ms)
+            reply = ask(f"same/make?wait={PATIENCE}", box, ms=ms)
             assert reply == {"status": "completed", "result": ms}
     wait_until(lambda: ask("same/result") == "not yet", "the workflow to be forgotten")
 
@@ -59,16 +58,16 @@ def test_each_start_of_one_key_gets_its_own_result_at_any_box():
 def test_a_signal_after_the_retention_is_for_the_next_run():
     for cents in 1, 2:
         assert ask("early/price", cents=cents) is True
-        assert ask(f"early/make?wait={WAIT}", ms=-1) == {"status": "completed", "result": cents}
+        assert ask(f"early/make?wait={PATIENCE}", ms=-1) == {"status": "completed", "result": cents}
 
 
 def test_queries_and_clients_that_wait_get_the_result(service):
     with ThreadPoolExecutor(4) as pool, ovid.connect(list(GATEWAYS.values())) as client:
-        waits = [pool.submit(ask, f"slow/result?wait={WAIT}", box) for box in GATEWAYS]
+        waits = [pool.submit(ask, f"slow/result?wait={PATIENCE}", box) for box in GATEWAYS]
         command = pool.submit(service.run, "call", service.file, "it", "Quote/slow/result",
-                              "--wait", str(WAIT))
+                              "--wait", str(PATIENCE))
         # The workflow ends just when the client changes from its start to queries.
-        patient = client.with_options(wait=WAIT)
+        patient = client.with_options(wait=PATIENCE)
         assert patient.start_and_wait_by_name("Quote", "slow", "make", ms=1000).result() == 1000
         assert [each.result() for each in waits] == [1000] * 3
         assert command.result().stdout.strip() == "1000"

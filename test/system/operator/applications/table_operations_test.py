@@ -7,7 +7,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import ovid
-from support import ROOT, wait_until
+from support import ROOT, TIMEOUT, scaled, wait_until
 
 ROOMS = """
 import ovid
@@ -57,7 +57,8 @@ class Rooms:
         return result.stdout + result.stderr
 
     def call(self, target, **arguments):
-        return json.loads(self.run("call", "Room/" + target, json.dumps(arguments), "--wait", "60"))
+        return json.loads(self.run("call", "Room/" + target, json.dumps(arguments),
+                                   "--wait", str(TIMEOUT)))
 
     def show(self, key, *options, status=0):
         return self.run("entities", "show", "Room/" + key, *options, status=status)
@@ -124,7 +125,7 @@ def test_tables_survive_what_operators_do(service):
     assert rooms.table("a", "topics", "--start", "7")["entries"] == \
         [{"key": "7", "value": "old", "version": 2}]
     with ovid.Client(service.directory / service.file) as client, ThreadPoolExecutor() as pool:
-        it = client.application("it").with_options(wait=60)
+        it = client.application("it").with_options(wait=TIMEOUT)
         waiting = pool.submit(it.call_by_name, "Room", "a", "topic", topic="late")
         wait_until(lambda: any(each["calls"]["not_yet"] for each in service.status()["methods"]),
                    "the query to wait")
@@ -144,4 +145,4 @@ def test_tables_survive_what_operators_do(service):
 
 def test_the_example_passes_its_own_tests():
     subprocess.run([sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"],
-                   cwd=ROOT / "examples/game", check=True, timeout=200)
+                   cwd=ROOT / "examples/game", check=True, timeout=scaled(200))

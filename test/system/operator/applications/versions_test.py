@@ -5,7 +5,7 @@ import json
 import ovid
 import pytest
 from ovid._base.source import hash_of, sources_of_class, version_of
-from support import wait_until
+from support import PATIENCE, TIMEOUT, wait_until
 
 COUNTER = '''
 import ovid
@@ -171,7 +171,7 @@ def test_status_and_the_feed_report_failing_calls(service, call, other, failures
     assert service.healthy("--box", "a", "--probe", "ready")
     assert figures() == (True, failures)
     assert service.call("it", call) == "fine"
-    assert service.healthy("--wait", "10")
+    assert service.healthy("--wait", str(PATIENCE))
     wait_until(lambda: figures() == (False, failures), "the feed to follow")
 
 
@@ -185,7 +185,7 @@ def test_the_file_holds_and_releases_the_switch(service):
     assert "max_version: got 0; expected an integer" in service.run("check", service.file).stderr
     service.define("counter.Counter", replicas=3, max_version=2)
     assert "irreversibly, to versions up to 2" in service.check("apply", service.file, "--yes")
-    assert service.healthy("--wait", "30")
+    assert service.healthy("--wait", str(TIMEOUT))
     assert count(service) == ["count 3 v2"] * 2
 
 

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import support
-from support import wait_until
+from support import PATIENCE, TIMEOUT, wait_until
 from support.http_gateway import PORTS, call
 from support.status_page import MARKUP, click, photograph, serve, shows
 
@@ -132,14 +132,15 @@ def check_clients(trips):
     assert call("/Trip/a/book", {"flight": "LH1"})[0] == 409
     assert call("/Trip/a/%23timeout", {})[0] == 404 and call("/Trip/a/result")[0] == 202
     with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(call, "/Trip/a/result?wait=20")
+        waiting = pool.submit(call, f"/Trip/a/result?wait={PATIENCE}")
         assert call("/Trip/a/approve", {"cents": 450}) == (200, True)
         assert waiting.result() == (200, "r-450")
     assert call("/Trip/a/approve", {"cents": 1}) == call("/Trip/a/cancel", {}) == (200, False)
     shown = trips.entities("show", "Trip/a")
     assert 'finished, returned "r-450"; it will be forgotten at ' in shown
     trips.book("b")
-    assert call("/Trip/b/cancel", {}) == (200, True) and call("/Trip/b/result?wait=20")[0] == 409
+    assert call("/Trip/b/cancel", {}) == (200, True)
+    assert call(f"/Trip/b/result?wait={PATIENCE}")[0] == 409
     assert trips.json("workflows") == []
     paths = call("/openapi.json")[1]["paths"]
     assert sorted(each.rpartition("/")[2] for each in paths if each.startswith("/Trip/")) == \
@@ -171,12 +172,12 @@ def check_drops(trips):
 
     assert "a call from Trip/d" in trips.book("d", "broken", "stuck")
     trips.entities("drop", "Seats/broken", "-y")
-    assert call("/Trip/d/result?wait=20")[1]["detail"] == "dropped by an operator"
+    assert call(f"/Trip/d/result?wait={PATIENCE}")[1]["detail"] == "dropped by an operator"
 
     assert call("/Tour/e/go", {}) == (200, None)
     assert "a child of Tour/e" in trips.shows("Trip/of-e", "the signal approve")
     with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(call, "/Tour/e/result?wait=20")
+        waiting = pool.submit(call, f"/Tour/e/result?wait={PATIENCE}")
         trips.entities("terminate", "Trip/of-e", "-y")
         status, text = waiting.result()
         assert status == 200 and re.fullmatch("gave up: .*: terminated by an operator", text), text
@@ -197,7 +198,7 @@ def check_drops(trips):
 
 def check_limits(trips):
     assert call("/Report/r/collect", {}) == (200, None)
-    assert call("/Report/r/result?wait=60") == (200, [str(each) for each in range(40)])
+    assert call(f"/Report/r/result?wait={TIMEOUT}") == (200, [str(each) for each in range(40)])
     assert trips.json("parked") == []
 
 

@@ -4,7 +4,7 @@ import signal
 import unittest
 
 from fixtures import Case, needs_pyzmq, zmq
-from support import isolate
+from support import TIMEOUT, isolate
 from support.configurations import store_service
 
 
@@ -42,7 +42,7 @@ class Diagnosis(Case):
     @needs_pyzmq
     def test_another_version(self):
         with self.zmq_socket(zmq.ROUTER) as box, concurrent.futures.ThreadPoolExecutor() as pool:
-            box.rcvtimeo = 60_000
+            box.rcvtimeo = 1000 * TIMEOUT
             box.bind("tcp://127.0.0.1:5101")
             for version, body in ((b"\x02", []), (b"\x01", [b"4 1:9 5:store 1:a 0: 0"])):
                 findings = pool.submit(self.findings_with, store_service("a"))

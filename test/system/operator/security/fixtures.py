@@ -4,7 +4,7 @@ import socket
 import subprocess
 import unittest
 
-from support import optional_import, private_mounts, wait_until
+from support import TIMEOUT, optional_import, private_mounts, wait_until
 from support.configurations import store_service
 from support.service import Service
 
@@ -52,7 +52,7 @@ class Case(unittest.TestCase):
     def dealer(self, port, secret=None, server=None):
         dealer = self.zmq_socket(zmq.DEALER)
         self.addCleanup(dealer.close, 0)
-        dealer.rcvtimeo = 60_000
+        dealer.rcvtimeo = 1000 * TIMEOUT
         if secret:
             dealer.curve_publickey, dealer.curve_secretkey = self.certificate(secret)
             dealer.curve_serverkey = self.certificate(server)[0]
@@ -77,5 +77,5 @@ class Case(unittest.TestCase):
             self.addCleanup(subprocess.run, ["umount", "-nl", f"/etc/{name}"], check=True)
         self.dns = self.grid.enter_context(socket.socket(type=socket.SOCK_DGRAM))
         self.dns.bind(("127.0.0.1", 53))
-        self.dns.settimeout(60)
+        self.dns.settimeout(TIMEOUT)
         return self.grid.directory / "hosts"

@@ -1,7 +1,7 @@
 """A replica that needs a snapshot stays within the sizing table, and `status` waits for it."""
 import unittest
 
-from support import SANITIZED, isolate
+from support import SANITIZED, TIMEOUT, isolate
 from support.configurations import store_service
 from support.service import Service
 from support.service_case import groups_of
@@ -19,7 +19,7 @@ def write(redis, keys, value):
 
 class CatchUp(unittest.TestCase):
     def await_health(self, service):
-        process = service.popen("status", "status", service.file, "--wait", "120")
+        process = service.popen("status", "status", service.file, "--wait", str(2 * TIMEOUT))
         output, _ = process.communicate()
         self.assertEqual(process.returncode, 0, output)
 

@@ -2,7 +2,7 @@
 import shutil
 import unittest
 
-from support import isolate
+from support import TIMEOUT, isolate
 from support.configurations import store_service
 from support.service import Service
 
@@ -14,7 +14,7 @@ class DataDirectory(unittest.TestCase):
             shutil.rmtree(grid.data("a"))
             result = grid.run("call", grid.file, "kv", "put a 1", "--timeout", "3")
             self.assertNotEqual(result.returncode, 0)
-            self.assertGreater(grid.processes["a"].wait(60), 0)
+            self.assertGreater(grid.processes["a"].wait(TIMEOUT), 0)
             self.assertIn("deleted while in use", grid.log("a"))
 
     def test_the_owner_of_misplaced_data_is_named(self):

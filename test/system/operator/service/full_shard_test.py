@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-from support import isolate
+from support import isolate, scaled
 from support.configurations import store_service
 from support.resp import ReplyError
 from support.service import Service
@@ -20,7 +20,7 @@ from support.service_case import groups_of
 
 CAPACITY_MIB = int(os.environ.get("OVID_SHARD_MIB", 1024))
 ADVISED_MIB = 256 + 2 * CAPACITY_MIB  # This is the advice of docs/operating/checklist.md.
-PHASE_SECONDS_MAX = 1800
+PHASE_SECONDS_MAX = min(scaled(1800), 86_400)  # `status --wait` accepts at most a day.
 BATCH = 1000
 FILL = """for i = ARGV[1] + 0, ARGV[2] - 1 do
   redis.call('HSET', 'session:' .. i, 'user', 'u' .. i, 'role', 'member')

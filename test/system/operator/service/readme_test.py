@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from support import OVID, ROOT, TIMEOUT, isolate, wait_until
+from support import OVID, PATIENCE, ROOT, TIMEOUT, isolate, wait_until
 from support.cluster import Cluster
 from support.manual import Shell
 from support.processes import running_boxes
@@ -19,7 +19,7 @@ class Readme(unittest.TestCase):
         readme = (ROOT / "README.md").read_text(encoding="utf-8")
         first, *session = re.search(r"(?s)(\$ build/ovid grid .*?)```", readme)[1].splitlines()
         steps = [(line[2:], reply) for line, reply in zip(session[::2], session[1::2])]
-        status = "build/ovid status examples/store.toml --wait 20"
+        status = f"build/ovid status examples/store.toml --wait {PATIENCE}"
         with Cluster() as cluster:
             def run(line):
                 line = line.replace("build/ovid", shlex.quote(str(OVID)))

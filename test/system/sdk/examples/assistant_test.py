@@ -5,7 +5,7 @@ import sys
 
 import ovid
 import pytest
-from support import TIMEOUT, has_feature, wait_until
+from support import TIMEOUT, has_feature, scaled, wait_until
 from support.service import Service
 
 
@@ -20,7 +20,7 @@ def example():
 
 def test_the_example_passes_its_own_tests(example):
     subprocess.run([sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"],
-                   cwd=example.directory / "assistant", check=True, timeout=200)
+                   cwd=example.directory / "assistant", check=True, timeout=scaled(200))
 
 
 def test_the_story_finds_an_approval_that_counts_twice(example):

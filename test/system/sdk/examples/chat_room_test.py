@@ -15,7 +15,7 @@ import time
 
 import ovid
 import pytest
-from support import ROOT, TIMEOUT, browser, eventually, wait_until
+from support import ROOT, TIMEOUT, browser, eventually, scaled, wait_until
 
 EXAMPLE = ROOT / "examples/chat-room"
 PORT = 8140
@@ -248,4 +248,4 @@ def test_the_manual_quotes_the_back_end():
 
 def test_the_example_passes_its_own_tests():
     subprocess.run([sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"],
-                   cwd=EXAMPLE, check=True, timeout=200)
+                   cwd=EXAMPLE, check=True, timeout=scaled(200))

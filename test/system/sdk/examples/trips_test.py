@@ -15,7 +15,7 @@ import time
 import tomllib
 
 import pytest
-from support import LONG, ROOT, TIMEOUT, eventually, has_feature, namespaces, wait_until
+from support import LONG, ROOT, TIMEOUT, eventually, has_feature, namespaces, scaled, wait_until
 from support.disruptions import BOXES, Disrupted
 
 PROVIDER = runpy.run_path(str(ROOT / "examples/trip/provider.py"))
@@ -193,4 +193,4 @@ def test_trips_end_with_exact_seats_and_charges(language):
 @pytest.mark.parametrize("example", ["trip", "workflows"])
 def test_the_examples_pass_their_own_tests(example):
     subprocess.run([sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"],
-                   cwd=ROOT / "examples" / example, check=True, timeout=200)
+                   cwd=ROOT / "examples" / example, check=True, timeout=scaled(200))

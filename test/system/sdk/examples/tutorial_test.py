@@ -6,7 +6,7 @@ import shlex
 import shutil
 
 import pytest
-from support import ROOT, has_feature
+from support import ROOT, TIMEOUT, has_feature
 from support.manual import SHELLS, Shell, application_topics
 from support.tutorial import Reader, follow, page, patched
 
@@ -79,7 +79,7 @@ def test_a_new_application_answers_the_call_that_new_prints(tmp_path):
     with Shell("bash", tmp_path) as shell:
         printed = dict(re.findall(r"(run|call) it: (.*)", shell.run("ovid new bank && cd bank")))
         shell.run(printed["run"] + " >&2 & grid=$!")
-        shell.run("ovid status bank.toml --wait 60")
+        shell.run(f"ovid status bank.toml --wait {TIMEOUT}")
         shell.run(printed["call"], "null\n")
         shell.run("curl localhost:8082/Account/alice/balance", "500\n")
         shell.run("kill $grid; wait")

@@ -1,5 +1,6 @@
 // Tests what only JavaScript's client has; ../../libraries/clients_test.py has the common rules.
-// The arguments are the address of a gateway of mirror.mjs, and a certificate and its key.
+// The arguments are the address of a gateway of mirror.mjs, a timeout in seconds that only a
+// failing test reaches, and a certificate and its key.
 
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
@@ -12,9 +13,10 @@ import { inspect } from "node:util";
 import * as ovid from "../../../../src/sdk/js/ovid.mjs";
 import { CASES, Mirror, Reminder } from "./mirror.mjs";
 
-const [address, ...files] = process.argv.slice(2);
+const [address, seconds, ...files] = process.argv.slice(2);
+const TIMEOUT = Number(seconds);
 const [cert, key] = files.map((file) => readFileSync(file));
-const real = ovid.connect(address, { timeout: 60 });
+const real = ovid.connect(address, { timeout: TIMEOUT });
 
 /** Returns the address of a mock gateway, which ends with the test. */
 async function serve(context, handle, server = http.createServer()) {
@@ -35,7 +37,7 @@ async function held(context, events) {
     response.on("close", () => gateway.emit("close"));
     gateway.emit("request");
   });
-  return [ovid.connect(address, { timeout: 60 }), gateway];
+  return [ovid.connect(address, { timeout: TIMEOUT }), gateway];
 }
 
 test("every typed value arrives and returns exactly", async () => {
@@ -65,12 +67,12 @@ test("idempotency keys that differ stay different", async () => {
 });
 
 test("a workflow is started, signalled, cancelled and waited for", async () => {
-  const reminder = real.call(Reminder, "1", { wait: 60 });
+  const reminder = real.call(Reminder, "1", { wait: TIMEOUT });
   assert.equal(await reminder.begin(), null);
   const result = reminder.result();
   assert.equal(await reminder.set(new Date(5)), true);
   assert.deepEqual(await result, new Date(5));
-  const cancelled = real.call(Reminder, "2", { wait: 60 });
+  const cancelled = real.call(Reminder, "2", { wait: TIMEOUT });
   await cancelled.begin();
   assert.equal(await cancelled.cancel(), true);
   await assert.rejects(cancelled.result(), ovid.Refused);

@@ -24,7 +24,8 @@ def test_the_client(tmp_path):
     here = ROOT / "test/system/sdk/javascript"
     with one_box(here / "mirror.mjs") as service:
         service.start_all()
-        run(tmp_path, "node", here / "client.test.mjs", "127.0.0.1:8081", "cert", "key")
+        run(tmp_path, "node", here / "client.test.mjs", "127.0.0.1:8081", str(TIMEOUT),
+            "cert", "key")
 
 
 def project_of_the_page(directory, language):

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 import support
-from support import ROOT
+from support import ROOT, TIMEOUT
 from support.javascript import PACKAGES, one_box, run
 
 pytestmark = pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")
@@ -103,11 +103,12 @@ def test_a_refusal_of_another_copy_ends_a_task(backend, bank):
         ovid.serve(import.meta.url, { entities: { Order }, tasks: { charge } });""")
     (backend / "main.mjs").write_text("""import { connect } from "ovid-agents";
         import { Order } from "../bank/bank.mjs";
-        const order = connect("127.0.0.1:8081").startAndWait(Order, "k", { wait: 60 });
+        const wait = Number(process.argv[2]);
+        const order = connect("127.0.0.1:8081").startAndWait(Order, "k", { wait });
         console.log((await order.place()).result());""")
     with one_box(bank / "bank.mjs") as service:
         service.start_all()
-        assert run(backend, "node", "main.mjs") == "true 1\n"
+        assert run(backend, "node", "main.mjs", str(TIMEOUT)) == "true 1\n"
 
 
 def test_serve_rejects_another_name_than_clients_would_send(bank):

@@ -10,7 +10,7 @@ from decimal import Decimal
 
 import ovid
 import pytest
-from support import ROOT, wait_until
+from support import ROOT, TIMEOUT, wait_until
 
 SHOP = ROOT / "examples/shop"
 TALLY = '''
@@ -93,7 +93,7 @@ def test_a_client_calls_public_methods(service, tally):
             with pytest.raises(error, match=text):
                 call()
         it.call_by_name("Tally", "a", "send", to="b")
-        assert it.with_options(wait=30).call(Tally.nonzero, "b") == 1
+        assert it.with_options(wait=TIMEOUT).call(Tally.nonzero, "b") == 1
         with contextlib.suppress(ovid.CallError):  # The blocked box may give the call up.
             it.call(Tally.sleep, "b", 2.5)
     wait_until(lambda: "Tally/b/sleep has blocked" in service.log("tally1"), "the watchdog")
@@ -106,7 +106,7 @@ def test_a_client_starts_signals_cancels_and_awaits_workflows(service, tally):
     Pledge = tally.Pledge
     with ovid.Client(service.directory / service.file) as client:
         it = client.application("tally")
-        patient = it.with_options(wait=30)
+        patient = it.with_options(wait=TIMEOUT)
         assert [it.call(Pledge.open, key, "t") for key in "abc"] == [None] * 3
         with pytest.raises(ovid.NotYet):
             it.result(Pledge.open, "a")

@@ -9,7 +9,7 @@ import sys
 import time
 
 import support
-from support import eventually, isolate
+from support import eventually, isolate, scaled
 from support.service import Service
 
 APPLICATION = '''
@@ -67,7 +67,7 @@ class Box(Service):
             self.it.call_by_name("Counter", "00000000", "fan_out", arm=arm,
                                  keys=list(keys[first:first + SENDS_PER_CALL]))
             if number % CALLS_PER_WAVE == 0 or first + SENDS_PER_CALL >= len(keys):
-                assert eventually(lambda: time.sleep(0.5) or self.held()["sends"] == 0, 600)
+                assert eventually(lambda: time.sleep(0.5) or self.held()["sends"] == 0, scaled(600))
 
     def call_each(self, keys):
         for key in keys:

@@ -7,7 +7,7 @@ import sys
 import uuid
 
 import support
-from support import isolate
+from support import TIMEOUT, isolate
 from support.service import Service
 
 APPLICATION = '''
@@ -79,7 +79,7 @@ def measure_workflows(count=600):
         def finish():
             for _ in range(count):
                 grid.it.call_by_name("Order", key := str(uuid.uuid4()), "place")
-            grid.it.with_options(wait=30).call_by_name("Order", key, "result")
+            grid.it.with_options(wait=TIMEOUT).call_by_name("Order", key, "result")
             return grid.stored()
 
         print(f"an empty box: {grid.processes['a'].rss_kib() >> 10} MiB")

@@ -14,6 +14,7 @@ import ovid
 import pytest
 from ovid._applications.application import Application
 from ovid._native import End, Question, Tables
+from support import TIMEOUT
 
 MANUAL = pathlib.Path(__file__).parents[4] / "docs/applications/tables.md"
 Name = NewType("Name", str)
@@ -245,7 +246,7 @@ def test_only_a_running_handler_that_is_no_query_changes_a_table(book):
     lambda self: setattr(self, "count", 1)])
 def test_a_thread_that_outlives_its_handler_raises_and_is_logged(effect, capfd):
     def late(entity):
-        assert has_returned.wait(60)
+        assert has_returned.wait(TIMEOUT)
         effect(entity)
 
     has_returned, futures = threading.Event(), []

@@ -3,6 +3,7 @@ import subprocess
 import sys
 
 import pytest
+from support import scaled
 
 AGENT = """\
 import ovid
@@ -19,8 +20,8 @@ GUARDED = f"if __name__ == '__main__':\n    {SIMULATE}\n"
 
 
 def run(directory, *arguments):
-    return subprocess.run([sys.executable, *arguments], cwd=directory, text=True, timeout=200,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return subprocess.run([sys.executable, *arguments], cwd=directory, text=True,
+                          timeout=scaled(200), stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def write(directory, ending=GUARDED, handler="self.send(sender, text)", most=2):

@@ -1,7 +1,10 @@
-"""Celery, with the store as its broker and its result backend."""
+"""Celery, with the store as its broker and its result backend. The argument is a timeout."""
+import sys
+
 import celery
 from celery.contrib.testing.worker import start_worker
 
+TIMEOUT = int(sys.argv[1])
 app = celery.Celery("tasks", broker="redis://127.0.0.1:6381/0", backend="redis://127.0.0.1:6382/1")
 
 
@@ -10,7 +13,7 @@ def total(numbers):
     return sum(numbers)
 
 
-with start_worker(app, perform_ping_check=False, shutdown_timeout=60):
-    assert total.delay([1, 2]).get(timeout=60) == 3
-    assert celery.chord(total.s([i, i]) for i in range(5))(total.s()).get(timeout=60) == 20
-    assert app.control.ping(timeout=60, limit=1), "remote control uses Pub/Sub"
+with start_worker(app, perform_ping_check=False, shutdown_timeout=TIMEOUT):
+    assert total.delay([1, 2]).get(timeout=TIMEOUT) == 3
+    assert celery.chord(total.s([i, i]) for i in range(5))(total.s()).get(timeout=TIMEOUT) == 20
+    assert app.control.ping(timeout=TIMEOUT, limit=1), "remote control uses Pub/Sub"

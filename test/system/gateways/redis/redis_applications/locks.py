@@ -1,14 +1,16 @@
-"""redis-py's Lock and transaction, from clients of different boxes."""
+"""redis-py's Lock and transaction, from clients of different boxes. The argument is a timeout."""
 import concurrent.futures
+import sys
 
 import redis
 
+TIMEOUT = int(sys.argv[1])
 clients = [redis.Redis("127.0.0.1", port) for port in (6381, 6382, 6383)]
-with clients[0].lock("lock", timeout=60) as lock:
+with clients[0].lock("lock", timeout=TIMEOUT) as lock:
     assert not clients[1].lock("lock").acquire(blocking=False)
-    assert lock.extend(60) and lock.reacquire() and lock.owned()
+    assert lock.extend(TIMEOUT) and lock.reacquire() and lock.owned()
 assert clients[1].lock("lock", timeout=0.05).acquire(blocking=False)
-assert clients[2].lock("lock").acquire(blocking_timeout=30), "the lease ends"
+assert clients[2].lock("lock").acquire(blocking_timeout=TIMEOUT / 2), "the lease ends"
 
 
 def increment(pipeline):
