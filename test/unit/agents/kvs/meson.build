@@ -4,8 +4,15 @@ unit_services += files(
   'store_request_test.cpp',
 )
 
-test('unit keyspace', executable('unit_keyspace', 'keyspace_test.cpp', 'script_test.cpp',
-    override_options: test_options, link_args: test_linker, link_with: kvs,
-    cpp_args: '-DOVID_REDIS_MANUAL="@0@"'.format(meson.project_source_root() / 'docs/reference/redis.md'),
-    dependencies: [core_dep, gtest]),
-  protocol: 'gtest', suite: ['unit', 'quick'], timeout: 300)
+unit_keyspace = executable('unit_keyspace', 'keyspace_test.cpp', 'script_test.cpp',
+  cpp_args: '-DOVID_REDIS_MANUAL="docs/reference/redis.md"',
+  override_options: test_options, link_args: test_linker, link_with: kvs,
+  dependencies: [core_dep, gtest])
+# The case that reads the manual is a test of its own, because it belongs to another stage.
+manual_case = 'CommandTable.TheManualListsIt'
+without_manual = environment()
+without_manual.prepend('GTEST_FILTER', '-' + manual_case)
+test('unit keyspace', unit_keyspace, env: without_manual, protocol: 'gtest', suite: ['unit', 'quick'],
+  timeout: 300)
+test('redis manual', unit_keyspace, args: '--gtest_filter=' + manual_case, protocol: 'gtest',
+  workdir: meson.project_source_root(), suite: ['rules', 'quick'])
