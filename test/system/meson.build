@@ -165,10 +165,16 @@ elif get_option('b_sanitize') == 'none'
     args: ['-c', 'print("skipped: needs pybind11 and the headers of Python 3.11+"); exit(77)'])
 endif
 
+# These start first, because they would otherwise run alone at the end of their stage.
+slow = ['sdk/examples/tutorial', 'sdk/go/go', 'sdk/go/go_module', 'sdk/examples/chat_room',
+  'gateways/http/http', 'gateways/http/streams', 'sdk/javascript/javascript',
+  'verify/explore/command', 'verify/explore/application', 'verify/explore/fidelity',
+  'verify/explore/application_search and guide', 'workers/hooks', 'workers/workers',
+  'operator/applications/developing', 'operator/applications/operating_entities']
 foreach row : rows
   runner = row[2]
   foreach name : row[1]
-    test(row[0] / name, runner[0], kwargs: row[3],
+    test(row[0] / name, runner[0], kwargs: row[3], priority: row[0] / name in slow ? 1 : 0,
       args: [runner[1], files(row[0] / name.split()[0] + '_test.py'), row.get(4, [])])
   endforeach
 endforeach

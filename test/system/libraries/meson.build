@@ -3,7 +3,8 @@ if python_package.length() > 0
       'exemptions']
     test('libraries' / name, package_python, args: [pytest[1], files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300, suite: regular_system,
-      is_parallel: name != 'client_policy')
+      is_parallel: name != 'client_policy',
+      priority: {'client_policy': 2, 'clients': 1}.get(name, 0))
   endforeach
   test('libraries/libraries long', package_python,
     args: [pytest[1], files('libraries_test.py'), '-k', 'random_workflows'],
