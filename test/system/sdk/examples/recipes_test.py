@@ -11,7 +11,6 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -20,16 +19,14 @@ import ovid
 import pytest
 from support import ROOT, TIMEOUT, wait_until
 from support.service import Service
+from support.stack import SITE, STACK, require_stack
 
-STACK = pathlib.Path(os.environ.get("OVID_BUILD", ROOT / "build"), "deployment/stack")
-SITE = STACK / "lib/python{}.{}/site-packages".format(*sys.version_info)
 PAGE = (ROOT / "docs/applications/recipes.md").read_text()
 TYPES = {"python": "python:app", "go": "worker:./app", "js": "worker:app.mjs"}
 DATABASE_URL = "postgresql://postgres@127.0.0.1:5490/postgres?sslmode=disable"
 BATCH = 25  # A batch has more tasks than any pool has connections.
 
-pytestmark = pytest.mark.skipif(
-    not SITE.exists(), reason="test/system/deployment/prepare has not created stack")
+require_stack()
 
 
 class Postgres(contextlib.ExitStack):

@@ -1,6 +1,9 @@
 """The models of pydantic 2 as the values of entities."""
 import dataclasses
+import importlib
 import json
+import os
+import sys
 import uuid
 from datetime import datetime, time
 from decimal import Decimal
@@ -15,8 +18,13 @@ from ovid._native import End
 from ovid._values.json_form import Form
 from ovid._values.unset import MARK
 from support import ROOT
+from support.stack import SITE, require_stack
 
-REASON = "it needs pydantic 2, which newest_runtimes.py has in suite long"
+if os.environ.get("OVID_USES_STACK"):
+    require_stack()
+    sys.path.insert(0, str(SITE))
+    assert importlib.import_module("pydantic").VERSION >= "2"
+REASON = "it needs pydantic 2, which is downloaded for the test in suite long"
 pydantic = pytest.importorskip("pydantic", reason=REASON)
 if pydantic.VERSION.startswith("1."):
     pytest.skip(REASON, allow_module_level=True)
