@@ -103,6 +103,37 @@ install_npm_packages() (
         echo "$lock" >node_modules/.lock-checksum
 )
 
+# unpack <package> <command>: provides the command in build-tools/usr, unless it is in PATH.
+unpack() {
+    if command -v "$2" >/dev/null || ! command -v dpkg-deb >/dev/null; then return; fi
+    (
+        mkdir -p "$repo/build-tools" && cd "$repo/build-tools" || exit 1
+        apt-get download "$1" || { apt-get update && apt-get download "$1"; }
+        dpkg-deb --extract "$1"_*.deb .
+    ) </dev/null >/dev/null 2>&1 || echo "$2 is unavailable; the tests that need it will be skipped."
+}
+
+# install_for_stages: installs all that the stages of ./check need.
+install_for_stages() {
+    install_packages build features test optional package extended lint || return 1
+    install_npm_packages || echo "Packages: npm has not installed the tools for JavaScript."
+    # Installing these packages would start a daemon.
+    unpack nginx nginx
+    unpack prometheus promtool
+    unpack prometheus-redis-exporter prometheus-redis-exporter
+}
+
+# build_with_clang <arguments of build_folder>: prefers clang, which has other warnings than g++,
+# and compiles with sanitizers in half the time.
+build_with_clang() {
+    number=$(clang_number) launcher=
+    if command -v "clang++-$number" >/dev/null && has_package "libclang-rt-$number-dev"; then
+        ! command -v ccache >/dev/null || launcher='ccache '
+        export CC="${launcher}clang-$number" CXX="${launcher}clang++-$number"
+    fi
+    build_folder "$@"
+}
+
 # install_missing: installs `needed` and what can be had of `optional`; for the latter alone nobody
 # is asked for a password.
 install_missing() {

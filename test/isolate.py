@@ -2,7 +2,7 @@
 """Runs one test in isolation, so that tests can run in parallel and leave nothing behind.
 
 usage: isolate.py COMMAND [ARGUMENT...]   exit status: the command's, or 128 + its fatal signal
-       isolate.py --jobs                  prints how many tests to run at once on this machine
+       isolate.py --jobs                  prints how many tests of real processes to run at once
 
 The command gets its own TMPDIR and XDG_RUNTIME_DIR, which are removed afterwards, and its own
 network, PID and mount namespaces: all ports are free, and no process or mount outlives the test.
@@ -14,6 +14,8 @@ nohup does, is not passed on. test/ is on the PYTHONPATH of the command, for the
 Where network namespaces are unavailable, a lock serializes the tests, except those that have
 TEST_USES_PORTS=0 in their environment. Waiting for the lock counts toward Meson's timeout, so
 --jobs prints 1 there.
+
+OVID_TIMEOUT_MULTIPLIER, which multiplies the waits within a test, is 4 unless it is set.
 
 With OVID_REPORT_CPU=1, a last line on standard error has the CPU time of the test's processes.
 
@@ -37,7 +39,7 @@ sys.dont_write_bytecode = True
 from support import LIBC, export_support, ignore_signal, private_mounts  # noqa: E402
 from lab import namespace  # noqa: E402
 
-JOBS_PER_CPU = 3  # most tests wait for timers most of the time
+JOBS_PER_CPU = 3  # tests of real processes wait for timers most of the time
 TMPDIR_LENGTH_MAX = 24  # the path of a Unix socket is limited to 107 bytes
 STOP_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
 CLONE_NEWPID = 0x20000000
@@ -133,6 +135,7 @@ def main(arguments: List[str]) -> int:
         print(__doc__, file=sys.stderr)
         return 2
     export_support(True)
+    os.environ.setdefault("OVID_TIMEOUT_MULTIPLIER", "4")  # the same as in the setups of Meson
     # Some tests run a whole grid in one process, and a login allows only 1024 descriptors.
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))

@@ -15,18 +15,19 @@ python = import('python').find_installation('python3')
 
 # Every test runs in namespaces of its own. The suite `long` runs only with `--setup all`. The label
 # `nightly` moves a test from ./check --ci, or from --release if it is long, to ./check --all.
-# docs/internals/tests.md says which suites each option of ./check runs.
-isolate = [python, '-B', meson.current_source_dir() / 'isolate.py']
+# .ci/stages.py assigns the tests to the stages of ./check.
+isolated = {'exe_wrapper': [python, '-B', meson.current_source_dir() / 'isolate.py'],
+  'timeout_multiplier': 4}  # The default of OVID_TIMEOUT_MULTIPLIER in isolate.py is the same.
 # A setup can only exclude suites. So that plain `meson test` runs just the suite `quick`, every other
 # test is in one of these; the label `regular` is for the suites that also have quick tests.
 not_quick = ['bench', 'cable', 'faults', 'fuzz', 'lint', 'long', 'net', 'nightly', 'regular', 'view']
 setup_env = {'OVID_SANITIZED': get_option('b_sanitize') == 'none' ? '0' : '1'}
-add_test_setup('quick', exe_wrapper: isolate, exclude_suites: not_quick,
+add_test_setup('quick', kwargs: isolated, exclude_suites: not_quick,
   env: setup_env + {'OVID_QUICK': '1'}, is_default: true)
-add_test_setup('ci', exe_wrapper: isolate, exclude_suites: ['long', 'lint', 'nightly'],
+add_test_setup('ci', kwargs: isolated, exclude_suites: ['long', 'lint', 'nightly'],
   env: setup_env)
-add_test_setup('regular', exe_wrapper: isolate, exclude_suites: ['long', 'lint'], env: setup_env)
-add_test_setup('all', exe_wrapper: isolate, exclude_suites: 'lint', env: setup_env)
+add_test_setup('regular', kwargs: isolated, exclude_suites: ['long', 'lint'], env: setup_env)
+add_test_setup('all', kwargs: isolated, exclude_suites: 'lint', env: setup_env)
 quick_system = ['system', 'quick']
 long_test = {'suite': 'long', 'env': {'OVID_LONG': '1'}, 'timeout': 1800}
 regular_system = ['system', 'regular']

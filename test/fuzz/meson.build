@@ -20,7 +20,7 @@ foreach target, sources : fuzz_targets
 endforeach
 test('fuzz seeds', python, args: ['-B', files('corpus.py'), '--check'], suite: 'fuzz')
 
-# ./check --all passes --seconds. The fuzzers are built in build-fuzz; without clang the test
+# ./check passes --seconds. The fuzzers are built in build-fuzz; without clang the test
 # is skipped.
 test('fuzzers', python, args: ['-B', files('run')],
   suite: ['long', 'timed'], is_parallel: false, timeout: 0)

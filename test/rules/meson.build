@@ -25,7 +25,7 @@ test('packages', python, args: ['-B', files('packages_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
 test('check, demo and .ci/run', python, args: ['-B', files('top_commands_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
-test('check resumes', python, args: ['-B', files('resume_test.py')],
+test('stages of check', python, args: ['-B', files('stages_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)
 test('setup', python, args: ['-B', files('setup_test.py')],
   suite: ['rules', 'nightly'], timeout: 300)

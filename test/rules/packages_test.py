@@ -99,41 +99,41 @@ class OptionalPackagesTest(CommandsTest):
     def test_only_ci_needs_the_linters_and_the_browser(self) -> None:
         self.lack("mypy", "chromium")
         self.assertIn("all installed", self.run_command("check"))
-        self.assertIn("installing mypy chromium", self.run_command(".ci/run"))
+        self.assertIn("installing mypy chromium", self.run_command(".ci/run", "build"))
 
     def test_check_continues_without_what_is_optional_and_names_it(self) -> None:
         self.not_root()
         for missing in (["gnuplot-nox"], ["iproute2", "clang-format-14"], list(self.OPTIONAL)):
             self.lack(*missing)
             self.assertIn(f"Packages: continuing without {' '.join(missing)} (optional).\n",
-                          self.run_command("check", "--ci"))
+                          self.run_command("check", "build"))
         self.lack("gnuplot-nox", "libgtest-dev")
         self.assertIn("install --no-install-recommends libgtest-dev\n",
-                      self.run_command("check", "--ci", status=1))
+                      self.run_command("check", "build", status=1))
 
     def test_no_password_is_requested_for_what_is_optional(self) -> None:
         self.tool("id", "#!/bin/sh\necho 1000\n")
         self.tool("sudo", '#!/bin/sh\necho "sudo $*" >>"$TOOLS/calls"\n'
                           'echo "sudo: a password is required" >&2\nexit 1\n')
         self.lack("gnuplot-nox")
-        output = self.run_command("check", "--ci")
+        output = self.run_command("check", "build")
         self.assertIn("Packages: continuing without gnuplot-nox (optional).\n", output)
         self.assertNotIn("could not be installed", output)
         self.assertEqual(self.apt_calls(), ["sudo -n true"])
 
     def test_what_is_optional_is_installed_by_root(self) -> None:
         self.lack(*self.OPTIONAL)
-        self.assertNotIn("without", self.run_command("check", "--ci"))
+        self.assertNotIn("without", self.run_command("check", "build"))
         self.assertRegex(self.apt_calls()[1], " ".join(self.OPTIONAL) + "$")
 
     def test_what_is_optional_does_not_prevent_the_rest(self) -> None:
         self.lack("gnuplot-nox", "libgtest-dev")
         self.write("refused", "gnuplot-nox")
-        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--ci"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "build"))
         self.assertIn("libgtest-dev", (self.tools / "installed").read_text().split())
         self.calls()
         self.write("failures", "first", "second")
-        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "--ci"))
+        self.assertIn("continuing without gnuplot-nox", self.run_command("check", "build"))
 
     def test_what_a_package_provides_is_enough(self) -> None:
         self.not_root()
@@ -147,22 +147,22 @@ class OptionalPackagesTest(CommandsTest):
             self.lack("clang-14", "libclang-rt-14-dev")
             with (self.tools / "installed").open("a") as text:
                 text.write(f"clang-{number}\nlibclang-rt-{number}-dev\n")
-            self.assertIn("Packages: all installed.\n", self.run_command("check", "--ci"))
+            self.assertIn("Packages: all installed.\n", self.run_command("check", "build"))
         self.not_root()
         self.lack("clang-14")
         with (self.tools / "installed").open("a") as text:
             text.write("clang-15\n")
-        self.assertIn("without clang-14 (optional)", self.run_command("check", "--ci"))
+        self.assertIn("without clang-14 (optional)", self.run_command("check", "build"))
 
     def test_where_the_distribution_has_others_those_are_installed(self) -> None:
         self.lack(*self.OPTIONAL)
         self.write("unknown", "clang-format-14", "clang-14", "libclang-rt-14-dev")
         self.write("clang", "19")
         self.assertIn("continuing without clang-format-14 (optional).\n",
-                      self.run_command("check", "--ci"))
+                      self.run_command("check", "build"))
         self.assertRegex(self.apt_calls()[1],
                          "iproute2 clang-19 libclang-rt-19-dev gnuplot-nox tshark$")
-        self.run_command("check", "--ci")
+        self.run_command("check", "build")
         self.assertEqual(self.apt_calls(), [])
 
 

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 from typing import Dict, List
 
-sys.dont_write_bytecode = True
+from support import TIMEOUT
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent.parent
 REAL = ("sh", "env", "sed", "head", "tail", "awk", "readlink", "mktemp", "rm", "cat", "flock",
@@ -60,27 +60,25 @@ setup) folder=$2 && shift 2 && mkdir -p "$folder/meson-info" "$folder/meson-priv
     touch "$folder/build.ninja" "$folder/meson-private/coredata.dat"
     printf '{"directories": {"source": "%s", "build": "%s"}}' "$PWD" "$PWD/$folder" \\
         >"$folder/meson-info/meson-info.json"
+    echo '[{"name": "a", "suite": ["ovid:unit", "ovid:quick"], "depends": ["x"]},
+        {"name": "b", "suite": ["ovid:system", "ovid:quick"], "depends": ["x"]}]' \\
+        >"$folder/meson-info/intro-tests.json"
     { echo "[options]" && for option; do option=${option#-D}
         echo "${option%%=*} = ${option#*=}"; done; } >"$folder/meson-private/cmd_line.txt" ;;
-test) mkdir -p "$3/meson-logs" && cp "$TOOLS/testlog.txt" "$3/meson-logs/$5-quick.txt"
-    cat "$TOOLS/testlog.txt"
-    grep -q '^Fail: *0' "$TOOLS/testlog.txt" ;;
+test) mkdir -p "$3/meson-logs" && echo '{"name": "ovid:unit / a", "result": "OK", "duration": 1,
+    "stdout": ""}' | tr -d '\n' >"$3/meson-logs/$7-$5.json" ;;
 esac
 """
 NINJA = """#!/bin/sh
 echo "ninja $*" >>"$TOOLS/calls"
 [ ! -f "$TOOLS/broken" ]
 """
-TEST_LOG = """1/9 unit base OK
-Ok:                 99
-a test that prints what looks like a summary
-
-Ok:                 {}
-Expected Fail:      0
-Fail:               {}
-Unexpected Pass:    0
-Skipped:            {}
-Timeout:            {}
+PYTHON = f"""#!/bin/sh
+case $* in
+*check.py*) exec '{sys.executable}' "$@" ;;
+*--jobs) echo 6000 ;;
+*) echo "python3 $*" >>"$TOOLS/calls" ;;
+esac
 """
 
 
@@ -101,7 +99,7 @@ class CommandsTest(unittest.TestCase):
                            ("apt-cache", APT_CACHE), ("sudo", SUDO),
                            ("meson", MESON), ("ninja", NINJA), ("sleep", "#!/bin/sh\n"),
                            ("id", "#!/bin/sh\necho 0\n"),
-                           ("python3", '#!/bin/sh\necho "python3 $*" >>"$TOOLS/calls"\n')):
+                           ("python3", PYTHON)):
             self.tool(name, text)
         listed = (REPOSITORY / "packages.txt").read_text().splitlines()
         self.listed = [line.split()[0] for line in listed if re.match(r"[^#\s]", line)]
@@ -109,7 +107,6 @@ class CommandsTest(unittest.TestCase):
         for name in ("unknown", "refused"):
             self.write(name)
         self.write("clang", "14")
-        self.tests(passed=20)
 
     def tool(self, name: str, text: str) -> None:
         (self.tools / name).unlink(missing_ok=True)  # may be a link to the real program
@@ -126,16 +123,12 @@ class CommandsTest(unittest.TestCase):
     def write(self, name: str, *lines: str) -> None:
         (self.tools / name).write_text("".join(line + "\n" for line in lines))
 
-    def tests(self, passed: int = 0, failed: int = 0, skipped: int = 0, late: int = 0) -> None:
-        """The summary that each Meson run prints."""
-        (self.tools / "testlog.txt").write_text(TEST_LOG.format(passed, failed, skipped, late))
-
     def run_command(self, name: str, *options: str, status: int = 0, **variables: str) -> str:
         environment: Dict[str, str] = {"PATH": str(self.tools), "TOOLS": str(self.tools),
-                                       "MESON_TESTTHREADS": "6", **variables}
+                                       **variables}
         done = subprocess.run([str(self.checkout / name), *options], cwd="/", env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False, timeout=60)
+                              stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
 

@@ -1,4 +1,5 @@
-"""What `meson test` selects in the given build directory: by default, and in the manual."""
+"""What `meson test` selects in the given build directory: by default, in the stages of ./check,
+and in the manual."""
 import json
 import pathlib
 import re
@@ -11,6 +12,10 @@ REPOSITORY = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(sys.argv.pop(1))
 # These pages are about a user's own project.
 FOREIGN_PAGES = ("cpp-tutorial.md",)
+OPENS_A_PAGE = re.compile(r'/ f?"(docs|README.md)|application_topics|support.tutorial')
+
+sys.path.insert(0, str(REPOSITORY / ".ci"))
+import stages  # noqa: E402
 
 
 def introspect(kind):
@@ -24,7 +29,7 @@ def selected(*arguments):
 
 
 def documented_commands():
-    pages = [REPOSITORY / "check", *REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"),
+    pages = [*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"),
              *REPOSITORY.glob("test/**/*.md"), *REPOSITORY.glob("test/**/meson.build")]
     for page in pages:
         if page.name not in FOREIGN_PAGES:
@@ -48,6 +53,27 @@ class SuitesTest(unittest.TestCase):
         needed = {names[target] for test in introspect("tests") if "ovid:lab" in test["suite"]
                   for target in test["depends"]}
         self.assertEqual(needed, {"ovid-labs"})
+
+    def test_each_test_has_one_stage_and_each_stage_has_work(self):
+        staged = []
+        has_long_tests = any("ovid:planted" in test["suite"] for test in introspect("tests"))
+        for stage, name in stages.LIST_OF.items():
+            tests = [test["name"] for test in stages.tests_of(stage, BUILD)]
+            if name == "ci" or has_long_tests:
+                self.assertEqual(bool(tests), bool(stage.tests), stage.name)
+            staged += tests if name != "quick" and not stage.sanitized_at else []
+        self.assertCountEqual(staged, [test["name"] for test in introspect("tests")])
+
+    def test_the_quick_stages_are_the_quick_suite(self):
+        self.assertCountEqual([test["name"] for stage in stages.LISTS["quick"]
+                               for test in stages.tests_of(stage, BUILD)], selected())
+
+    def test_a_test_that_opens_a_page_is_in_a_stage_that_does_not_ignore_the_manual(self):
+        for stage in (stage for stage in stages.LIST_OF if stage.ignores):
+            for test in stages.tests_of(stage, BUILD):
+                for script in (word for word in test["cmd"] if word.endswith(".py")):
+                    self.assertIsNone(OPENS_A_PAGE.search(pathlib.Path(script).read_text("utf-8")),
+                                      f"move {test['name']} out of the stage {stage.name}")
 
     def test_documented_commands_run_the_tests_that_they_name(self):
         defined = {test["name"] for test in introspect("tests")}

@@ -1,4 +1,4 @@
-"""Makes unittest and pytest print each skipped case in the form that .ci/skipped.awk lists."""
+"""Makes unittest and pytest print each skipped case in the form that .ci/results.py reads."""
 import unittest
 
 

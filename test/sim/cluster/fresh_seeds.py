@@ -2,6 +2,7 @@
 batches of seeds, until the time is up. A campaign that fails leaves the rotation.
 """
 import argparse
+import os
 import pathlib
 import random
 import shlex
@@ -55,7 +56,8 @@ def main():
     parser.add_argument("campaigns", nargs="*", metavar="PROGRAM NAME")
     parser.add_argument("--seconds", type=float, default=600,
                         help="no batch starts later (default: 600)")
-    parser.add_argument("--first-seed", type=int, default=random.randrange(1, 2**32))
+    parser.add_argument("--first-seed", type=int,
+                        default=os.environ.get("OVID_SEED") or random.randrange(1, 2**32))
     options = parser.parse_args()
     runs = [(name, program, read_campaign(name)["run"])
             for program, name in zip(options.campaigns[::2], options.campaigns[1::2])
