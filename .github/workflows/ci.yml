@@ -14,51 +14,38 @@ permissions:
   contents: read
 
 jobs:
-  check:
-    name: ${{ github.event_name == 'schedule' && 'nightly' || 'tests' }}
+  plan:
     runs-on: ubuntu-24.04
-    container:
-      image: debian:12
-      options: --privileged --init
-    timeout-minutes: 120
-    env:
-      XDG_CACHE_HOME: /var/cache/ovid-ci
-      CCACHE_MAXSIZE: 1G
-      # Each run installs the compilers anew, so their times of modification may differ.
-      CCACHE_COMPILERCHECK: content
+    outputs:
+      stages: ${{ steps.plan.outputs.stages }}
+      seed: ${{ steps.plan.outputs.seed }}
     steps:
-      - name: Install git, so that the checkout is a clone
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Restore the objects of ccache and the verdicts of the linters
-        uses: actions/cache/restore@v4
-        with:
-          path: ${{ env.XDG_CACHE_HOME }}
-          key: debian-12-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: debian-12-
-      - name: Install micromamba, which downloads the newest Python, Go and Node.js
-        if: github.event_name == 'schedule'
-        uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '--ci' }}
-      - name: Save both caches, also after a failed test
-        uses: actions/cache/save@v4
-        if: always()
-        with:
-          path: ${{ env.XDG_CACHE_HOME }}
-          key: debian-12-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v4
-        if: failure()
-        with:
-          name: logs
-          path: |
-            build*/meson-logs
-            build-fuzz/findings
+      - name: List the stages, all of which are due in a new clone
+        id: plan
+        env:
+          LIST: ${{ github.event_name == 'schedule' && '--all' || '--ci' }}
+        run: |
+          ./check "$LIST" --status | cut -d ' ' -f 1 | jq -cRn '[inputs] - ["build"]' |
+            sed 's/^/stages=/' >>"$GITHUB_OUTPUT"
+          if [ "$LIST" = --all ]; then date +seed=%Y%m%d; else echo seed=1; fi >>"$GITHUB_OUTPUT"
+
+  # The other stages wait for this one, so that they find its objects in the cache.
+  build:
+    uses: ./.github/workflows/stage.yml
+    with:
+      stage: build
+
+  stages:
+    needs: [plan, build]
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.plan.outputs.stages) }}
+    uses: ./.github/workflows/stage.yml
+    with:
+      stage: ${{ matrix.stage }}
+      seed: ${{ needs.plan.outputs.seed }}
 
   debian-13:
     runs-on: ubuntu-24.04
