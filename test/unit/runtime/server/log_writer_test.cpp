@@ -236,18 +236,21 @@ TEST(LogWriter, LinesThatCannotBeWrittenAreCountedAndATruncatedLineGetsAnEnd) {
   getrlimit(RLIMIT_FSIZE, &before);
   const rlimit small{100, before.rlim_max};
   setrlimit(RLIMIT_FSIZE, &small);
+  std::string text;
   {
     LogWriter writer(descriptor, LogFormat::Text, {3});
     writer.push(std::string(79, 'a') + "\n");
     writer.push(std::string(79, 'b') + "\n");  // of which 20 fit
-    const auto end = Clock::now() + net_test::kPatience;
-    while (!has_met_the_limit() && Clock::now() < end) std::this_thread::yield();
+    net_test::eventually(has_met_the_limit);
     setrlimit(RLIMIT_FSIZE, &before);
     writer.push("after\n");
+    // The destructor waits only for kClosingMax, in which a busy machine may not run the thread.
+    net_test::eventually([&] {
+      text.resize(1000);
+      text.resize(static_cast<std::size_t>(pread(descriptor, text.data(), text.size(), 0)));
+      return text.ends_with("after\n");
+    });
   }
-  std::string text(1000, '\0');
-  const ssize_t count = pread(descriptor, text.data(), text.size(), 0);
-  text.resize(static_cast<std::size_t>(count));
   std::fclose(file);
   const std::string whole = std::string(79, 'a') + "\n" + std::string(20, 'b') + "\n";
   EXPECT_EQ(text.substr(0, whole.size()), whole);
