@@ -12,11 +12,11 @@ from projects import PLACES, GoProject, JavaScriptProject, Project, set_date
 from services import (DAY, LEVEL_5, LEVEL_6, LEVEL_7, MAIL_SEARCH, TRACEPARENT, V0_5,
                       application_fields, ended_workflows, entities, entity_contents, pending_work,
                       post, request, stored_work, unpacked)
-from support import has_feature, isolate, wait_until
+from support import TIMEOUT, has_feature, isolate, wait_until
 
 
 def read(key, at_least=0):
-    return request("GET", f"/Mailbox/{key}/read?at_least={at_least}&wait=60")[1]
+    return request("GET", f"/Mailbox/{key}/read?at_least={at_least}&wait={TIMEOUT}")[1]
 
 
 class Application(Project):
@@ -235,20 +235,21 @@ class StateOfLevels(unittest.TestCase):
             for key, result in {"finished": "early", "signalled": f"{before} queued sent 10 True",
                                 "waiting": f"{before} TimedOut sent 10 True",
                                 "cancelled": f"{before} Cancelled sent 10 False"}.items():
-                self.assertEqual(request("GET", f"/Mailbox/{key}/result?wait=60"), (200, result))
+                self.assertEqual(request("GET", f"/Mailbox/{key}/result?wait={TIMEOUT}"),
+                                 (200, result))
 
         self.open_twice("workflows", 4, check)
 
     def test_workflows_keep_their_runs_races_and_waiting_signals(self):
         def check(service):
             service.check("entities", service.file, "it", "retry", "--all")
-            self.assertEqual(request("GET", "/Mailbox/box/result?wait=60"),
+            self.assertEqual(request("GET", f"/Mailbox/box/result?wait={TIMEOUT}"),
                              (200, "True GaveUp Declined GaveUp x fresh quick slow 0 1 2"))
 
         self.open_twice("workflows", 1, check, LEVEL_6)
 
     def test_workflows_still_wait_for_expected_and_pending_events(self):
-        def result(key, seconds=60):
+        def result(key, seconds=TIMEOUT):
             return request("GET", f"/Mailbox/{key}/result?wait={seconds}")
 
         def check(service):
@@ -264,7 +265,8 @@ class StateOfLevels(unittest.TestCase):
     def test_provisional_deadlines_count_from_their_stamps(self):
         def check(_):
             wait_until(lambda: request("GET", "/Mailbox/old/result")[0] == 202, "the retention")
-            self.assertEqual(request("GET", "/Mailbox/busy/result?wait=60"), (200, "delivered"))
+            self.assertEqual(request("GET", f"/Mailbox/busy/result?wait={TIMEOUT}"),
+                             (200, "delivered"))
             self.assertEqual(request("GET", "/Mailbox/done/result"), (200, "empty"))
 
         self.open_twice("deadlines", 3, check, LEVEL_7)

@@ -11,7 +11,7 @@ from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project
 from services import (TRACE_ID, TRACEPARENT, V0_8, ended_workflows, entities, history,
                       history_fields, post, request)
-from support import has_feature, isolate, wait_until
+from support import TIMEOUT, has_feature, isolate, wait_until
 
 TRACED = f"inspect {TRACE_ID} {TRACEPARENT}"
 # These are the results of the open workflows, and of those that a timer and a send will start.
@@ -20,7 +20,7 @@ RESULTS = {"held": "paid", "plain": "timed out", "pending": "bug", "delayed": TR
 
 
 def result(place, kind):
-    return request("GET", f"/Visit/{place}-{kind}/result?wait=60")
+    return request("GET", f"/Visit/{place}-{kind}/result?wait={TIMEOUT}")
 
 
 class Visits(Project):

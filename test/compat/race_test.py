@@ -10,7 +10,7 @@ from urllib.parse import quote
 from fixtures import frozen
 from projects import PLACES, GoProject, JavaScriptProject, Project
 from services import MAIL_SEARCH, V0_7, entities, post, request, workflow_fields
-from support import isolate, wait_until
+from support import TIMEOUT, isolate, wait_until
 
 # These are the results of the workflows, by the end of their keys.
 RESULTS = {"signal": "late", "cancel": "cancelled", "timeout": "timed out", "handle": "carried",
@@ -35,7 +35,7 @@ class Sales(Project):
             self.assertEqual(post(f"/Sale/{place}-run%2B/note", text="fresh"), (200, True))
             self.assertEqual(post(f"/Sale/{place}-signal/note", text="late"), (200, True))
             self.assertEqual(post(f"/Sale/{place}-cancel/cancel"), (200, True))
-            replies = {kind: request("GET", f"/Sale/{place}-{quote(kind)}/result?wait=60")
+            replies = {kind: request("GET", f"/Sale/{place}-{quote(kind)}/result?wait={TIMEOUT}")
                        for kind in (*RESULTS, *CANCELLED)}
             self.assertEqual(replies, {**{kind: (200, result) for kind, result in RESULTS.items()},
                                        **dict.fromkeys(CANCELLED, (409, "refused"))})

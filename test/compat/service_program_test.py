@@ -14,7 +14,7 @@ from fixtures import frozen
 from services import (FAIR_SEARCH, LEVEL_4, SEARCH, V0_2, V0_3, V0_4, entity_contents, members,
                       peer_settings, program_settings, result_fields, stored_work, unpacked,
                       use_python_package)
-from support import isolate, wait_until
+from support import TIMEOUT, isolate, wait_until
 from support.service import Service
 
 
@@ -229,7 +229,8 @@ class PythonApplication(unittest.TestCase):
                 letter = {"to": place + "-receiver", "text": "first"}
                 self.assertEqual(call(place + "/post", letter, "--idempotency-key", "first"), 1)
                 self.assertEqual(call(place + "/post", letter), 4)
-                self.assertEqual(call(place + "-receiver/read", {"at_least": 4}, "--wait", "60"),
+                self.assertEqual(call(place + "-receiver/read", {"at_least": 4},
+                                      "--wait", str(TIMEOUT)),
                                  ["first", "bad", "last", "first"])
             wait_until(lambda: entity_contents(service)["log"]["state"]["size"] == 4, "a result")
 

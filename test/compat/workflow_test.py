@@ -32,7 +32,7 @@ class Desk(Project):
         for place in PLACES:
             self.assertEqual(post(f"/Order/{place}-receive/note", text="late"), (200, True))
             self.assertEqual(post(f"/Order/{place}-parent/cancel"), (200, True))
-            replies = {kind: request("GET", f"/Order/{place}-{quote(kind)}/result?wait=60")
+            replies = {kind: request("GET", f"/Order/{place}-{quote(kind)}/result?wait={TIMEOUT}")
                        for kind in (*RESULTS, *REFUSED)}
             self.assertEqual(replies, {**{kind: (200, result) for kind, result in RESULTS.items()},
                                        **dict.fromkeys(REFUSED, (409, "refused"))})

@@ -70,7 +70,7 @@ class Upgrade(ServiceCase):
         if box in self.service.processes:
             self.stop(box)
         self.service.start(box)
-        self.service.check("status", self.service.file, "--box", box, "--wait", "60")
+        self.service.check("status", self.service.file, "--box", box, "--wait", str(TIMEOUT))
         self.count_at(box)
 
     def expect_old_rules(self):

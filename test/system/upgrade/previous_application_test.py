@@ -14,7 +14,7 @@ import unittest
 
 from orders import Orders
 from releases import LEVELS, MixedService, previous_release
-from support import OVID, isolate, require_programs, wait_until
+from support import OVID, TIMEOUT, isolate, require_programs, wait_until
 from support.cluster import OPERATOR
 from support.service_case import apply
 
@@ -111,7 +111,8 @@ class Upgrade(unittest.TestCase):
     def connect(self, agent):
         client = self.enterContext(ovid.connect(list(ADDRESSES[agent].values())))
         # Each call has a trace, so each release must read the traces that the other has stored.
-        return client.with_options(timeout=120, traceparent=f"00-{'a' * 32}-{'b' * 16}-01")
+        return client.with_options(timeout=min(2 * TIMEOUT, 3600),
+                                   traceparent=f"00-{'a' * 32}-{'b' * 16}-01")
 
     def deposit(self, client, amount):
         """The amounts of a client are 1, 2, 3 and so on, so each reply tells what has counted."""
@@ -187,7 +188,7 @@ class Upgrade(unittest.TestCase):
             self.deposit(client, 1)
         total = sum(count * (count + 1) // 2 for count in self.deposits)
         with self.bank.stream_by_name("Totals", "all", "totals") as stream:
-            while (totals := stream.next(timeout=60)) != dict.fromkeys(
+            while (totals := stream.next(timeout=TIMEOUT)) != dict.fromkeys(
                     ("sends", "timers", "tasks"), total):
                 self.assertLessEqual(max(totals.values()), total, totals)
         print(f"{sum(self.deposits)} deposits")
