@@ -13,7 +13,7 @@ class Stage(NamedTuple):
     tests: str = ""  # patterns for the names of tests, and `@suite`s, separated by commas
     computes: bool = False  # whether its tests only compute, so that one runs on each core
     ignores: Tuple[str, ...] = MANUAL  # the files that neither its tests nor their build read
-    target: str = "program"  # what it builds besides the programs that its tests name
+    target: str = "all"  # what it builds besides the programs that its tests name
     sanitized_at: str = ""  # the level of optimization of its build in build-asan, if it has one
     omitted_cases: str = ""  # a file with patterns for the cases of GoogleTest that it leaves out
     downloads: str = ""  # the arguments of test/system/deployment/prepare
@@ -28,12 +28,12 @@ class Stage(NamedTuple):
 # A test's labels determine its list. It belongs to the first stage of that list that matches it.
 LISTS = {
     "quick": [
-        Stage("quick-unit", "@unit, @sim, @rules", computes=True, ignores=()),
-        Stage("quick-system", "*", ignores=()),
+        Stage("quick-unit", "@unit, @sim, @rules", computes=True, ignores=(), target="program"),
+        Stage("quick-system", "*", ignores=(), target="program"),
     ],
     "ci": [
-        Stage("build", target="all"),
-        Stage("manual", ignores=(), tests="""
+        Stage("build"),
+        Stage("manual", ignores=(), target="program", tests="""
             rule links, rule public_headers, rule suites, redis manual, page, library/mesh *,
             node/feed, node/signals, deployment/*, gateways/zmq_gateway, gateways/http/http,
             gateways/http/streams, gateways/redis/redis_differential, operator/cli/help,
@@ -43,11 +43,11 @@ LISTS = {
             sdk/examples/tutorial, sdk/go/*, sdk/javascript/client, sdk/python/tables,
             verify/maelstrom/workloads *"""),
         Stage("lint", "@lint, @rules", computes=True, target="build.ninja"),
-        Stage("unit", "@unit, @fuzz", computes=True),
-        Stage("sim", "@sim", computes=True),
-        Stage("labs", "@lab, @net, @cable, @view, lab_tools/*, node/*, boxes"),
-        Stage("sdk", "sdk/*, libraries/*, workers/*, verify/*"),
-        Stage("system", "*"),
+        Stage("unit", "@unit, @fuzz", computes=True, target="build.ninja"),
+        Stage("sim", "@sim", computes=True, target="program"),
+        Stage("labs", "@lab, @net, @cable, @view, lab_tools/*, node/*, boxes", target="program"),
+        Stage("sdk", "sdk/*, libraries/*, workers/*, verify/*", target="program"),
+        Stage("system", "*", target="program"),
         Stage("sanitizers", "@unit, @fuzz", computes=True, sanitized_at="0", target="build.ninja",
               omitted_cases=".ci/slow-with-sanitizers.txt"),
     ],
@@ -59,12 +59,13 @@ LISTS = {
         Stage("campaigns", "campaign *, @sim", computes=True),
         Stage("nightly-tools", "@rules, @bench, @faults, lab_tools/*, library/*", ignores=()),
         Stage("nightly-system", "@system, */*", ignores=()),
-        Stage("sanitizers-all", "@unit, @fuzz", computes=True, sanitized_at="0"),
+        Stage("sanitizers-all", "@unit, @fuzz", computes=True, sanitized_at="0",
+              target="build.ninja"),
         Stage("fuzzers", "fuzzers", time_share=1 / 16),
         Stage("seeds", "fresh seeds", time_share=1),
     ],
     "release": [
-        Stage("headers", "rule headers long", computes=True),
+        Stage("headers", "rule headers long", computes=True, target="build.ninja"),
         Stage("long-sim", "campaign long, lab * long, agreement long, verify/*", computes=True),
         Stage("long-nodes", "node/*, worlds long, wireshark/*, view/*, lab_tools/*, @lab"),
         Stage("long-paths", "faults/paths long"),
