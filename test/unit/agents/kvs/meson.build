@@ -14,5 +14,5 @@ without_manual = environment()
 without_manual.prepend('GTEST_FILTER', '-' + manual_case)
 test('unit keyspace', unit_keyspace, env: without_manual, protocol: 'gtest', suite: ['unit', 'quick'],
   timeout: 300)
-test('redis manual', unit_keyspace, args: '--gtest_filter=' + manual_case, protocol: 'gtest',
+test('redis manual', unit_keyspace, args: '--gtest_filter=' + manual_case,
   workdir: meson.project_source_root(), suite: ['rules', 'quick'])
