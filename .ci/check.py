@@ -1,18 +1,23 @@
-"""Runs the chosen stages, and sums them up. ./check starts this at the top of the checkout."""
+"""Runs the chosen stages, or those of them that are due. ./check starts this in the checkout."""
+import contextlib
+import hashlib
+import json
 import os
 import random
 import re
 import signal
+import subprocess
 import sys
 import time
-from typing import Dict, List, NoReturn
+from pathlib import Path
+from typing import List, NoReturn
 
-import record
 import runner
-from results import Result
+from results import Result, count, totals
 from stages import LIST_OF, LISTS_BY_OPTION, Stage
 
-FLAGS = ("--resume", "--status", "--totals")
+FLAGS = {"--resume", "--status", "--totals"}
+LOGS = Path("build/meson-logs")
 
 
 def usage_error(text: str) -> NoReturn:
@@ -28,16 +33,37 @@ def positive_integer(variable: str, default: int) -> int:
 
 def chosen_stages(words: List[str]) -> List[Stage]:
     names = [stage.name for stage in LIST_OF]
-    for word in words:
-        if word not in (*FLAGS, *LISTS_BY_OPTION, *names):
-            usage_error(f"unexpected argument: {word}" if word.startswith("-") else
-                        f"unknown stage `{word}`; expected one of {', '.join(names)}")
+    for word in sorted(set(words) - {*FLAGS, *LISTS_BY_OPTION, *names}):
+        usage_error(f"unexpected argument: {word}" if word.startswith("-") else
+                    f"unknown stage `{word}`; expected one of {', '.join(names)}")
     lists = [name for word in words for name in LISTS_BY_OPTION.get(word, [])]
-    if set(words) <= set(FLAGS):
+    if set(words) <= FLAGS:
         if "--resume" in words:
             usage_error("--resume needs --ci, --all, --release or a stage")
         lists = ["ci", "nightly", "release"] if "--status" in words else ["quick"]
     return [stage for stage in LIST_OF if stage.name in words or LIST_OF[stage] in lists]
+
+
+def hash_inputs(stage: Stage) -> str:
+    """Hashes the filters of cases, and the files that the stage does not ignore."""
+    ignored = " ".join(f"':(exclude,glob){pattern}'" for pattern in stage.ignores)
+    names = subprocess.run(f"git ls-files -z --cached --others --exclude-standard . {ignored}",
+                           shell=True, capture_output=True, check=False).stdout.split(b"\0")
+    digest = hashlib.sha256(repr((os.getenv("GTEST_FILTER"), os.getenv("PYTEST_ADDOPTS"))).encode())
+    for path in filter(os.path.lexists, sorted(map(os.fsdecode, names))):
+        content = Path(path).read_bytes() if os.path.isfile(path) else b""
+        link = os.readlink(path) if os.path.islink(path) else ""
+        digest.update(repr((path, link, os.access(path, os.X_OK), len(content))).encode() + content)
+    return digest.hexdigest() if any(names) else os.urandom(16).hex()  # Without git, none repeats.
+
+
+def earlier_pass(stage: Stage) -> List[Result]:
+    """The results of the stage's last run, or none if the stage is due."""
+    with contextlib.suppress(OSError, ValueError):
+        inputs, results = json.loads((LOGS / f"passed-{stage.name}").read_bytes())
+        if inputs == hash_inputs(stage) and not (stage.time_share or stage.command):
+            return [Result(*each) for each in results]
+    return []
 
 
 def is_expected(stage: Stage, skip: str) -> bool:
@@ -45,82 +71,60 @@ def is_expected(stage: Stage, skip: str) -> bool:
     return LIST_OF[stage] == "quick" or any(re.search(pattern, skip) for pattern in patterns)
 
 
-def count(results: List[Result], verdict: str) -> int:
-    return sum(result.verdict == verdict for result in results)
-
-
-def totals(results: List[Result]) -> str:
-    skipped = f", {count(results, 'skipped')} skipped" if count(results, "skipped") else ""
-    return f"{count(results, 'passed')} passed, {count(results, 'failed')} failed{skipped}"
-
-
 def run_stage(stage: Stage, deadline: float) -> List[Result]:
-    """An unexpected skip leaves the stage due, and fails it unless it belongs to --release."""
+    """Runs the stage, and records a pass unless its inputs have changed meanwhile."""
     print(f"\n== {stage.name}")
-    inputs = record.hash_inputs(stage)
-    (record.LOGS / f"passed-{stage.name}").unlink(missing_ok=True)
-    if not runner.build(stage):
-        return []
+    inputs, record = hash_inputs(stage), LOGS / f"passed-{stage.name}"
+    with contextlib.suppress(OSError):  # The build explains a directory that is not writable.
+        record.unlink()
     results = runner.run(stage, max(60, deadline - time.monotonic() - 120))  # 2 minutes to finish
     if not all(is_expected(stage, skip) for result in results for skip in result.skips):
-        results += [] if LIST_OF[stage] == "release" else [Result("unexpected skips", "failed")]
-    elif not count(results, "failed"):
-        record.remember(stage, inputs, results)
+        if LIST_OF[stage] != "release":  # Those stages only stay due.
+            results.append(Result("unexpected skips", "failed"))
+    elif count(results, "passed") and not count(results, "failed") and inputs == hash_inputs(stage):
+        LOGS.mkdir(parents=True, exist_ok=True)
+        record.write_text(json.dumps([inputs, results]))
     return results
-
-
-def summary_of(stage: Stage, results: List[Result], when: str) -> List[str]:
-    return [f"{stage.name:20} {totals(results)} {when}",
-            *(f"  FAILED: {result.name}" for result in results if result.verdict == "failed"),
-            *(f"  {'skipped' if is_expected(stage, skip) else 'UNEXPECTED skip'}: {skip}"
-              for result in results for skip in result.skips)]
-
-
-def print_slowest(results: Dict[str, List[Result]]) -> None:
-    durations = sorted((each.seconds, each.cpu_seconds, name, each.name)
-                       for name in results for each in results[name] if each.seconds)
-    if lines := ["{:5.0f} s {:5.0f} s  {}: {}\n".format(*each) for each in reversed(durations)]:
-        record.LOGS.mkdir(parents=True, exist_ok=True)
-        (path := record.LOGS / "check-durations").write_text("".join(lines), encoding="utf-8")
-        print(f"\n== the slowest tests, with duration and CPU time; {path} has all\n", *lines[:10],
-              sep="", end="")
 
 
 def main(words: List[str]) -> int:
     began, stages = time.monotonic(), chosen_stages(words)
     if "--status" in words:
-        due = [f"{stage.name:20} {LIST_OF[stage]}" for stage in stages if not record.recall(stage)]
+        due = [f"{stage.name:15} {LIST_OF[stage]}" for stage in stages if not earlier_pass(stage)]
         print("\n".join(due) or "No stage is due.")
         return 0
-    # Timeouts are meant to catch hangs, not slow machines.
     os.environ["OVID_TIMEOUT_MULTIPLIER"] = str(positive_integer("OVID_TIMEOUT_MULTIPLIER", 4))
     deadline = began + 60 * positive_integer("CHECK_MINUTES", 100 if "--all" in words else 15)
-    summary: List[str] = []
+    results: List[Result] = []
+    summary, durations = [], []
     if "--all" in words:  # The tests of real processes use this seed too, instead of seed 1.
         os.environ["OVID_SEED"] = str(positive_integer("OVID_SEED", random.randrange(1, 2**32)))
-        summary.append(f"To repeat these seeds: OVID_SEED={os.environ['OVID_SEED']} ./check --all")
-    is_quick = all(LIST_OF[stage] == "quick" for stage in stages)
-    results: Dict[str, List[Result]] = {}
-    if runner.shell("install_packages build features test optional" if is_quick else
-                    "install_for_stages") != 0:
-        stages, results["packages"] = [], [Result("packages", "failed")]
+        summary.append(f"The stages that have run now used OVID_SEED={os.environ['OVID_SEED']}.")
+    if runner.shell("install_packages build features test optional"
+                    if stages == chosen_stages([]) else "install_for_stages") != 0:
+        stages, results = [], [Result("packages", "failed")]
     for stage in stages:
-        stage_began, earlier = time.monotonic(), record.recall(stage) if "--resume" in words else []
-        results[stage.name] = earlier or run_stage(stage, deadline)
-        if not results[stage.name]:  # The next stages would only repeat the compiler's error.
-            results[stage.name] = [Result("build", "failed")]
-            summary.append(f"{stage.name:20} failed to build, so no further stage was run")
+        stage_began, earlier = time.monotonic(), earlier_pass(stage) if "--resume" in words else []
+        results += (latest := earlier or run_stage(stage, deadline))
+        when = "earlier" if earlier else f"in {time.monotonic() - stage_began:.0f} s"
+        summary += [f"{stage.name:15} {totals(latest)} {when}",
+                    *(f"  FAILED: {each.name}" for each in latest if each.verdict == "failed"),
+                    *(f"  {'skipped' if is_expected(stage, skip) else 'UNEXPECTED skip'}: {skip}"
+                      for each in latest for skip in each.skips)]
+        durations += [f"{each.seconds:5.0f} s {each.cpu_seconds:5.0f} s  {stage.name}: {each.name}"
+                      for each in latest if each.seconds]
+        if latest == runner.FAILED_BUILD:  # The next stages would only repeat the error.
             break
-        summary += summary_of(stage, results[stage.name], "earlier, on the same sources" if earlier
-                              else f"in {time.monotonic() - stage_began:.0f} s")
-    print_slowest(results)
-    everything = [result for each in results.values() for result in each]
-    print(f"\n== summary, after {time.monotonic() - began:.0f} s", *summary, sep="\n")
-    has_failed = count(everything, "failed") > 0
-    print("check: something failed, see above" if has_failed else "check: everything passed")
+    with contextlib.suppress(OSError):
+        (LOGS / "check-durations").write_text("\n".join([*sorted(durations, reverse=True), ""]))
+    print(f"\n== the slowest tests, with duration and CPU time; {LOGS}/check-durations has all",
+          *sorted(durations, reverse=True)[:10],
+          f"\n== summary, after {time.monotonic() - began:.0f} s", *summary, sep="\n")
+    has_passed = count(results, "passed") > 0 and count(results, "failed") == 0
+    print("check: everything passed" if has_passed else "check: something failed, see above")
     if "--totals" in words:
-        print(totals(everything))
-    return int(has_failed)
+        print(totals(results))
+    return 0 if has_passed else 1
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Reads the results of tests from a JSON log of Meson."""
+"""Reads the results of tests from a JSON log of Meson, and counts them."""
 import json
 import re
 from pathlib import Path
@@ -17,6 +17,15 @@ class Result(NamedTuple):
     seconds: float = 0
     cpu_seconds: float = 0  # the time that test/isolate.py has reported
     skips: List[str] = []  # `<test> (<reason>)`, for the test or for each of its skipped cases
+
+
+def count(results: List[Result], verdict: str) -> int:
+    return sum(result.verdict == verdict for result in results)
+
+
+def totals(results: List[Result]) -> str:
+    skipped = f", {count(results, 'skipped')} skipped" if count(results, "skipped") else ""
+    return f"{count(results, 'passed')} passed, {count(results, 'failed')} failed{skipped}"
 
 
 def reasons_to_skip(verdict: str, output: str) -> List[str]:

@@ -11,6 +11,7 @@ from stages import LIST_OF, Stage, tests_of
 SHELL = ('here=$(pwd -P)/python && . python/lab/checkout.sh && . python/lab/build_folder.sh && '
          '. .ci/prepare.sh && ')
 SANITIZERS = "-Dwerror=true -Dcpp_args=-g1 -Db_sanitize=address,undefined -Db_lundef=false"
+FAILED_BUILD = [Result("the build, so no further stage was run", "failed")]
 
 
 def shell(command: str) -> int:
@@ -20,14 +21,6 @@ def shell(command: str) -> int:
 
 def patterns_in(path: str) -> List[str]:
     return re.findall(r"(?m)^[^#\n].*", Path(path).read_text(encoding="utf-8"))
-
-
-def build(stage: Stage) -> bool:
-    # The options of build/ change no compiler flag, so whatever ./demo has built is reused.
-    command = f"build_folder build -Dlong_tests={str(LIST_OF[stage] != 'quick').lower()}"
-    if stage.sanitized_at:
-        command = f"build_with_clang build-asan {SANITIZERS} -Doptimization={stage.sanitized_at}"
-    return shell(f"{command} -Dtests=enabled -- {stage.target}") == 0
 
 
 def run_tests(stage: Stage, seconds_left: float) -> List[Result]:
@@ -53,17 +46,22 @@ def run_tests(stage: Stage, seconds_left: float) -> List[Result]:
                          *(test["name"] for test in tests)], env=environment)
     results = list(read_log(log)) if log.exists() else []
     if not results or len(results) < len(tests):
-        results.append(Result(f"Meson has run {len(results)} of {len(tests)} tests", "failed"))
+        results.append(Result(f"only {len(results)} of {len(tests)} tests built and ran", "failed"))
     return results
 
 
 def run(stage: Stage, seconds_left: float) -> List[Result]:
+    # The options of build/ change no compiler flag, so whatever ./demo has built is reused.
+    build = f"build_folder build -Dlong_tests={str(LIST_OF[stage] != 'quick').lower()}"
+    if stage.sanitized_at:
+        build = f"build_with_clang build-asan {SANITIZERS} -Doptimization={stage.sanitized_at}"
+    if shell(f"{build} -Dtests=enabled -- {stage.target}") != 0:
+        return FAILED_BUILD
     if stage.downloads and shell(f"test/system/deployment/prepare {stage.downloads}") != 0:
         return [Result("the downloads", "failed")]
-    if stage.tests:
-        return run_tests(stage, seconds_left)
-    sudo = "sudo -n" if stage.command and os.geteuid() and not shell("sudo -n true 2>&-") else ""
-    if stage.command and (status := shell(f"{sudo} {stage.command}")) != 0:
-        return [Result(stage.name, "skipped", skips=[f"{stage.name} (see its output)"])
-                if status == 77 else Result(stage.name, "failed")]
-    return [Result(stage.name, "passed")]
+    if not stage.command:
+        return run_tests(stage, seconds_left) if stage.tests else [Result("the build", "passed")]
+    sudo = "sudo -n" if os.geteuid() != 0 and shell("sudo -n true 2>&-") == 0 else ""
+    if (status := shell(f"{sudo} {stage.command}")) == 77:
+        return [Result(stage.name, "skipped", skips=[f"{stage.name} (see its output)"])]
+    return [Result(stage.name, "passed" if status == 0 else "failed")]

@@ -12,7 +12,7 @@ from support import ROOT, wait_until
 
 PROJECT = """project('ovid', version: '1.0')
 add_test_setup('all', exclude_suites: 'lint')
-alias_target('program', custom_target(output: 'built', build_always_stale: true,
+alias_target('program', custom_target(output: 'built', build_always_stale: true, build_by_default: true,
   command: ['test', '!', '-e', meson.project_source_root() / 'build-notes/broken']))
 foreach name, suite : {'links': 'unit', 'first, one': 'unit', 'linter': 'lint', 'boxes': 'system',
     'night': ['unit', 'nightly'], 'fuzzers': ['long', 'timed'], 'lasting': 'long'}
@@ -117,12 +117,12 @@ class StagesTest(unittest.TestCase):
         self.assertTrue(output.endswith("failed, see above\n3 passed, 1 failed\n"), output)
         self.assertEqual(self.due("--ci"), ["unit"])
         self.write("build-notes/broken")
-        self.assertRegex(self.check(status=1), r"manual +failed to build.*\n.*\n0 passed, 1 failed")
+        self.assertRegex(self.check(status=1), r"FAILED: the build.*\n.*\n0 passed, 1 failed\n$")
         self.assertEqual(self.ran(), [])
 
     def test_a_stage_without_tests_fails(self):
         self.write("meson.build", PROJECT.replace("'links'", "'other'"))
-        self.assertIn("Meson has run 0 of 0 tests", self.check("manual", status=1))
+        self.assertIn("only 0 of 0 tests", self.check("manual", status=1))
         self.assertEqual(self.ran(), [])
 
     def test_an_interrupted_run_resumes_at_its_stage(self):
@@ -141,6 +141,8 @@ class StagesTest(unittest.TestCase):
         self.assertEqual(self.due("system"), ["system"])
         self.write("src/page.md")
         self.assertEqual(self.due("system"), ["system"])
+        self.check("unit", GTEST_FILTER="Nothing")
+        self.assertEqual(self.due("unit"), ["unit"])
         shutil.rmtree(self.checkout / ".git")
         self.check("unit")
         self.assertEqual(self.due("unit"), ["unit"])
@@ -157,15 +159,15 @@ class StagesTest(unittest.TestCase):
             "UNEXPECTED skip: linter (cases without a reason: 2)",
             "UNEXPECTED skip: boxes (cases without a reason: 1)"])
         self.assertTrue(output.endswith("\n3 passed, 2 failed, 1 skipped\n"), output)
-        self.assertEqual(self.due("--ci"), ["unit", "system"])
-        for name in ("lasting", "readme"):
-            self.write(f"build-notes/{name}", "exit 77")
+        self.assertEqual(self.due("--ci"), ["manual", "unit", "system"])
+        self.check("manual", status=1)  # No test has run.
+        self.write("build-notes/lasting", "exit 77")
         self.assertIn("UNEXPECTED skip: lasting (no reason given)", self.check("--release"))
         self.assertEqual(self.due("--release"), ["long", "readme"])
 
     def test_fuzzers_and_commands_are_never_skipped_by_resume(self):
         self.write("build-notes/night", 'echo "seed $OVID_SEED" >>build-notes/ran')
-        seed = re.search(r"OVID_SEED=(\d+) ./check --all", self.check("--all", "--release"))[1]
+        seed = re.search(r"OVID_SEED=(\d+)", self.check("--all", "--release"))[1]
         *others, fuzzers, lasting, readme = self.ran()
         self.assertEqual([*others, lasting, readme], [*CI, "prepare build --runtimes", "night",
                                                       f"seed {seed}", "lasting", "readme"])
@@ -173,7 +175,7 @@ class StagesTest(unittest.TestCase):
         self.write("build-notes/readme", "false")
         output = self.check("--all", "--release", "--resume", status=1, CHECK_MINUTES="1")
         self.assertEqual(self.ran(), ["fuzzers --seconds 30", "readme"])
-        self.assertNotIn(f"OVID_SEED={seed} ", output)
+        self.assertNotIn(f"OVID_SEED={seed}.", output)
         self.assertTrue(output.endswith("\n7 passed, 1 failed\n"), output)
 
     def test_the_slowest_tests_are_listed_with_their_cpu_time(self):
