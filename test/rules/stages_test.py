@@ -12,7 +12,8 @@ from support import ROOT, wait_until
 
 PROJECT = """project('ovid', version: '1.0')
 add_test_setup('all', exclude_suites: 'lint')
-alias_target('program', custom_target(output: 'built', build_always_stale: true, build_by_default: true,
+alias_target('program', custom_target(output: 'built', build_always_stale: true,
+  build_by_default: true,
   command: ['test', '!', '-e', meson.project_source_root() / 'build-notes/broken']))
 foreach name, suite : {'links': 'unit', 'first, one': 'unit', 'linter': 'lint', 'boxes': 'system',
     'night': ['unit', 'nightly'], 'fuzzers': ['long', 'timed'], 'lasting': 'long'}
