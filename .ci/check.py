@@ -87,6 +87,22 @@ def run_stage(stage: Stage, deadline: float) -> List[Result]:
     return results
 
 
+def summary_of(stage: Stage, results: List[Result], when: str) -> List[str]:
+    return [f"{stage.name:15} {totals(results)} {when}",
+            *(f"  FAILED: {result.name}" for result in results if result.verdict == "failed"),
+            *(f"  {'skipped' if is_expected(stage, skip) else 'UNEXPECTED skip'}: {skip}"
+              for result in results for skip in result.skips)]
+
+
+def print_slowest(results: List[Result]) -> None:
+    lines = [f"{each.seconds:5.0f} s {each.cpu_seconds:5.0f} s  {each.name}\n"
+             for each in sorted(results, key=lambda each: -each.seconds) if each.seconds]
+    with contextlib.suppress(OSError):  # The build has failed.
+        (LOGS / "check-durations").write_text("".join(lines), encoding="utf-8")
+    print(f"\n== the slowest tests, with duration and CPU time; {LOGS}/check-durations has all")
+    print("".join(lines[:10]))
+
+
 def main(words: List[str]) -> int:
     began, stages = time.monotonic(), chosen_stages(words)
     if "--status" in words:
@@ -96,30 +112,23 @@ def main(words: List[str]) -> int:
     os.environ["OVID_TIMEOUT_MULTIPLIER"] = str(positive_integer("OVID_TIMEOUT_MULTIPLIER", 4))
     deadline = began + 60 * positive_integer("CHECK_MINUTES", 100 if "--all" in words else 15)
     results: List[Result] = []
-    summary, durations = [], []
+    summary: List[str] = []
     if "--all" in words:  # The tests of real processes use this seed too, instead of seed 1.
         os.environ["OVID_SEED"] = str(positive_integer("OVID_SEED", random.randrange(1, 2**32)))
         summary.append(f"The stages that have run now used OVID_SEED={os.environ['OVID_SEED']}.")
-    if runner.shell("install_packages build features test optional"
-                    if stages == chosen_stages([]) else "install_for_stages") != 0:
-        stages, results = [], [Result("packages", "failed")]
+    is_quick = all(LIST_OF[stage] == "quick" for stage in stages)
+    install = "install_packages build features test optional" if is_quick else "install_for_stages"
+    if runner.shell(install) != 0:
+        stages, results = [], [Result("the packages", "failed")]
     for stage in stages:
         stage_began, earlier = time.monotonic(), earlier_pass(stage) if "--resume" in words else []
         results += (latest := earlier or run_stage(stage, deadline))
         when = "earlier" if earlier else f"in {time.monotonic() - stage_began:.0f} s"
-        summary += [f"{stage.name:15} {totals(latest)} {when}",
-                    *(f"  FAILED: {each.name}" for each in latest if each.verdict == "failed"),
-                    *(f"  {'skipped' if is_expected(stage, skip) else 'UNEXPECTED skip'}: {skip}"
-                      for each in latest for skip in each.skips)]
-        durations += [f"{each.seconds:5.0f} s {each.cpu_seconds:5.0f} s  {stage.name}: {each.name}"
-                      for each in latest if each.seconds]
+        summary += summary_of(stage, latest, when)
         if latest == runner.FAILED_BUILD:  # The next stages would only repeat the error.
             break
-    with contextlib.suppress(OSError):
-        (LOGS / "check-durations").write_text("\n".join([*sorted(durations, reverse=True), ""]))
-    print(f"\n== the slowest tests, with duration and CPU time; {LOGS}/check-durations has all",
-          *sorted(durations, reverse=True)[:10],
-          f"\n== summary, after {time.monotonic() - began:.0f} s", *summary, sep="\n")
+    print_slowest(results)
+    print(f"== summary, after {time.monotonic() - began:.0f} s", *summary, sep="\n")
     has_passed = count(results, "passed") > 0 and count(results, "failed") == 0
     print("check: everything passed" if has_passed else "check: something failed, see above")
     if "--totals" in words:

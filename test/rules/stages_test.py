@@ -181,7 +181,7 @@ class StagesTest(unittest.TestCase):
 
     def test_the_slowest_tests_are_listed_with_their_cpu_time(self):
         self.write("build-notes/boxes", "echo cpu: 9 s; echo cpu: 7.2 s >&2")
-        self.assertRegex(self.check("system"), r"has all\n +\d+ s +7 s  system: boxes\n")
+        self.assertRegex(self.check("system"), r"has all\n +\d+ s +7 s  boxes\n")
 
 
 if __name__ == "__main__":
