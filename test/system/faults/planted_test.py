@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from support import TIMEOUT
+from support import TIMEOUT, export_support
 
 HERE = pathlib.Path(__file__).resolve().parent
 CUTS = "connections_test.py Connections.test_cuts_lose_nothing_and_end_no_session"
@@ -15,6 +15,7 @@ UNSYNCED = ("store_kills_test.py "
             "StoreKills.test_what_was_answered_was_on_the_disk_and_not_in_the_page_cache_alone")
 SECOND = "../node/data_test.py Data.test_a_second_process_waits_and_then_names_the_first"
 PROGRAM = pathlib.Path(sys.argv.pop(1)).resolve()
+export_support(True)  # The programs that this test starts are tests themselves.
 
 
 class Planted(unittest.TestCase):
