@@ -130,8 +130,7 @@ if python_package.length() > 0
   maelstrom = regular + {'timeout': 600}
   rows += [
     ['sdk/python', ['pip long'], pytest, installing],
-    ['sdk/python', ['pydantic long'], pytest,
-      package_long + {'suite': long_nightly, 'env': package_env + {'OVID_USES_STACK': '1'}}],
+    ['sdk/python', ['pydantic long'], pytest, package_long + {'suite': long_nightly}],
     ['sdk/examples', ['examples long', 'trips long'], pytest, installing],
     ['sdk/examples', ['recipes long'], pytest, installing + {'suite': long_nightly}],
     ['sdk/javascript', ['client', 'javascript', 'package'], pytest, regular],

@@ -2,7 +2,6 @@
 import dataclasses
 import importlib
 import json
-import os
 import sys
 import uuid
 from datetime import datetime, time
@@ -17,10 +16,10 @@ from ovid._entities.signature import InvalidCall
 from ovid._native import End
 from ovid._values.json_form import Form
 from ovid._values.unset import MARK
-from support import ROOT
+from support import LONG, ROOT
 from support.stack import SITE, require_stack
 
-if os.environ.get("OVID_USES_STACK"):
+if LONG:
     require_stack()
     sys.path.insert(0, str(SITE))
     assert importlib.import_module("pydantic").VERSION >= "2"
