@@ -1,6 +1,6 @@
 # suite sim: the simulator itself, and links in the simulator.
 # Written scenarios. If a change alters their output on purpose, accept the new output with
-#   test/isolate.py python3 test/sim/script_test.py --accept build/ovid test/sim/scripts/*.txt
+#   python3 test/sim/script_test.py --accept build/ovid test/sim/scripts/*.txt
 scripts = []
 foreach script : [
     'answer_before_its_question',
