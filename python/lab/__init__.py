@@ -7,6 +7,7 @@ arguments     command lines: numbers, options given once, the base port
 text          texts as any editor saves them -> lines
 boxes         the boxes of a configuration, which a script may start instead of numbered nodes
 script        the language: a line of the script -> a command, or the error to print
+commands_help the commands of each lab, as `help` prints them
 loop          the only place that waits: descriptors, signals, deadlines
 child         processes: groups that end as a whole, orphans, signals
 words         the output of a child
@@ -21,6 +22,7 @@ later_lab     what the commands of the later labs have in common
 three_phase   the rest of Lab 1
 paxos         the rest of Lab 2
 caught_up     how long to wait for the nodes of a later lab
+fixed_delays  Labs 1 and 2 by the rules of the course's masters
 chat_sets     compares expected and actual output of Lab 2
 checkout      this checkout: folders, version, free ports
 namespace     network namespaces

@@ -5,7 +5,7 @@ from .grid import Grid, Report
 from .loop import Loop
 from .node import Node
 from .script import Command
-from .settle import START_SECONDS, Conditions, LabSleeps, Pace
+from .settle import Conditions, LabSleeps, Pace
 
 Act = Callable[[Command], None]
 
@@ -13,7 +13,9 @@ Act = Callable[[Command], None]
 class Actions(Protocol):
     """One run of a script; made before its first line is read."""
 
-    incomplete: bool  # a node has not given an answer that it owes
+    @property
+    def incomplete(self) -> bool:
+        """Whether a node has not given an answer that it owes."""
 
     def carry_out(self, command: Command) -> None:
         """Any command but `sleep` and `exit`; raises Refused."""
@@ -27,16 +29,16 @@ class Chatroom:
 
     incomplete = False
 
-    def __init__(self, grid: Grid, loop: Loop, report: Report, _pace: Pace, lab_timing: bool
+    def __init__(self, grid: Grid, loop: Loop, report: Report, pace: Pace, lab_timing: bool
                  ) -> None:
         def connect(node: Node) -> None:
             """The course's master tries once. Some servers do nothing until it has connected."""
             if node.exit_status() is None and not grid.connect(node):
                 self.incomplete = True
                 report.say(f"node {node.id} does not listen on port {node.port} "
-                           f"{START_SECONDS:g} s after its start")
+                           f"{pace.start:g} s after its start")
 
-        grid.settle = LabSleeps(loop, connect) if lab_timing else Conditions(
+        grid.settle = LabSleeps(loop, connect, pace.start) if lab_timing else Conditions(
             loop, grid.awake, grid.connect, report.say, report.debug)
 
         def ask(command: Command) -> None:

@@ -1,12 +1,15 @@
 """A connected master port: lines out, answers in, each given to the question that it answers."""
 import collections
 import dataclasses
+import re
 import socket
 from typing import Callable, Deque, List, Mapping, Optional, Type
 
 from .loop import READ, WRITE, Loop, now
 
 _CHUNK = 1 << 20
+_DRAIN_SECONDS_MAX = 1.0
+_LENGTH = re.compile(rb"\s*([0-9]{0,18})\s*(-?)")
 
 
 class Request:
@@ -28,7 +31,7 @@ class Answers:
     first_words: Mapping[bytes, bytes]  # of the answer to each verb that has one
     connection: "Type[Connection]"  # the kind that gives each answer to its question
     poll: bytes = b"alive"  # the question to which nodes answer whom they see
-    lengths: bool = False  # answers are `<length>-<text>`, otherwise lines
+    lengths: Optional[bool] = None  # answers are `<length>-<text>`, or lines; None: either
 
 
 class Connection:
@@ -42,7 +45,7 @@ class Connection:
         self._loop, self._sock, self._name = loop, sock, name
         self._show_line, self._debug = show, debug
         self._first_words, self._poll = answers.first_words, answers.poll
-        self._take = self._take_lengths if answers.lengths else self._take_lines
+        self.reads_lengths = answers.lengths  # None until the first reply shows its framing
         self._unsent = bytearray()
         self._partial: List[bytes] = []
         self._pending: Deque[Request] = collections.deque()
@@ -94,6 +97,13 @@ class Connection:
             self._last_polled = line
             self._debug(f"{self._name} -> (polled)", line)
 
+    def drain(self) -> None:
+        """Takes the last replies of a node that has ended, and closes the connection."""
+        end = now() + _DRAIN_SECONDS_MAX  # A child of the node may go on writing.
+        while not self.closed and self._receive() and now() < end:
+            pass
+        self.close()
+
     def close(self) -> None:
         if self.closed:
             return
@@ -135,18 +145,23 @@ class Connection:
         if not self.closed:
             self._receive()
 
-    def _receive(self) -> None:
+    def _receive(self) -> bool:
+        """Returns whether anything has arrived."""
         try:
             data = self._sock.recv(_CHUNK)
         except BlockingIOError:
-            return
+            return False
         except OSError:
             data = b""
         if not data:
             self.close()
-            return
+            return False
         self.active_at = now()
-        self._take(data)
+        if self.reads_lengths is False:
+            self._take_lines(data)
+        else:
+            self._take_lengths(data)
+        return True
 
     def _take_lines(self, data: bytes) -> None:
         if b"\n" not in data:
@@ -158,18 +173,27 @@ class Connection:
             self._hear(line)
 
     def _take_lengths(self, data: bytes) -> None:
-        """An LF after a text is no part of it, whether the length counts it or not."""
-        left = b"".join(self._partial) + data
-        while True:
-            length, dash, text = left.lstrip(b"\n").partition(b"-")
-            if dash and not length.isdigit():
-                self._show(left)
-                left = b""
-            elif not dash or len(text) < int(length):
-                break
-            else:
+        """An LF after a text is no part of it, whether the length counts it or not. White space
+        around a length is ignored."""
+        left, self._partial = b"".join(self._partial) + data, []
+        while header := _LENGTH.match(left):
+            length, dash = header.groups()
+            text = left[header.end():]
+            if length and dash:
+                self.reads_lengths = True
+                if len(text) < int(length):
+                    break
                 answer, left = text[:int(length)], text[int(length):]
                 self._hear(answer[:-1] if answer.endswith(b"\n") else answer)
+            elif not dash and not text:
+                break
+            elif self.reads_lengths:
+                self._show(left)
+                left = b""
+            else:
+                self.reads_lengths = False
+                self._take_lines(left)
+                return
         self._partial = [left]
 
 

@@ -65,6 +65,7 @@ class Grid:
         self._loop, self._folder, self._report = loop, folder, report
         self._log_dir, self._logs_to_stderr = log_dir, logs_to_stderr
         self._nodes: Dict[NodeId, Node] = {}
+        self._set_aside: List[Node] = []  # processes whose ids have passed to newer ones
         self.lost_words = False  # a node's output could not be stored as requested
         loop.now_and_then(self._trim_words)
 
@@ -175,7 +176,7 @@ class Grid:
         """End all nodes. The loop need not be usable any more."""
         if os.environ.get(RECORD_DIR):
             Node.stop([node for node in self._nodes.values() if not node.paused])
-        for node in Node.end_all(list(self._nodes.values())):
+        for node in Node.end_all([*self._nodes.values(), *self._set_aside]):
             self._report.say(f"cannot kill process group {node.group} of node {node.id}")
         self._nodes.clear()
 
@@ -217,8 +218,14 @@ class Grid:
     def remove(self, node: Node) -> None:
         """End the node if it still runs, and forget it."""
         del self._nodes[node.id]
+        if node.connection:
+            node.connection.drain()
         for _ in Node.end_all([node]):
             self._report.say(f"cannot kill process group {node.group} of node {node.id}")
+
+    def set_aside(self, node: Node) -> None:
+        """Frees the id of a node that keeps running, and whose replies are still heard."""
+        self._set_aside.append(self._nodes.pop(node.id))
 
     def connect(self, node: Node) -> bool:
         """Whether there is a connection, after one attempt if there was none."""
@@ -253,14 +260,10 @@ class Grid:
         assert node.connection
         self._loop.turn(min(seconds, _DEAD_SECONDS_MAX))
         if node.exit_status() is not None:
-            heard_at = -1.0
-            while heard_at != node.connection.active_at:
-                heard_at = node.connection.active_at
-                self._loop.turn(0)
-            node.connection.close()
+            node.connection.drain()
 
     def _trim_words(self) -> None:
-        for node in self._nodes.values():
+        for node in (*self._nodes.values(), *self._set_aside):
             node.words.trim()
 
     def _lost(self, node: Node) -> None:

@@ -1,6 +1,6 @@
 """What the scripts of three-phase commit and Paxos have in common: nodes that are told to crash, by
 lines that they read themselves, and that have to catch up before the next command makes sense."""
-from typing import Dict, Set
+from typing import Dict
 
 from .actions import Act
 from .caught_up import CaughtUp
@@ -9,20 +9,18 @@ from .grid import Grid, Report
 from .loop import Loop
 from .node import Node
 from .script import COORDINATOR, Command, NodeId, Refused, invalid_pid
-from .settle import Pace
 
 _CRASH_SECONDS_MAX = 2.0
 
 
 class LaterLab:
-    """The verbs that these labs share. Derived classes add theirs to `acts`."""
+    """The verbs that these labs share, for nodes that support `settled`. Derived classes add theirs to `acts`."""
 
-    def __init__(self, grid: Grid, loop: Loop, report: Report, pace: Pace, lab_timing: bool) -> None:
-        self._grid, self._loop, self._report, self._pace = grid, loop, report, pace
-        self._caught_up = grid.settle = CaughtUp(grid, loop, report, pace, lab_timing)
+    def __init__(self, grid: Grid, loop: Loop, report: Report) -> None:
+        self._grid, self._loop, self._report = grid, loop, report
+        self._caught_up = grid.settle = CaughtUp(grid, loop, report)
         grid.heard = self._hear
         self.incomplete = False
-        self._started: Set[NodeId] = set()
         self.acts: Dict[bytes, Act] = {
             b"start": self._start, b"crash": self._crash, b"send": self._send,
             b"pause": lambda command: grid.pause(self._id_of(command)),
@@ -30,7 +28,6 @@ class LaterLab:
 
     def carry_out(self, command: Command) -> None:
         self.acts[command.verb](command)
-        self._caught_up.line_done()
 
     def finish(self) -> None:
         pass
@@ -61,9 +58,6 @@ class LaterLab:
         for node in self._grid.awake():
             if node.id == command.node and node.told_to_crash:
                 self._await_end(node)
-        if command.node in self._started and self._caught_up.sleeps:
-            self._loop.sleep(self._pace.restart)
-        self._started.add(command.node)
         self._grid.start(command.node, command.n, command.port)
         self._grid.connected(self._grid.addressed(command.node))
 

@@ -1,20 +1,7 @@
 """Run a script: start chatroom nodes, send commands and print the replies.
-For the commands of --lab threephase and --lab paxos, see docs/labs/grading.md.
+For the commands of --lab threephase and --lab paxos, pass that option and type `help`.
 
-  <id> start <n> <port>    run ./process <id> <n> <port>; port 10000..65535, n 1..1000
-  <id> get                 print the node's reply verbatim, such as `messages m1,m2`
-  <id> alive               likewise: `alive 0,2`
-  <id> count               likewise: `count 5`
-  <id> broadcast <text>    broadcast the rest of the line; only an error reply is printed
-  <id> crash               send SIGKILL to the node's process group
-  <id> pause, resume       send SIGSTOP or SIGCONT to the group
-  sleep <ms>               wait; at most 3600000
-  exit                     kill all nodes and exit; implied by the end of the script
-
-With --config FILE, the nodes are the boxes of that configuration and <id> is a box name:
-  127.0.0.1:5000 start <port>     run ./process FILE 127.0.0.1:5000 <port>
-  127.0.0.1:5000 alive            lists names: `alive 127.0.0.1:5000,127.0.0.1:5001`
-
+{commands}
 A script is UTF-8, or UTF-16 with a byte order mark, with LF or CRLF line endings. Blank lines and
 lines that begin with # are ignored. An invalid command is not sent; it prints one of:
   Invalid port: <port>     the port is not in 10000..65535, or is in use
@@ -26,7 +13,7 @@ After start and resume, the master waits up to 3 s for the running nodes to agre
 After crash and pause, it waits up to 1 s for them to detect the failure. Timeouts and unexpected
 node exits are reported on standard error, and the script continues. With --lab-timing it sleeps
 instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s or if a node
-does not listen after those 3 s.
+does not listen after those 3 s. For the waits of the later labs, see docs/labs/grading.md.
 
 example: master.py test/lab0/message.input
 
@@ -35,19 +22,21 @@ SIGHUP (all nodes are killed first; a signal ignored at startup stays ignored)
 """
 import argparse
 import contextlib
+import dataclasses
 import os
 import pathlib
+import stat
 from typing import Iterator, Optional
 
-from . import arguments, boxes, checkout, child, labs, tool
+from . import arguments, boxes, checkout, child, commands_help, labs, tool
 from .actions import Actions
 from .deliveries import Deliveries
 from .grid import ANSWER_SECONDS, Grid
 from .loop import Loop, OutOfTime, OutputClosed, Stopped
 from .script import Refused, is_command, parse
+from .settle import LAB_SECONDS_MAX
 from .text import Lines, Unreadable
 
-LAB_SECONDS_MAX = 120.0
 DEBUG_BYTES_MAX = 200
 
 
@@ -92,6 +81,10 @@ def run_script(actions: Actions, options: argparse.Namespace, grid: Grid, loop: 
                report: Report) -> None:
     deliveries = Deliveries(grid, loop)
     for line in filter(is_command, script_lines(loop, options.script)):
+        # In a script file, `help` is an invalid command, which its expected output may show.
+        if line.split() == [b"help"] and not stat.S_ISREG(os.fstat(0).st_mode):
+            report.show((options.lab.help + (commands_help.BOXES if options.boxes else "")).encode())
+            continue
         try:
             command = parse(line, options.boxes, options.lab.language)
             if command.verb == b"exit":
@@ -107,6 +100,8 @@ def run_script(actions: Actions, options: argparse.Namespace, grid: Grid, loop: 
             report.show(refusal.message + b"\n")
             if "\N{NO-BREAK SPACE}".encode() in refusal.message:
                 report.say("that line has a no-break space (U+00A0); use ordinary spaces")
+            elif os.isatty(0):
+                report.say("type `help` for the commands")
         loop.check()
     actions.finish()
 
@@ -128,7 +123,8 @@ def open_script(parser: arguments.Parser, options: argparse.Namespace) -> None:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = arguments.Parser("master.py", __doc__)
+    parser = arguments.Parser("master.py", (__doc__ or "").format(
+        commands=f"{commands_help.CHATROOM}\n{commands_help.BOXES}"))
     parser.add_argument("script", metavar="FILE", nargs="?",
                         help="the script (default: standard input)")
     parser.add_argument("debug", nargs="?",
@@ -141,10 +137,10 @@ def parse_arguments() -> argparse.Namespace:
                              "node has the message")
     labs.add_arguments(parser)
     boxes.add_arguments(parser)
-    parser.add_argument("--answer-seconds", metavar="S", default=ANSWER_SECONDS,
-                        type=arguments.seconds(0.001, 1e6),
+    parser.add_argument("--answer-seconds", metavar="S", type=arguments.seconds(0.001, 1e6),
                         help="timeout for a node to read a request or to reply "
-                             "(default: %(default)g)")
+                             f"(default: {ANSWER_SECONDS:g}; for a reply in Labs 1 and 2 with "
+                             f"fixed delays {LAB_SECONDS_MAX:g})")
     parser.add_argument("--log-dir", metavar="DIR", type=pathlib.Path,
                         help="append the output of each node to DIR/node-<id>.log")
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
@@ -161,8 +157,9 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def run(options: argparse.Namespace, grid: Grid, loop: Loop, report: Report) -> int:
-    actions = options.lab.actions(grid, loop, report, options.lab.pace_of(options.dialect),
-                                  options.lab_timing)
+    pace = options.lab.pace_of(options.dialect)
+    pace = dataclasses.replace(pace, reply=options.answer_seconds or pace.reply)
+    actions = options.lab.actions(grid, loop, report, pace, options.lab_timing)
     try:
         run_script(actions, options, grid, loop, report)
     except Stopped as stopped:
@@ -193,7 +190,7 @@ def main() -> int:
     loop = Loop(LAB_SECONDS_MAX if options.lab_timing else None)
     report = Report(loop, bool(options.debug))
     grid = Grid(loop, options.process, report, options.lab.answers_of(options.dialect),
-                answer_seconds=options.answer_seconds,
+                answer_seconds=options.answer_seconds or ANSWER_SECONDS,
                 log_dir=options.log_dir, logs_to_stderr=bool(options.debug),
                 config=options.config)
     durable = options.config or options.lab is not labs.LABS["chatroom"]

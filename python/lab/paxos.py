@@ -7,7 +7,6 @@ from .later_lab import LaterLab
 from .loop import Loop
 from .node import Node
 from .script import COORDINATOR, Command, NodeId, Refused, invalid_command
-from .settle import Pace
 
 _PATIENCE_SECONDS = 2.0
 _LAST_SECONDS_MAX = 1.0
@@ -22,8 +21,8 @@ class Paxos(LaterLab):
 
     AT_ONCE = frozenset((b"start", b"waitForAck", b"resume"))
 
-    def __init__(self, grid: Grid, loop: Loop, report: Report, pace: Pace, lab_timing: bool) -> None:
-        super().__init__(grid, loop, report, pace, lab_timing)
+    def __init__(self, grid: Grid, loop: Loop, report: Report) -> None:
+        super().__init__(grid, loop, report)
         self._lines: Dict[int, bytes] = {}  # by message number, as are the next three
         self._asked: Dict[int, NodeId] = {}
         self._acknowledged: Set[int] = set()
@@ -52,13 +51,13 @@ class Paxos(LaterLab):
             super()._hear(node, line)
 
     def _propose(self, command: Command) -> None:
-        number = int(command.text.split(b" ", 1)[0])
+        number = int(command.text.split()[0])
         self._lines[number] = b"msg " + command.text
         self._asked[number] = self._id_of(command)
         self._acknowledged.discard(number)
         node = self._grid.addressed(self._asked[number])
         self._grid.tell(node.id, self._lines[number])
-        if not self._caught_up.sleeps and node in self._armed_proposers:
+        if node in self._armed_proposers:
             # Otherwise the next command would race with the crash, and with the recovery from it.
             self._grid.wait(lambda: not self._grid.has(node.id) or number in self._acknowledged,
                             _LAST_SECONDS_MAX)
@@ -96,10 +95,9 @@ class Paxos(LaterLab):
         self._awaited.clear()
 
     def _nobody_will_answer(self) -> bool:
-        return not self._caught_up.sleeps and not any(
-            self._grid.has(self._asked[number]) for number in self._missing())
+        return not any(self._grid.has(self._asked[number]) for number in self._missing())
 
     def _get(self, command: Command) -> None:
         if not self._reading:
-            self._caught_up.before_reading()
+            self._caught_up.all_settled()
         self._show(self._grid.ask(self._id_of(command), b" ".join([b"get", command.text]).rstrip()))

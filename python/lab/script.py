@@ -45,7 +45,7 @@ def ids(rest: bytes) -> Optional[bytes]:
 
 
 def number_and_text(rest: bytes) -> Optional[bytes]:
-    return rest if _NUMBERED.fullmatch(rest.split(b" ", 1)[0]) else None
+    return rest if rest.split() and _NUMBERED.fullmatch(rest.split()[0]) else None
 
 
 def whole_number(rest: bytes) -> Optional[bytes]:
@@ -64,7 +64,7 @@ CHATROOM = Language({
     b"get": nothing, b"alive": nothing, b"count": nothing, b"broadcast": text,
     b"crash": nothing, b"pause": nothing, b"resume": nothing})
 
-_OWN: Mapping[bytes, Rest] = {b"alive": nothing, b"send": text, b"pause": nothing, b"resume": nothing}
+_OWN: Mapping[bytes, Rest] = {b"send": text, b"pause": nothing, b"resume": nothing}
 
 THREE_PHASE = Language({
     b"add": words(2), b"delete": words(1), b"get": words(1),
@@ -113,6 +113,8 @@ class Command:
     port: int = 0
     text: bytes = b""
     sleep_ms: int = 0
+    # The line without its id and the white space around it.
+    request: bytes = dataclasses.field(default=b"", compare=False)
 
 
 def is_command(line: bytes) -> bool:
@@ -145,9 +147,9 @@ def parse(line: bytes, boxes: Optional[Container[str]] = None,
     follows = language.verbs[verb](rest) if verb in language.verbs else None
     if follows is None:
         raise invalid_command(line)
-    if language.speaks_to_coordinator and id_text == b"-1":
-        return Command(verb, COORDINATOR, text=follows)
-    return Command(verb, _addressee(id_text, boxes), text=follows)
+    to_coordinator = language.speaks_to_coordinator and id_text == b"-1"
+    return Command(verb, COORDINATOR if to_coordinator else _addressee(id_text, boxes),
+                   text=follows, request=line[addressed.start(2):].strip())
 
 
 def _number(text: bytes) -> Optional[int]:

@@ -6,6 +6,7 @@ from .loop import Loop, now
 from .node import Node
 from .script import NodeId
 
+LAB_SECONDS_MAX = 120.0
 START_SECONDS = 3.0
 LOSS_SECONDS = 1.0
 RETURN_SECONDS = 3.0
@@ -20,19 +21,21 @@ class Pace:
     """For how many seconds the masters of a later lab sleep, whatever the nodes do meanwhile."""
 
     start: float = START_SECONDS  # after a start
-    restart: float = 0.0  # before it, if the node was started before
+    connected: float = 0.0  # after the master has then connected
+    restart: float = 0.0  # before a start, if the node was started before
     line: float = 0.0  # after every line
     get: float = 0.0  # before the first of several get in a row
+    reply: float = LAB_SECONDS_MAX  # at most, while a reply is due
 
 
 class LabSleeps:
     """The times of the lab's own master, whatever the nodes do meanwhile."""
 
-    def __init__(self, loop: Loop, connect: Callable[[Node], None]) -> None:
-        self._loop, self._connect = loop, connect
+    def __init__(self, loop: Loop, connect: Callable[[Node], None], start_seconds: float) -> None:
+        self._loop, self._connect, self._start_seconds = loop, connect, start_seconds
 
     def came(self, node: Node) -> None:
-        self._loop.sleep(START_SECONDS)
+        self._loop.sleep(self._start_seconds)
         self._connect(node)
 
     def went(self, _node: Node) -> None:

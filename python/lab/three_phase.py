@@ -9,7 +9,6 @@ from .later_lab import LaterLab
 from .loop import Loop
 from .node import Node
 from .script import COORDINATOR, Command, NodeId, invalid_pid
-from .settle import Pace
 
 _ANNOUNCEMENT_SECONDS_MAX = 5.0
 
@@ -17,8 +16,8 @@ _ANNOUNCEMENT_SECONDS_MAX = 5.0
 class ThreePhase(LaterLab):
     """Knows who was announced last, whom -1 means; and who is to crash in the next transaction."""
 
-    def __init__(self, grid: Grid, loop: Loop, report: Report, pace: Pace, lab_timing: bool) -> None:
-        super().__init__(grid, loop, report, pace, lab_timing)
+    def __init__(self, grid: Grid, loop: Loop, report: Report) -> None:
+        super().__init__(grid, loop, report)
         self._coordinator: NodeId = COORDINATOR
         self._announcements: Counter[NodeId] = collections.Counter()  # by the node that has sent them
         self._armed: Dict[NodeId, Node] = {}
@@ -33,6 +32,8 @@ class ThreePhase(LaterLab):
         if verb == b"coordinator" and text.isdigit():
             self._coordinator = int(text)
             self._announcements[node.id] += 1
+        elif verb == b"ack":  # A new coordinator may acknowledge what it has terminated.
+            self._report.say(f"node {node.id} has sent an `ack` that no request waits for")
         else:
             super()._hear(node, line)
 
@@ -86,8 +87,6 @@ class ThreePhase(LaterLab):
         crashing, self._armed = self._armed, {}
         if request.answer is None:
             crashing[node.id] = node
-        if self._caught_up.sleeps:
-            return
         for other in crashing.values():
             self._await_end(other)
         for other in crashing.values():
