@@ -25,7 +25,13 @@ caught_up     how long to wait for the nodes of a later lab
 fixed_delays  Labs 1 and 2 by the rules of the course's masters
 chat_sets     compares expected and actual output of Lab 2
 checkout      this checkout: folders, version, free ports
-namespace     network namespaces
+namespace     namespaces for the network, processes and mounts
+job           work in a child process with namespaces of its own
+grader        one script through the master, and its verdict
+extras        which scripts go beyond a handout
+progress      what the grader prints about one submission
+classroom     one submission of a class, in a job
+gradebook     the verdicts of all submissions as JSON and CSV
 side_by_side  scripts of a grader, several at a time
 store         the replicated store of the demo
 building      runs the `build` of the directory under test

@@ -1,12 +1,13 @@
 """Runs the `build` of the implementation under test, and reports why it has failed."""
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
 from typing import Optional
 
-from . import checkout, submission, tool
+from . import checkout, child, submission, tool
 
 TIMEOUT_SECONDS = 300.0
 _NOTICE_SECONDS = 15.0
@@ -14,30 +15,39 @@ _OUTPUT_BYTES_MAX = 1 << 20
 _LAST_LINES = 10
 
 
-def build(directory: pathlib.Path, timeout: float, needs_full_program: bool) -> bool:
-    """Returns whether the directory now has a `process` that can run, and prints why if not."""
+class Failed(Exception):
+    """The directory has no `process` that can run; `lines` say why, unless Ovid's build has."""
+
+    def __init__(self, *lines: str) -> None:
+        super().__init__(*lines)
+        self.lines = list(lines)
+
+
+def build(directory: pathlib.Path, timeout: float, needs_full_program: bool) -> None:
+    """Raises Failed unless the directory now has a `process` that can run."""
     script, process = directory / "build", directory / "process"
+    if not directory.is_dir():
+        raise Failed(f"grading: {directory} is not a directory")
     if checkout.builds_own_nodes(directory):
         if not _build_ovid(needs_full_program or directory == checkout.BOXES_DIR):
-            return False
+            raise Failed()
     elif script.is_file() and not os.access(script, os.X_OK):
         # The course's grader continues too.
-        _can_run(script, "it is not executable (chmod +x); continuing without it")
+        tool.show(tool.printable(f"grading: {script} cannot be run: it is not executable "
+                                 "(chmod +x); continuing without it"))
     elif script.is_file():
-        if not (_can_run(script, submission.missing_interpreter(script, in_shell=True))
-                and _build_submission(script, timeout)):
-            return False
+        _check(script, submission.missing_interpreter(script, in_shell=True))
+        _build_submission(script, timeout)
     if not process.is_file():
-        return _can_run(process, "`build` has not created it")
+        _check(process, "`build` has not created it" if script.is_file() else "it does not exist")
     if not os.access(process, os.X_OK):
-        return _can_run(process, "it is not executable (chmod +x)")
-    return _can_run(process, submission.missing_interpreter(process))
+        _check(process, "it is not executable (chmod +x)")
+    _check(process, submission.missing_interpreter(process))
 
 
-def _can_run(program: pathlib.Path, error: str) -> bool:
+def _check(program: pathlib.Path, error: str) -> None:
     if error:
-        tool.show(f"grading: {program} cannot be run: {error}")
-    return not error
+        raise Failed(f"grading: {program} cannot be run: {error}")
 
 
 def _build_ovid(needs_full_program: bool) -> bool:
@@ -47,15 +57,17 @@ def _build_ovid(needs_full_program: bool) -> bool:
                            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) == 0
 
 
-def _build_submission(script: pathlib.Path, timeout: float) -> bool:
+def _build_submission(script: pathlib.Path, timeout: float) -> None:
     """The caller kills the remaining processes, whether the build has hung or left a daemon."""
     if sys.stderr.isatty():
         tool.say("grading", f"running {script}")
     # A pipe would stay open for as long as a daemon of the build runs.
     with tempfile.TemporaryFile("a+b") as output:
         # As in the course's grader, the shell runs a script that is empty or has no #! line.
+        # Its own session keeps a `kill 0` from the grader.
         shell = subprocess.Popen("./build", shell=True, cwd=script.parent, stdin=subprocess.DEVNULL,
-                                 stdout=output, stderr=output)
+                                 stdout=output, stderr=output, start_new_session=True,
+                                 preexec_fn=child.dies_with_parent(signal.SIGKILL))
         status = _wait(shell, min(timeout, _NOTICE_SECONDS))
         if status is None and timeout > _NOTICE_SECONDS:
             tool.say("grading", f"{script} is still running after {_NOTICE_SECONDS:g} s; if it "
@@ -67,12 +79,10 @@ def _build_submission(script: pathlib.Path, timeout: float) -> bool:
     if status == 0:
         for line in lines[-_LAST_LINES:]:  # A script may succeed although its compiler has failed.
             tool.say("build", line)
-        return True
+        return
     failure = f"grading: {script} " + (f"timed out after {timeout:g} s (--build-timeout)"
                                        if status is None else f"failed with status {status}")
-    for line in [f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]:
-        tool.show(tool.printable(line))
-    return False
+    raise Failed(*([f"{failure}: {lines[0]}"] if len(lines) == 1 else [*lines, failure]))
 
 
 def _wait(process: "subprocess.Popen[bytes]", seconds: float) -> Optional[int]:

@@ -10,6 +10,8 @@ that is neither mandatory nor optional.
 import ast
 from typing import Dict, List, Union
 
+from . import verdict
+
 Rule = Dict[str, Union[int, str]]
 
 
@@ -30,7 +32,8 @@ def differences(expected: bytes, actual: bytes) -> List[str]:
             at += count
     if len(lines) > at:
         found.append(f"{len(lines)} lines instead of {at}")
-    return found + [f"actual output: {line}" for line in lines] if found else []
+    shown = [f"actual output: {line}" for line in verdict.tail(actual, verdict.DIFF_LINES_MAX)]
+    return found[:verdict.DIFF_LINES_MAX] + (shown if lines else []) if found else []
 
 
 def _lines(output: bytes) -> List[str]:

@@ -1,4 +1,5 @@
 """This checkout: its folders, its version, and which ports are free."""
+import contextlib
 import errno
 import os
 import pathlib
@@ -6,7 +7,7 @@ import re
 import shlex
 import socket
 import sys
-from typing import Tuple
+from typing import Set, Tuple
 
 Address = Tuple[str, int]  # where a program listens: numeric address and port
 
@@ -58,6 +59,16 @@ def missing_build(folder: pathlib.Path) -> str:
     if os.access(OVID_LABS, os.X_OK):
         return f"boxes need build/ovid; run python/build in {where} first"
     return f"Ovid is not built; run ./demo in {where} first"
+
+
+def listening_ports() -> Set[int]:
+    """The TCP and UDP ports of this network namespace on which a program waits for peers."""
+    ports: Set[int] = set()
+    for table, state in (("tcp", "0A"), ("tcp6", "0A"), ("udp", "07"), ("udp6", "07")):
+        with contextlib.suppress(OSError), open(f"/proc/net/{table}", encoding="ascii") as rows:
+            ports |= {int(fields[1].rpartition(":")[2], 16) for fields in map(str.split, rows)
+                      if fields[3] == state}
+    return ports
 
 
 def port_is_free(port: int, host: str = HOST) -> bool:

@@ -8,7 +8,7 @@ import os
 import resource
 import signal
 import time
-from typing import Callable, Container, Dict, Iterable, List, Optional
+from typing import Callable, Container, Dict, Iterable, List, Optional, Set
 
 ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -17,6 +17,7 @@ _PR_SET_CHILD_SUBREAPER = 36
 _END_SECONDS_MAX = 2.0
 
 _descriptors_at_start = resource.getrlimit(resource.RLIMIT_NOFILE)
+_inherited: Set[int] = set()
 
 try:
     _prctl: Optional[Callable[..., int]] = ctypes.CDLL(None).prctl
@@ -33,7 +34,12 @@ class Interrupted(BaseException):
 
 
 def adopt_orphans() -> None:
-    """Become the parent of descendants whose own parents die, so that they can be reaped."""
+    """Become the parent of descendants whose own parents die, so that they can be reaped.
+
+    Descendants that exist already are left alone from now on, such as the `tee` of `> >(tee log)`.
+    """
+    _inherited.clear()
+    _inherited.update(descendants() or ())
     if _prctl:
         _prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
@@ -64,12 +70,16 @@ def dies_with_parent(signum: int) -> Callable[[], None]:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, (signal.SIGTERM,))
         resource.setrlimit(resource.RLIMIT_NOFILE, _descriptors_at_start)
-        if _prctl:
-            _prctl(_PR_SET_PDEATHSIG, int(signum), 0, 0, 0)
-            if os.getppid() != parent:
-                os.kill(os.getpid(), signum)
+        signal_at_parents_death(signum)
+        if os.getppid() != parent:
+            os.kill(os.getpid(), signum)
 
     return arrange
+
+
+def signal_at_parents_death(signum: int) -> None:
+    if _prctl:
+        _prctl(_PR_SET_PDEATHSIG, int(signum), 0, 0, 0)
 
 
 def want_descriptors() -> None:
@@ -149,7 +159,7 @@ def descendants(spared: Container[int] = ()) -> Optional[List[int]]:
     except OSError:
         return None
     for name in names:
-        if name.isdigit() and int(name) not in spared:
+        if name.isdigit() and int(name) not in spared and int(name) not in _inherited:
             try:
                 with open(f"/proc/{name}/stat", "rb") as stat:
                     parent = int(stat.read().rpartition(b")")[2].split()[1])
@@ -178,6 +188,11 @@ def end_descendants(spared: Container[int] = ()) -> str:
         if time.monotonic() > end:
             return ", ".join(map(str, left)) if left else "ids unknown without /proc"
         time.sleep(0.001)
+
+
+def has_children() -> bool:
+    """Whether any child still runs. Reaps the others."""
+    return not _reap() and descendants() != []
 
 
 def _reap() -> bool:

@@ -33,6 +33,7 @@ class FixedDelays:
         if command.verb == b"start":
             self._start(command)
         elif command.verb == b"pause":
+            self._await_turn()
             self._grid.pause(self._addressee(command.node))
         elif command.verb == b"resume":
             self._grid.resume(command.node)
@@ -47,8 +48,12 @@ class FixedDelays:
         self._loop.sleep(self._pace.line)
 
     def finish(self) -> None:
+        self._await_turn()
         self._await_reply()
         self._loop.sleep(_EXIT_SECONDS)
+
+    def _await_turn(self) -> None:
+        """Waits for whatever the lab awaits besides a reply."""
 
     def _forward(self, command: Command) -> None:
         """Carries out one of the lab's own commands."""
@@ -199,10 +204,6 @@ class FixedPaxos(FixedDelays):
         self._acknowledged: Set[int] = set()
         self._awaited: Dict[int, NodeId] = {}  # the node that gets each message again, or -1
 
-    def finish(self) -> None:
-        self._await_acks()
-        super().finish()
-
     def _hear(self, node: Node, line: bytes) -> None:
         if line.split() == [b"chatLog"]:  # The course's masters cannot read an empty log.
             self._accept(b"chatLog", b"")
@@ -222,10 +223,10 @@ class FixedPaxos(FixedDelays):
     def _forward(self, command: Command) -> None:
         if command.verb == b"waitForAck":
             if int(command.text) not in self._messages:
-                raise invalid_command(b"%d %s" % (command.node, command.request))
+                raise invalid_command(f"{command.node} ".encode() + command.request)
             self._awaited[int(command.text)] = command.node
             return
-        self._await_acks()
+        self._await_turn()
         if command.verb == b"get" and not self._unanswered:
             self._loop.sleep(self._pace.get)
         if command.verb == b"msg":
@@ -235,7 +236,7 @@ class FixedPaxos(FixedDelays):
     def _missing(self) -> List[int]:
         return [number for number in self._awaited if number not in self._acknowledged]
 
-    def _await_acks(self) -> None:
+    def _await_turn(self) -> None:
         if self._missing():
             self._loop.sleep(_RESEND_SECONDS)
         for number in self._missing():

@@ -1,16 +1,21 @@
-"""Network namespaces: all ports are free, and they vanish with their last process."""
+"""Namespaces for the network, processes and mounts. They vanish with their last process."""
 import contextlib
 import ctypes
 import fcntl
 import os
 import pathlib
+import signal
 import socket
 import struct
 from typing import Dict, List
 
+from . import child
+from .submission import SCRATCH_PREFIX
 from .tool import reason
 
 _CLONE_NEWUSER, _CLONE_NEWNET = 0x10000000, 0x40000000
+_CLONE_NEWNS, _CLONE_NEWPID = 0x20000, 0x20000000
+_MS_NOSUID_NODEV_NOEXEC, _MS_BIND, _MS_REC, _MS_SLAVE = 0xe, 0x1000, 0x4000, 0x80000
 _SIOCGIFFLAGS, _SIOCSIFFLAGS = 0x8913, 0x8914
 _SIOCGIFADDR, _SIOCSIFADDR, _SIOCSIFNETMASK = 0x8915, 0x8916, 0x891c
 _IFREQ_ADDRESS = struct.Struct("16sH2x4s16x")  # It holds an interface, a family and an address.
@@ -25,20 +30,60 @@ def enter() -> None:
     If that is not allowed, it gets a new user namespace as well. Raises OSError.
     """
     ports = _port_settings()
-    uid, gid = os.geteuid(), os.getegid()
-    try:
-        _unshare(_CLONE_NEWNET)
-    except PermissionError:
-        _unshare(_CLONE_NEWUSER | _CLONE_NEWNET)
-        _write("/proc/self/setgroups", "deny")
-        _write("/proc/self/uid_map", f"{uid} {uid} 1")
-        _write("/proc/self/gid_map", f"{gid} {gid} 1")
+    _enter(_CLONE_NEWNET)
     _raise_loopback()
     for name, text in ports.items():
         try:
             _write(str(_SETTINGS / name), text)
         except OSError:
             pass  # then the kernel's defaults apply
+
+
+def enter_mounts() -> None:
+    """As enter(), for mounts. Those of the host still appear, such as an automounted home."""
+    _enter(_CLONE_NEWNS)
+    _mount("none", "/", _MS_REC | _MS_SLAVE)
+
+
+def become_init() -> None:
+    """Continues as process 1 of a new PID namespace, whose /proc shows no process outside it.
+
+    Call enter_mounts() first. The calling process only waits, and exits with its child's status. No
+    process in the namespace can kill process 1, and all are killed when it exits. Raises OSError.
+    """
+    _unshare(_CLONE_NEWPID)
+    pid = os.fork()
+    if pid != 0:
+        status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        os._exit(status if status >= 0 else 128 - status)
+    child.signal_at_parents_death(signal.SIGKILL)
+    _mount("proc", "/proc", _MS_NOSUID_NODEV_NOEXEC, kind="proc")
+
+
+def replace_tmp(directory: pathlib.Path) -> None:
+    """Keeps what is created directly in /tmp private, in this new directory.
+
+    Call enter_mounts() first. The present entries stay shared, because the checkout or the
+    submission may be among them. Other runs' temporary directories are left out.
+    """
+    directory.mkdir()
+    directory.chmod(0o1777)
+    own_names = directory.resolve().parts
+    with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+        shared = os.open("/tmp", os.O_RDONLY)
+        stack.callback(os.close, shared)
+        names = [name for name in os.listdir(shared)
+                 if name in own_names or not name.startswith(SCRATCH_PREFIX)]
+        _mount(str(directory), "/tmp", _MS_BIND)
+        for name in names:
+            source = pathlib.Path(f"/proc/self/fd/{shared}", name)
+            target = pathlib.Path("/tmp", name)
+            with contextlib.suppress(OSError):  # Its owner may have removed it meanwhile.
+                if source.is_symlink():
+                    target.symlink_to(source.readlink())
+                    continue
+                (target.mkdir if source.is_dir() else target.touch)()
+                _mount(str(source), str(target), _MS_BIND | _MS_REC)
 
 
 def own_addresses() -> List[bytes]:
@@ -64,12 +109,14 @@ def add_addresses(addresses: List[bytes]) -> None:
 
 
 def refusal() -> str:
-    """Why no namespace can be made here (a child tries it); empty if it can."""
+    """Why the namespaces cannot be made here (a child tries it); empty if they can."""
     ours, theirs = os.pipe()
     pid = os.fork()
     if pid == 0:
         try:
             enter()
+            enter_mounts()
+            become_init()
         except OSError as error:
             os.write(theirs, reason(error).encode("utf-8", "backslashreplace"))
         finally:
@@ -92,12 +139,32 @@ def _port_settings() -> Dict[str, str]:
     return found
 
 
-def _unshare(what: int) -> None:
+def _enter(kind: int) -> None:
+    uid, gid = os.geteuid(), os.getegid()
     try:
-        call = ctypes.CDLL(None, use_errno=True).unshare
+        _unshare(kind)
+    except PermissionError:
+        _unshare(_CLONE_NEWUSER | kind)
+        _write("/proc/self/setgroups", "deny")
+        _write("/proc/self/uid_map", f"{uid} {uid} 1")
+        _write("/proc/self/gid_map", f"{gid} {gid} 1")
+
+
+def _unshare(what: int) -> None:
+    _call("unshare", what)
+
+
+def _mount(source: str, target: str, flags: int, kind: str = "") -> None:
+    _call("mount", os.fsencode(source), os.fsencode(target), kind.encode(), ctypes.c_ulong(flags),
+          None)
+
+
+def _call(function: str, *arguments: object) -> None:
+    try:
+        call = getattr(ctypes.CDLL(None, use_errno=True), function)
     except (AttributeError, OSError):
         raise OSError("this system has no namespaces") from None
-    if call(what) != 0:
+    if call(*arguments) != 0:
         number = ctypes.get_errno()
         raise OSError(number, os.strerror(number))
 

@@ -7,7 +7,7 @@ import sys
 import unittest
 from typing import Iterable, Tuple
 
-from lab_case import PYTHON_DIR, LabCase
+from lab_case import PYTHON_DIR, WITHOUT_NAMESPACES, LabCase
 from support import TIMEOUT
 from support.ports import free_ports
 from lab import boxes
@@ -128,8 +128,10 @@ class BoxesTest(BoxesCase):
 
 
 class GradingTest(BoxesCase):
+    program: tuple = (PYTHON_DIR / "grading.py",)
+
     def grade(self, *options: object, status: int = 0) -> str:
-        command = [sys.executable, PYTHON_DIR / "grading.py", self.scripts, "--process",
+        command = [sys.executable, *self.program, self.scripts, "--process",
                    self.nodes, *options]
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False, timeout=TIMEOUT)
@@ -157,6 +159,7 @@ class GradingTest(BoxesCase):
         self.grade("--config", self.file)
 
     def test_the_ports_of_the_boxes_must_be_free(self) -> None:
+        self.program = WITHOUT_NAMESPACES
         port = free_ports(4)[3]
         self.names[1] = f"127.0.0.2:{port}"
         self.file.write_text(configuration(self.names))

@@ -90,15 +90,17 @@ class ConfirmationTest(unittest.TestCase):
     def confirm(self, failed_together, failed_alone, reordered=""):
         repeated = []
 
-        def grade(script, _directory):
+        def run_alone(script):
             repeated.append(script.stem)
             return Outcome(["wrong"] * (script.stem in failed_alone))
 
         verdicts = ((ROOT / name, Outcome(["wrong"] * (name in failed_together), name in reordered))
                     for name in "abcdx")
-        final = list(side_by_side.confirmed(verdicts, grade, {"x"}, lambda _: None))
-        self.assertEqual([script.stem for script, _ in final], list("abcdx"))
-        return "".join(script.stem for script, each in final if each.wrong), "".join(repeated)
+        found = list(side_by_side.confirmed(verdicts, run_alone, {"x"}, lambda _: None))
+        self.assertEqual([script.stem for script, _ in found[:5]], list("abcdx"))
+        final = sorted((script.stem, each) for script, each in found if not each.is_provisional)
+        self.assertEqual([name for name, _ in final], list("abcdx"))
+        return "".join(name for name, each in final if each.wrong), "".join(repeated)
 
     def test_a_required_script_that_passes_alone_is_correct(self):
         self.assertEqual(self.confirm("bcdx", "c"), ("cx", "bcd"))

@@ -10,7 +10,7 @@ import sys
 import unittest
 from typing import Tuple
 
-from lab_case import FAKE_NODE, PYTHON_DIR, LabCase
+from lab_case import FAKE_NODE, PYTHON_DIR, WITHOUT_NAMESPACES, LabCase
 from support import TIMEOUT
 from support.ports import free_ports
 from support.processes import processes_with
@@ -50,16 +50,15 @@ class GradingTest(GraderCase):
         self.assertEqual(progress, "[1/1] good\n")
         self.add("bad", "0 alive\n0 count\n", "alive 0\ncount 1\n")
         output, _ = self.grade(status=1)
-        self.assertTrue(output.startswith("bad wrong\n"))
-        for row in ("    -count 1", "    +count 0", "      fake node 0: ready", "good correct",
+        for row in ("bad wrong", "    -count 1", "    +count 0", "      fake node 0: ready", "good correct",
                     "1 correct, 1 wrong"):
             self.assertIn(row, output.splitlines())
 
-    def test_a_missing_expectation_is_wrong(self) -> None:
+    def test_a_script_without_an_expectation_is_not_run(self) -> None:
         self.add("lonely", "0 alive\n", "")
         (self.scripts / "lonely.output").unlink()
         output, _ = self.grade(status=1)
-        self.assertIn("lonely wrong\n    no expected output", output)
+        self.assertIn("lonely not run\n    no expected output", output)
 
     def test_only_and_repeat(self) -> None:
         for name in ("crash1", "crash2", "other"):
@@ -117,40 +116,36 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
                 with self.subTest(encoding=encoding, saved=name):
                     self.assertEqual(self.grade()[0], "saved correct\n1 correct, 0 wrong\n")
 
-    def test_a_text_that_cannot_be_read_is_wrong_and_the_others_still_run(self) -> None:
+    def test_a_text_that_cannot_be_read_is_not_run_and_the_others_still_run(self) -> None:
         self.add("good", "0 alive\n", "alive 0")
         self.add("bad_script", "", "")
         (self.scripts / "bad_script.input").write_bytes("0 get\n".encode("utf-16-le"))
         self.add("bad_output", "0 alive\n", "")
         (self.scripts / "bad_output.output").write_bytes("alive 0\n".encode("utf-16-be"))
         output, _ = self.grade(status=1)
-        for line in ("bad_script wrong\n    not run: the file is UTF-16 without",
-                     "bad_output wrong\n    no expected output: the file is UTF-16 without",
-                     "good correct", "1 correct, 2 wrong"):
+        for line in ("bad_script not run\n    the file is UTF-16 without",
+                     "bad_output not run\n    no expected output: the file is UTF-16 without",
+                     "good correct", "1 correct, 0 wrong, 2 not run"):
             self.assertIn(line, output)
 
     def test_a_port_of_another_program_is_named_and_waited_for_once(self) -> None:
         for name in ("a", "b", "c"):
             self.add(name, "0 alive\n", "alive 0")
         # A second wait for the port would never end.
-        short = """import sys, grading
-grading._PORT_SECONDS_MAX, end = 0.1, grading.Progress.end
+        short = WITHOUT_NAMESPACES[1].replace("sys.exit(", """end = grading.Progress.end
 def after_a_script(*arguments):
-    grading._PORT_SECONDS_MAX = 1e6
+    grader._PORT_SECONDS_MAX = 1e6
     end(*arguments)
 grading.Progress.end = after_a_script
-sys.exit(grading.main())"""
-        base_port = free_ports(2)[1]
+sys.exit(""")
         with socket.socket() as other:
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            other.bind(("127.0.0.1", base_port))
+            other.bind(("127.0.0.1", self.port))
             other.listen()
-            grading = self.start(sys.executable, "-c", short, self.scripts, "--process", self.nodes,
-                                 "--base-port", base_port,
-                                 env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
+            grading = self.start(sys.executable, "-c", short, self.scripts, "--process", self.nodes)
             output = grading.communicate(timeout=TIMEOUT)[0].decode()
         self.assertEqual(grading.returncode, 1)
-        self.assertEqual(output.count(f"not run: ports in use: [{base_port}]"), 3)
+        self.assertEqual(output.count(f"not run\n    ports in use: [{self.port}]"), 3)
         self.assertRegex(output, r"python/stopall, .* master ports in \S+\.input .* --base-port")
 
     def test_signals_leave_nothing(self) -> None:
@@ -176,18 +171,6 @@ sys.exit(grading.main())"""
         os.close(ours)
         self.assertEqual(output, b"good correct\n1 correct, 0 wrong\n")
 
-
-# Entering a network namespace fails as it does where that is not allowed.
-REFUSED = """
-import sys
-from lab import namespace
-def refused(what):
-    raise PermissionError(1, "Operation not permitted")
-namespace._unshare = refused
-import grading
-sys.argv[0] = "grading.py"
-sys.exit(grading.main())
-"""
 
 # In a namespace whose loopback device works.
 LISTENING = """
@@ -225,20 +208,19 @@ class SideBySideTest(GraderCase):
         if self.refusal:
             self.skipTest(f"no network namespaces: {self.refusal}")
 
-    def test_scripts_run_at_the_same_time_on_the_same_ports_and_are_reported_in_order(self) -> None:
+    def test_scripts_run_at_the_same_time_on_the_same_ports(self) -> None:
         self.needs_namespaces()
         for k in range(4):
-            # Each waits until three are there; the first is the last to end.
-            self.add(f"s{k}", f"sleep {900 if k == 0 else 50}\n0 alive\n", "alive 0")
+            # Each waits until three are there.
+            self.add(f"s{k}", "0 alive\n", "alive 0")
         self.write_program(self.nodes / "process", f"""#!/bin/sh
-mkdir '{self.folder}/'there.$$
+there=$(mktemp -d '{self.folder}/there.XXXXXX')
 while [ "$(ls -d '{self.folder}'/there.* | wc -l)" -lt 3 ]; do sleep 0.01; done
-mkdir "{self.nodes}/state.$$"
-exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
+exec '{sys.executable}' -S -E '{FAKE_NODE}' "$there" "$@"
 """)
         output, progress = self.grade("--jobs", 3, "--repeat", 2)
-        self.assertEqual(output, "s0 correct\ns1 correct\ns2 correct\ns3 correct\n" * 2 +
-                         "8 correct, 0 wrong\n")
+        self.assertCountEqual(output.splitlines(),
+                              [f"s{k} correct" for k in range(4)] * 2 + ["8 correct, 0 wrong"])
         self.assertEqual([line.split()[1] for line in progress.splitlines()],
                          ["s0", "s1", "s2", "s3"] * 2)
 
@@ -249,7 +231,9 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             other.bind(("127.0.0.1", self.port))
             other.listen()
-            self.assertEqual(self.grade()[0], "good correct\n1 correct, 0 wrong\n")
+            for jobs in (1, 3):
+                self.assertEqual(self.grade("--jobs", jobs)[0],
+                                 "good correct\n1 correct, 0 wrong\n")
 
     def test_signals_leave_nothing(self) -> None:
         for name in ("a", "b", "c"):
@@ -278,13 +262,15 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' "{self.nodes}/state.$$" "$@"
 
     def test_a_grader_that_is_killed_is_reported(self) -> None:
         self.needs_namespaces()
-        self.add("a", "0 alive\nsleep 2000\n", "alive 0")
-        self.write_program(self.nodes / "process", f"""#!/bin/sh
-kill -KILL "$(sed -n 's/^PPid:.//p' "/proc/$PPID/status")"
-exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
-""")
-        output, _ = self.grade(status=1)
-        self.assertIn("a wrong\n    not finished: grader process failed, killed by SIGKILL", output)
+        self.add("a", "0 alive\nsleep 3600000\n", "alive 0")
+        grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes,
+                             "--jobs", 2)
+        self.await_condition(lambda: processes_with(f"{self.nodes}/state"), "node")
+        job = pathlib.Path(f"/proc/{grading.pid}/task/{grading.pid}/children").read_text()
+        os.kill(int(job), signal.SIGKILL)
+        output = grading.communicate(timeout=TIMEOUT)[0]
+        self.assertIn(b"a not run\n    grader process failed, killed by SIGKILL", output)
+        self.await_no_process()
 
     def test_lab_timing_runs_side_by_side_and_repeats_a_failure_alone(self) -> None:
         self.needs_namespaces()
@@ -300,8 +286,8 @@ exec '{sys.executable}' -S -E '{FAKE_NODE}' '{self.nodes}/state' "$@"
     def test_without_namespaces_one_script_runs_after_the_other(self) -> None:
         for name in ("a", "b"):
             self.add(name, "0 alive\n", "alive 0")
-        grading = self.start(sys.executable, "-c", REFUSED, self.scripts, "--process", self.nodes,
-                             "--jobs", 2, env={**os.environ, "PYTHONPATH": str(PYTHON_DIR)})
+        grading = self.start(sys.executable, *WITHOUT_NAMESPACES, self.scripts, "--process",
+                             self.nodes, "--jobs", 2)
         output, words = grading.communicate(timeout=TIMEOUT)
         self.assertEqual(output, b"a correct\nb correct\n2 correct, 0 wrong\n")
         self.assertEqual(words.decode().splitlines()[:2], [

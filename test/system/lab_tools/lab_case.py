@@ -12,6 +12,19 @@ from support.processes import Process, processes_with
 PYTHON_DIR = ROOT / "python"
 FAKE_NODE = pathlib.Path(__file__).resolve().with_name("fake_node.py")
 
+# Arguments of Python: grading.py where entering a namespace is not allowed.
+WITHOUT_NAMESPACES = ("-c", f"""
+import sys
+sys.path.insert(0, {str(PYTHON_DIR)!r})
+from lab import grader, grading, namespace
+def refused(what):
+    raise PermissionError(1, "Operation not permitted")
+namespace._unshare = refused
+grader._PORT_SECONDS_MAX = 0.1
+sys.argv[0] = "grading.py"
+sys.exit(grading.main())
+""")
+
 os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
 
 
