@@ -6,3 +6,8 @@ test('grading', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py',
     '--process', meson.current_build_dir(), '--strict', '--jobs', '4'],
   depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 600, priority: 1)
+# The command that docs/labs/grading.md gives to students.
+test('grading as a student', python,
+  args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'chatroom',
+    '--process', meson.current_build_dir(), '--lab-timing', '--skip-extras'],
+  depends: ovid_labs, suite: [regular_system, 'lab'], timeout: 900, priority: 2)

@@ -8,3 +8,15 @@ foreach name, part : {'': [quick_system, '[!t]*'], ' long': ['long', 't*']}
       '--process', meson.current_build_dir(), '--strict', '--jobs', '4', '--only', part[1]],
     depends: ovid_labs, suite: [part[0], 'lab'], timeout: 300, priority: 1)
 endforeach
+# The command that docs/labs/grading.md gives to students.
+test('grading threephase as a student', python,
+  args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
+    '--process', meson.current_build_dir(), '--lab-timing', '--skip-extras'],
+  depends: ovid_labs, suite: [regular_system, 'lab'], timeout: 900, priority: 2)
+foreach year : ['2016', '2019']
+  test('grading threephase with the delays of ' + year, python,
+    args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
+      '--process', meson.current_build_dir(), '--lab-timing', '--dialect', year, '--strict',
+      '--jobs', '12'],
+    depends: ovid_labs, suite: [nightly_system, 'lab'], timeout: 900, priority: 2)
+endforeach

@@ -5,3 +5,15 @@ test('grading paxos', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'paxos',
     '--process', meson.current_build_dir(), '--strict', '--jobs', '4'],
   depends: ovid_labs, suite: ['system', 'quick', 'lab'], timeout: 300, priority: 1)
+# The command that docs/labs/grading.md gives to students.
+test('grading paxos as a student', python,
+  args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'paxos',
+    '--process', meson.current_build_dir(), '--lab-timing', '--skip-extras'],
+  depends: ovid_labs, suite: [regular_system, 'lab'], timeout: 900, priority: 2)
+foreach year : ['2016', '2019']
+  test('grading paxos with the delays of ' + year, python,
+    args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'paxos',
+      '--process', meson.current_build_dir(), '--lab-timing', '--dialect', year, '--strict',
+      '--jobs', '12'],
+    depends: ovid_labs, suite: [nightly_system, 'lab'], timeout: 900, priority: 2)
+endforeach

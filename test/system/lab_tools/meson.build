@@ -1,7 +1,8 @@
 # The Python tools, with fake nodes and with the real one.
-foreach part : ['alerts', 'arguments', 'boxes', 'commands', 'course', 'demo', 'entry', 'environment',
-    'foreign_master', 'grading', 'labs', 'later_labs', 'later_masters', 'master', 'master_end',
-    'ownership', 'pictures', 'script', 'stopall', 'submission', 'text', 'verdict']
+foreach part : ['alerts', 'arguments', 'boxes', 'class', 'commands', 'course', 'demo', 'entry',
+    'environment', 'fixed_delays', 'foreign_master', 'grading', 'isolation', 'labs', 'later_labs',
+    'later_masters', 'master', 'master_end', 'ownership', 'pictures', 'required_scripts', 'script',
+    'stopall', 'submission', 'text', 'verdict']
   test('lab_tools/' + part, python, args: ['-B', files(part + '_test.py')],
     env: {'OVID': ovid.full_path()}, depends: ovid, timeout: 300,
     suite: part in ['arguments', 'boxes', 'commands', 'demo', 'entry', 'environment', 'master_end',

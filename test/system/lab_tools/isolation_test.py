@@ -1,0 +1,144 @@
+"""Nothing outside a submission makes it wrong, and no verdict is lost."""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import unittest
+import uuid
+
+from lab_case import WITHOUT_NAMESPACES
+from grading_test import GRADING, GraderCase
+from lab import namespace
+from support import TIMEOUT
+from support.ports import free_ports
+
+NEEDS_NAMESPACES = unittest.skipIf(namespace.refusal(), "needs network namespaces")
+# Kills every other process whose command line has the word in $1, as `pkill -f` would.
+KILL_BY_NAME = """kill_by_name() {
+for each in /proc/[0-9]*; do
+    if [ "${each#/proc/}" != $$ ] && tr '\\0' ' ' <"$each/cmdline" | grep -qF -f "$1"; then
+        kill -KILL "${each#/proc/}"
+    fi
+done 2>/dev/null
+}
+"""
+
+
+class IsolationTest(GraderCase):
+    def setUp(self):
+        super().setUp()
+        self.add("a", "0 alive\n", "alive 0")
+
+    def before_start(self, commands):
+        process = self.nodes / "process"
+        process.write_text(process.read_text().replace("exec ", f"{commands}\nexec "))
+
+    def without_namespaces(self, *options):
+        return self.start(sys.executable, *WITHOUT_NAMESPACES, self.scripts, "--process",
+                          self.nodes, *options).communicate(timeout=TIMEOUT)[0].decode()
+
+    def test_a_program_on_a_mesh_port_does_not_matter_even_without_namespaces(self):
+        base_port = free_ports(2)[1]
+        with socket.create_server(("127.0.0.1", base_port)):
+            self.assertEqual(self.without_namespaces("--base-port", base_port),
+                             "a correct\n1 correct, 0 wrong\n")
+
+    @NEEDS_NAMESPACES
+    def test_a_program_on_a_port_of_the_nodes_does_not_matter_or_is_named(self):
+        port = next(port for port in range(29999, 20000, -1) if self.is_free(port))
+        self.before_start(f"'{sys.executable}' -c 'import socket; socket.socket(type="
+                          f"socket.SOCK_DGRAM).bind((\"127.0.0.1\", {port}))' || exit")
+        with socket.socket(type=socket.SOCK_DGRAM) as other:
+            other.bind(("127.0.0.1", port))
+            self.grade()
+            self.assertRegex(self.without_namespaces(), rf"the nodes may need: \[.*{port}")
+
+    def is_free(self, port):
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                return False
+        return True
+
+    @NEEDS_NAMESPACES
+    def test_a_node_that_kills_by_name_reaches_no_other_script(self):
+        (self.folder / "name").write_text(f"{self.nodes}/state\n")
+        self.before_start(KILL_BY_NAME + f"""cd '{self.folder}'
+case $1 in
+1) until [ -e started ]; do sleep 0.02; done; kill_by_name name; : >killed; exit;;
+2) : >started; until [ -e killed ]; do sleep 0.02; done; exit;;
+esac""")
+        other = free_ports(2)[1]
+        self.add("a", f"2 start 3 {other}\nsleep 1000\n0 count\n", "count 0")
+        (self.scripts / "b.input").write_text(f"1 start 3 {other}\n")
+        (self.scripts / "b.output").write_text("")
+        self.grade("--jobs", 2)
+        self.assertTrue((self.folder / "killed").exists())
+
+    @NEEDS_NAMESPACES
+    def test_files_in_tmp_reach_no_other_script(self):
+        log = pathlib.Path("/tmp", f"ovid-test-{uuid.uuid4().hex}")
+        self.addCleanup(shutil.rmtree, log, ignore_errors=True)
+        self.before_start(f"mkdir {log} || exit")
+        self.grade("--repeat", 3, "--jobs", 2)
+        self.assertFalse(log.exists())
+
+    def test_a_node_that_floods_its_log_does_not_fill_the_disk(self):
+        self.before_start(f"""head -c 50000000 /dev/zero | tr '\\0' x
+until [ "$(stat -L -c %b /proc/$$/fd/2)" -lt 10000 ]; do sleep 0.02; done
+echo; echo last words; : >'{self.folder}/trimmed'; exit""")
+        self.assertIn("      last words\n", self.grade(status=1)[0])
+        self.assertTrue((self.folder / "trimmed").exists())
+
+    def test_a_node_that_floods_the_master_is_stopped(self):
+        self.write_program(self.nodes / "process", f"""#!{sys.executable} -S
+import socket, sys
+link = socket.create_server(("127.0.0.1", int(sys.argv[3]))).accept()[0]
+while True:
+    link.sendall(b"some nonsense " * 20 + b"\\n")
+""")
+        self.add("a", "sleep 3600000\n", "alive 0")
+        output, _ = self.grade(status=1)
+        self.assertIn("stopped after more than", output)
+        self.assertLess(len(output), 10000)
+
+    @NEEDS_NAMESPACES
+    def test_verdicts_appear_as_scripts_end_and_survive_an_interrupt(self):
+        for name, text, expected in (("a", "sleep 3600000", ""), ("b", "", "more"), ("c", "", "")):
+            (self.scripts / f"{name}.input").write_text(text)
+            (self.scripts / f"{name}.output").write_text(expected)
+        report = self.folder / "grades.json"
+        for signum in (signal.SIGINT, signal.SIGKILL):
+            grading = self.start(sys.executable, GRADING, self.scripts, "--process", self.nodes,
+                                 "--lab-timing", "--json", report, bufsize=0,
+                                 env={**os.environ, "TMPDIR": str(self.folder)})
+            awaited = {b"b failed beside other scripts; its verdict follows\n", b"    -more\n",
+                       b"c correct\n"}
+            while awaited:
+                line = grading.stdout.readline()
+                self.assertTrue(line, awaited)
+                awaited.discard(line)
+            grading.send_signal(signum)
+            rest = grading.communicate(timeout=TIMEOUT)[0]
+            self.assertEqual(rest.endswith(b"b wrong\n"), signum == signal.SIGINT)
+            grades = json.loads(report.read_text())
+            self.assertFalse(grades["finished"])
+            self.assertEqual([each["verdict"] for each in grades["submissions"][0]["scripts"]],
+                             ["not run", "wrong", "correct"])
+            self.await_no_process()
+
+    def test_a_reader_of_the_output_that_is_the_graders_child_survives(self):
+        done = subprocess.run(
+            ["bash", "-c", 'exec "$@" > >(cat; echo survived)', "bash", sys.executable, GRADING,
+             self.scripts, "--submissions", self.nodes], capture_output=True, text=True,
+            timeout=TIMEOUT, check=True)
+        self.assertRegex(done.stdout, r"submissions: 1 correct, 0 wrong\nsurvived\n$")
+
+
+if __name__ == "__main__":
+    unittest.main()
