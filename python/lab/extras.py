@@ -3,18 +3,24 @@ import pathlib
 import re
 from typing import Dict, List
 
+from . import text
+from .script import is_command
+
 _YEARS = re.compile(r"(.*?)\s*\(required in ([0-9]{4}(?:[, ]+[0-9]{4})*)\)", re.IGNORECASE)
 
 
 def read_extras(directory: pathlib.Path, dialect: str = "") -> Dict[str, str]:
     """For each extra script, what it requires beyond the handout of that year, or of all years."""
+    path = directory / "extras.txt"
     try:
-        lines = (directory / "extras.txt").read_text("utf-8-sig", "replace").splitlines()
+        lines = text.lines_of(path.read_bytes())
     except FileNotFoundError:
         return {}
+    except text.Unreadable as error:
+        raise OSError(f"{path}: {error}") from None
     extras = {}
-    for line in (line for line in lines if not line.startswith("#")):
-        name, _, reason = (part.strip() for part in line.partition(":"))
+    for line in filter(is_command, lines):
+        name, _, reason = (part.strip() for part in line.decode(errors="replace").partition(":"))
         of_some_years = _YEARS.fullmatch(name)
         if not of_some_years:
             extras[name] = reason

@@ -67,7 +67,8 @@ class RequiredScriptsTest(unittest.TestCase):
 class YearsTest(lab_case.LabCase):
     def test_a_script_can_be_required_in_some_years(self):
         (self.folder / "extras.txt").write_text(
-            "a (required in 2016): old\r\nb  (Required in 2017,2019 2018):\nc (x): other\n")
+            "a (required in 2016): old\r\nb  (Required in 2017,2019 2018):\n\nc (x): other\n",
+            "utf-16")
         self.assertEqual(extras.read_extras(self.folder, "2019"),
                          {"a": "old; required in 2016", "c (x)": "other"})
         self.assertEqual(set(extras.read_extras(self.folder, "2016")), {"b", "c (x)"})
