@@ -5,7 +5,7 @@ import signal
 import subprocess
 import sys
 import tempfile
-from typing import Optional
+from typing import Callable, Optional
 
 from . import checkout, child, submission, tool
 
@@ -23,7 +23,8 @@ class Failed(Exception):
         self.lines = list(lines)
 
 
-def build(directory: pathlib.Path, timeout: float, needs_full_program: bool) -> None:
+def build(directory: pathlib.Path, timeout: float, needs_full_program: bool,
+          warn: Callable[[str], None]) -> None:
     """Raises Failed unless the directory now has a `process` that can run."""
     script, process = directory / "build", directory / "process"
     if not directory.is_dir():
@@ -33,8 +34,8 @@ def build(directory: pathlib.Path, timeout: float, needs_full_program: bool) -> 
             raise Failed()
     elif script.is_file() and not os.access(script, os.X_OK):
         # The course's grader continues too.
-        tool.show(tool.printable(f"grading: {script} cannot be run: it is not executable "
-                                 "(chmod +x); continuing without it"))
+        warn(f"grading: {script} cannot be run: it is not executable (chmod +x); continuing "
+             "without it")
     elif script.is_file():
         _check(script, submission.missing_interpreter(script, in_shell=True))
         _build_submission(script, timeout)

@@ -5,7 +5,7 @@ A line of an expected output is either a line that has to be printed as it is, o
     {'count': 3, 'mandatory': 'a,b', 'optional': 'c'}
 
 that stands for three lines in a row which are identical, have every mandatory text, and have no text
-that is neither mandatory nor optional.
+that is neither mandatory nor optional. As in the course's grader, output after a final rule is ignored.
 """
 import ast
 from typing import Dict, List, Union
@@ -19,7 +19,7 @@ def differences(expected: bytes, actual: bytes) -> List[str]:
     """What is wrong, as lines to print; nothing if the actual output is correct."""
     lines = _lines(actual)
     found: List[str] = []
-    at = 0
+    at, rule = 0, None
     for line in _lines(expected):
         rule = _rule(line)
         if rule is None:
@@ -30,7 +30,7 @@ def differences(expected: bytes, actual: bytes) -> List[str]:
             count = int(rule["count"])
             found += _breaches(rule, lines[at:at + count], at + 1)
             at += count
-    if len(lines) > at:
+    if len(lines) > at and rule is None:
         found.append(f"{len(lines)} lines instead of {at}")
     shown = [f"actual output: {line}" for line in verdict.tail(actual, verdict.DIFF_LINES_MAX)]
     return found[:verdict.DIFF_LINES_MAX] + (shown if lines else []) if found else []
@@ -62,11 +62,13 @@ def _breaches(rule: Rule, lines: List[str], first: int) -> List[str]:
             found.append(f"line {number} differs from line {first}")
         elif number == first:
             texts = _texts(line)
-            found += [f"line {number} is missing {text}" for text in sorted(mandatory - texts)]
-            found += [f"line {number} contains unexpected {text}"
+            found += [f"line {number} is missing {text}"
+                      for text in sorted(mandatory - texts - {""})]
+            found += [f"line {number} contains unexpected {text or 'empty text'}"
                       for text in sorted(texts - mandatory - optional)]
     return found
 
 
 def _texts(listed: str) -> "set[str]":
-    return set(listed.split(",")) - {""}
+    """As in the course's grader, an empty list has the empty text."""
+    return set(listed.split(","))

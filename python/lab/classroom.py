@@ -1,11 +1,10 @@
 """Grades one submission of a class in a job, so that it can harm neither grader nor classmates."""
 import os
 import pathlib
-import tempfile
 from typing import Callable, Dict, List, Sequence
 
-from . import child, namespace
-from .job import Isolation, Job, Send
+from . import child
+from .job import Job, Send, available_isolation
 from .progress import Observer
 from .side_by_side import Outcome
 
@@ -24,8 +23,11 @@ class _Forwarder:
     def __init__(self, send: Send) -> None:
         self._send = send
 
-    def build_failed(self, lines: List[str]) -> None:
-        self._send(["build_failed", lines])
+    def warn(self, line: str) -> None:
+        self._send(["warn", line])
+
+    def abort(self, lines: List[str]) -> None:
+        self._send(["abort", lines])
 
     def begin(self, name: str) -> None:
         self._send(["begin", name])
@@ -37,19 +39,15 @@ class _Forwarder:
         self._send(["end", str(script), outcome])
 
 
-def grade_apart(grade: Callable[[Observer], None], observer: Observer) -> str:
-    """Calls grade() in a job, and returns why it has not come to its end, or nothing.
+def grade_in_job(grade: Callable[[Observer], None], observer: Observer) -> str:
+    """Calls grade() in a job, and returns the error if that job fails.
 
     The job keeps the host's network, which a build may need.
     """
-    def work(send: Send, directory: pathlib.Path) -> None:
-        tempfile.tempdir = str(directory)
-        grade(_Forwarder(send))
-
-    can_isolate = not namespace.refusal()
     job = Job()
     try:
-        job.start(work, Isolation(processes=can_isolate, tmp=can_isolate))
+        job.start(lambda send, _directory: grade(_Forwarder(send)),
+                  available_isolation()._replace(network=False))
         while not job.is_done:
             for method, *arguments in job.receive():
                 if method == "end":

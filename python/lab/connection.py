@@ -188,7 +188,7 @@ class Connection:
             elif not dash and not text:
                 break
             elif self.reads_lengths:
-                self._show(left)
+                self._show(b"reply without a length: " + left.strip())
                 left = b""
             else:
                 self.reads_lengths = False

@@ -7,13 +7,14 @@ the rules, and the few cases in which this master reports an error where the cou
 from typing import Callable, Dict, List, Set
 
 from .grid import Grid, Report
-from .loop import Loop, OutOfTime, now
+from .loop import Loop, OutOfTime, Stopped, now
 from .node import Node
 from .script import COORDINATOR, Command, NodeId, Refused, invalid_command, invalid_pid
 from .settle import LabSleeps, Pace
 
 _EXIT_SECONDS = 2.0
 _RESEND_SECONDS = 2.0
+_NOBODY = -1  # the id in a `waitForAck` that sends nothing again
 
 
 class FixedDelays:
@@ -33,7 +34,7 @@ class FixedDelays:
         if command.verb == b"start":
             self._start(command)
         elif command.verb == b"pause":
-            self._await_turn()
+            self._await_acks()
             self._grid.pause(self._addressee(command.node))
         elif command.verb == b"resume":
             self._grid.resume(command.node)
@@ -48,12 +49,12 @@ class FixedDelays:
         self._loop.sleep(self._pace.line)
 
     def finish(self) -> None:
-        self._await_turn()
+        self._await_acks()
         self._await_reply()
         self._loop.sleep(_EXIT_SECONDS)
 
-    def _await_turn(self) -> None:
-        """Waits for whatever the lab awaits besides a reply."""
+    def _await_acks(self) -> None:
+        """Waits for what `waitForAck` has named, in a lab that has this command."""
 
     def _forward(self, command: Command) -> None:
         """Carries out one of the lab's own commands."""
@@ -78,7 +79,7 @@ class FixedDelays:
         for node in self._grid.awake():
             if node.id == command.node and node.told_to_crash:
                 self._report.say(f"node {node.id} has not crashed; starting a second process")
-                self._grid.set_aside(node)
+                self._grid.release_id(node)
         self._note_start(command.node)
         self._grid.start(command.node, command.n, command.port)
 
@@ -128,7 +129,7 @@ class FixedDelays:
         try:
             while not holds() and now() < end and any(map(self._is_connected, self._grid.awake())):
                 self._loop.sleep(self.poll_seconds)
-        except OutOfTime:
+        except (OutOfTime, Stopped):
             self._give_up(what())
             raise
         if holds():
@@ -202,7 +203,7 @@ class FixedPaxos(FixedDelays):
         super().__init__(grid, loop, report, pace)
         self._messages: Dict[int, Command] = {}  # the `msg` commands, by message id
         self._acknowledged: Set[int] = set()
-        self._awaited: Dict[int, NodeId] = {}  # the node that gets each message again, or -1
+        self._awaited: Dict[int, NodeId] = {}  # the node that gets each message again
 
     def _hear(self, node: Node, line: bytes) -> None:
         if line.split() == [b"chatLog"]:  # The course's masters cannot read an empty log.
@@ -226,7 +227,7 @@ class FixedPaxos(FixedDelays):
                 raise invalid_command(f"{command.node} ".encode() + command.request)
             self._awaited[int(command.text)] = command.node
             return
-        self._await_turn()
+        self._await_acks()
         if command.verb == b"get" and not self._unanswered:
             self._loop.sleep(self._pace.get)
         if command.verb == b"msg":
@@ -236,11 +237,11 @@ class FixedPaxos(FixedDelays):
     def _missing(self) -> List[int]:
         return [number for number in self._awaited if number not in self._acknowledged]
 
-    def _await_turn(self) -> None:
+    def _await_acks(self) -> None:
         if self._missing():
             self._loop.sleep(_RESEND_SECONDS)
         for number in self._missing():
-            if self._awaited[number] != COORDINATOR:
+            if self._awaited[number] != _NOBODY:
                 self._await_reply()
                 self._send(self._awaited[number], self._messages[number])
         self._await(lambda: not self._missing(),

@@ -36,7 +36,7 @@ class Grades:
 
     def outcome(self, script: pathlib.Path) -> Outcome:
         return self._outcomes.get(script) or not_run(
-            "see the submission's error" if self.error else "grading has not reached it")
+            "see the submission's error" if self.error else "grading has not finished it")
 
     def counts(self, required: bool = True) -> Dict[str, int]:
         verdicts = [self.outcome(script).verdict for script in self._scripts
@@ -58,8 +58,8 @@ class Gradebook:
                  json_file: Optional[pathlib.Path], csv_file: Optional[pathlib.Path]) -> None:
         self.rows = [Grades(name, path, scripts, extras) for name, path in directories.items()]
         self.is_finished = False
-        has_namesakes = len({script.stem for script in scripts}) < len(scripts)
-        self._titles = {script: tool.printable(str(script) if has_namesakes else script.stem)
+        has_duplicates = len({script.stem for script in scripts}) < len(scripts)
+        self._titles = {script: tool.printable(str(script) if has_duplicates else script.stem)
                         for script in scripts}
         self._extras, self._settings = extras, settings
         self._json_file, self._csv_file = json_file, csv_file
@@ -107,6 +107,15 @@ class Gradebook:
     def _first_failure(self, row: Grades) -> List[str]:
         return next(([title, *row.outcome(script).wrong] for script, title in self._titles.items()
                      if script.stem not in self._extras and row.outcome(script).wrong), [])
+
+
+def is_gradebook(path: pathlib.Path) -> bool:
+    """Whether --json has written this file."""
+    try:
+        document = json.loads(path.read_bytes())
+    except (OSError, ValueError, RecursionError):
+        return False
+    return isinstance(document, dict) and isinstance(document.get("submissions"), list)
 
 
 def as_text(cell: str) -> str:

@@ -29,10 +29,10 @@ import pathlib
 from typing import Dict, List, Optional
 
 from . import arguments, boxes, building, checkout, child, classroom, labs, namespace, tool
-from .extras import extras_among, read_extras  # noqa: F401 (`import grading` offers both)
-from .gradebook import Gradebook, Grades
+from .extras import extras_among
+from .gradebook import Gradebook, Grades, is_gradebook
 from .grader import Grader
-from .job import Isolation
+from .job import Isolation, available_isolation
 from .progress import Observer, Progress, totals
 from .settle import START_SECONDS
 from .side_by_side import CORRECT, Outcome, Verdicts, confirmed, graded, side_by_side
@@ -100,8 +100,9 @@ def scripts_at(parser: arguments.Parser, path: pathlib.Path) -> List[pathlib.Pat
 
 
 def config_beside(parser: arguments.Parser, scripts: List[pathlib.Path]) -> Optional[pathlib.Path]:
-    """The only *.json file in the directory of the scripts, if there is one."""
-    found = [list(folder.glob("*.json")) for folder in {script.parent for script in scripts}]
+    """The only *.json file in the directory of the scripts, if there is one, apart from results."""
+    found = [[file for file in folder.glob("*.json") if not is_gradebook(file)]
+             for folder in {script.parent for script in scripts}]
     configs = {files[0].resolve() if len(files) == 1 else None for files in found}
     if len(configs) > 1:
         parser.error("the scripts need different configurations; grade each directory separately")
@@ -163,19 +164,32 @@ def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, 
     runs = itertools.chain.from_iterable(itertools.repeat(options.scripts, options.repeat))
     count = options.jobs or default_jobs(options)
     has_daemon = child.has_children()  # The build has left it, and the nodes may look for it.
-    refused = namespace.refusal()
-    isolation = Isolation(network=True, processes=not has_daemon, tmp=not options.pictures)
+    available = available_isolation()
+    # Without a second attempt, a parallel script is the only chance to find the daemon.
+    isolation = available._replace(
+        processes=available.processes and not (has_daemon and options.jobs),
+        tmp=available.tmp and not options.pictures)
 
     def run_alone(script: pathlib.Path) -> Outcome:
         """On the host's network, as the course would, unless another program is in the way."""
-        if refused or not grader.has_port_conflict(script, only_certain=has_daemon):
+        needed = Isolation(tmp=isolation.tmp and not options.in_place)
+        if options.submissions and not has_daemon:
+            needed = needed._replace(processes=isolation.processes)
+        if isolation.network and grader.has_port_conflict(script, only_certain=has_daemon):
+            needed = isolation
+        if not any(needed):
             return graded(grader.grade, script)
-        (_, outcome), = side_by_side(grader.grade, [script], lambda _name: None, isolation)
+        (_, outcome), = side_by_side(grader.grade, [script], lambda _name: None, needed)
         return outcome
 
-    if refused and count > 1:
-        tool.say("grading", f"network namespaces unavailable ({refused}); running sequentially")
-    if refused or count == 1:
+    if count > 1 and not available.network:
+        observer.note(f"grading: network namespaces unavailable ({namespace.refusal()}); running "
+                      "sequentially")
+    elif count > 1 and not isolation.processes:
+        cause = "the build has left a daemon" if available.processes else "no PID namespaces"
+        observer.note(f"grading: scripts see each other's processes ({cause}); use --jobs 1 if "
+                      "nodes kill by name")
+    if count == 1 or not available.network:
         for script in runs:
             observer.begin(script.stem)
             yield script, run_alone(script)
@@ -195,9 +209,9 @@ def build_and_grade(options: argparse.Namespace, directory: pathlib.Path, extras
     options.in_place |= directory in (options.lab.folder, checkout.BOXES_DIR)
     try:
         building.build(directory, options.build_timeout,
-                       needs_full_program=options.pictures is not None)
+                       needs_full_program=options.pictures is not None, warn=observer.warn)
     except building.Failed as failed:
-        observer.build_failed(failed.lines)
+        observer.abort(failed.lines)
         return
     with contextlib.closing(verdicts(options, observer, extras)) as found:
         for script, outcome in found:
@@ -221,13 +235,13 @@ def grade_submission(options: argparse.Namespace, book: Gradebook, grades: Grade
     try:
         if options.submissions:
             progress.note("building")
-            if error := classroom.grade_apart(grade, progress):
-                progress.build_failed([f"grading: {error}"])
+            if error := classroom.grade_in_job(grade, progress):
+                progress.abort([f"grading: {error}"])
         else:
             grade(progress)
     finally:
         progress.interrupt()
-    grades.error = "\n".join(map(tool.printable, progress.build_errors[-_ERROR_LINES:]))
+    grades.error = "\n".join(map(tool.printable, progress.errors[-_ERROR_LINES:]))
     save()
     if not grades.error:
         progress.summarize()
@@ -235,7 +249,7 @@ def grade_submission(options: argparse.Namespace, book: Gradebook, grades: Grade
 
 def grade_all(options: argparse.Namespace) -> int:
     extras = {} if options.strict else extras_among(options.scripts, options.dialect)
-    settings = {"version": checkout.version(), "lab": options.lab_options[1],
+    settings = {"version": checkout.version(), "lab": options.lab_name,
                 "dialect": options.dialect or None, "lab_timing": options.lab_timing}
     book = Gradebook(classroom.named(options.submissions or [options.process]), options.scripts,
                      extras, settings, options.json, options.csv)

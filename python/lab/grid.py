@@ -65,7 +65,7 @@ class Grid:
         self._loop, self._folder, self._report = loop, folder, report
         self._log_dir, self._logs_to_stderr = log_dir, logs_to_stderr
         self._nodes: Dict[NodeId, Node] = {}
-        self._set_aside: List[Node] = []  # processes whose ids have passed to newer ones
+        self._replaced: List[Node] = []  # processes whose ids have passed to newer ones
         self.lost_words = False  # a node's output could not be stored as requested
         loop.now_and_then(self._trim_words)
 
@@ -176,7 +176,7 @@ class Grid:
         """End all nodes. The loop need not be usable any more."""
         if os.environ.get(RECORD_DIR):
             Node.stop([node for node in self._nodes.values() if not node.paused])
-        for node in Node.end_all([*self._nodes.values(), *self._set_aside]):
+        for node in Node.end_all([*self._nodes.values(), *self._replaced]):
             self._report.say(f"cannot kill process group {node.group} of node {node.id}")
         self._nodes.clear()
 
@@ -223,9 +223,9 @@ class Grid:
         for _ in Node.end_all([node]):
             self._report.say(f"cannot kill process group {node.group} of node {node.id}")
 
-    def set_aside(self, node: Node) -> None:
+    def release_id(self, node: Node) -> None:
         """Frees the id of a node that keeps running, and whose replies are still heard."""
-        self._set_aside.append(self._nodes.pop(node.id))
+        self._replaced.append(self._nodes.pop(node.id))
 
     def connect(self, node: Node) -> bool:
         """Whether there is a connection, after one attempt if there was none."""
@@ -263,7 +263,7 @@ class Grid:
             node.connection.drain()
 
     def _trim_words(self) -> None:
-        for node in (*self._nodes.values(), *self._set_aside):
+        for node in (*self._nodes.values(), *self._replaced):
             node.words.trim()
 
     def _lost(self, node: Node) -> None:

@@ -27,6 +27,14 @@ class Isolation(NamedTuple):
     tmp: bool = False
 
 
+def available_isolation() -> Isolation:
+    """A container may allow some namespaces, but no new /proc."""
+    return Isolation(network=not namespace.refusal(),
+                     processes=not namespace.refusal(namespace.enter_mounts, namespace.become_init),
+                     tmp=(os.access("/tmp", os.R_OK) and os.path.isdir("/proc/self/fd")
+                          and not namespace.refusal(namespace.enter_mounts)))
+
+
 @contextlib.contextmanager
 def scratch_directory() -> Iterator[pathlib.Path]:
     path = pathlib.Path(tempfile.mkdtemp(prefix=submission.SCRATCH_PREFIX))
@@ -44,7 +52,7 @@ class Job:
 
     def __init__(self) -> None:
         self.is_done = False
-        self.error = ""  # why the work has not come to its end
+        self.error = ""  # the reason why the job has failed
         self._pipe = -1
         self._pid = 0
         self._unread = b""
@@ -109,7 +117,7 @@ def _run(work: Work, isolation: Isolation, arrange: Callable[[], None], pipe: in
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, child.ENDING)
         try:
-            _isolate(isolation, arrange, directory)
+            directory = _isolate(isolation, arrange, directory)
             child.adopt_orphans()
             work(lambda message: write(message=message), directory)
             status = 0
@@ -124,7 +132,9 @@ def _run(work: Work, isolation: Isolation, arrange: Callable[[], None], pipe: in
         os._exit(status)
 
 
-def _isolate(isolation: Isolation, arrange: Callable[[], None], directory: pathlib.Path) -> None:
+def _isolate(isolation: Isolation, arrange: Callable[[], None], directory: pathlib.Path
+             ) -> pathlib.Path:
+    """Returns the directory for the job's files."""
     if isolation.network:
         addresses = namespace.own_addresses()
         namespace.enter()
@@ -136,3 +146,9 @@ def _isolate(isolation: Isolation, arrange: Callable[[], None], directory: pathl
         namespace.become_init()
     if isolation.tmp:
         namespace.replace_tmp(directory / "tmp")
+        # A node can rename a temporary file into its directory only within one mount.
+        os.environ["TMPDIR"] = "/tmp"
+        directory = pathlib.Path("/tmp", directory.name)
+        directory.mkdir()
+    tempfile.tempdir = str(directory)
+    return directory

@@ -32,7 +32,7 @@ class Lab:
 
     language: Language
     help: str
-    actions: Callable[[Grid, Loop, Report, Pace, bool], Actions]  # the last argument: --lab-timing
+    actions: Callable[[Grid, Loop, Report, Pace, bool], Actions]  # the flag is --lab-timing
     answers: Answers
     paces: Mapping[str, Pace]  # by year; those that are missing are as in 2017
     folder: pathlib.Path  # with ./process
@@ -130,7 +130,7 @@ def settle(parser: arguments.Parser, options: argparse.Namespace,
                                                    if options.dialect else [])]
     if options.config and options.lab != "chatroom":
         parser.error(f"--lab {options.lab} cannot be combined with a configuration")
-    options.lab = LABS[options.lab]
+    options.lab_name, options.lab = options.lab, LABS[options.lab]
     if options.process is None and not options.config:
         options.process = str(options.lab.folder)
     if options.dialect:

@@ -83,7 +83,8 @@ def run_script(actions: Actions, options: argparse.Namespace, grid: Grid, loop: 
     for line in filter(is_command, script_lines(loop, options.script)):
         # In a script file, `help` is an invalid command, which its expected output may show.
         if line.split() == [b"help"] and not stat.S_ISREG(os.fstat(0).st_mode):
-            report.show((options.lab.help + (commands_help.BOXES if options.boxes else "")).encode())
+            boxes_help = commands_help.BOXES if options.boxes else ""
+            report.show((options.lab.help + boxes_help).encode())
             continue
         try:
             command = parse(line, options.boxes, options.lab.language)

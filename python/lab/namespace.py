@@ -7,7 +7,7 @@ import pathlib
 import signal
 import socket
 import struct
-from typing import Dict, List
+from typing import Callable, Dict, List
 
 from . import child
 from .submission import SCRATCH_PREFIX
@@ -64,26 +64,32 @@ def replace_tmp(directory: pathlib.Path) -> None:
     """Keeps what is created directly in /tmp private, in this new directory.
 
     Call enter_mounts() first. The present entries stay shared, because the checkout or the
-    submission may be among them. Other runs' temporary directories are left out.
+    submission may be among them. The grader's temporary directories are left out.
     """
     directory.mkdir()
     directory.chmod(0o1777)
-    own_names = directory.resolve().parts
-    with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as stack:
         shared = os.open("/tmp", os.O_RDONLY)
         stack.callback(os.close, shared)
-        names = [name for name in os.listdir(shared)
-                 if name in own_names or not name.startswith(SCRATCH_PREFIX)]
+        names = [name for name in os.listdir(shared) if not name.startswith(SCRATCH_PREFIX)]
         _mount(str(directory), "/tmp", _MS_BIND)
         for name in names:
-            source = pathlib.Path(f"/proc/self/fd/{shared}", name)
-            target = pathlib.Path("/tmp", name)
             with contextlib.suppress(OSError):  # Its owner may have removed it meanwhile.
-                if source.is_symlink():
-                    target.symlink_to(source.readlink())
-                    continue
-                (target.mkdir if source.is_dir() else target.touch)()
-                _mount(str(source), str(target), _MS_BIND | _MS_REC)
+                _share(pathlib.Path(f"/proc/self/fd/{shared}", name), pathlib.Path("/tmp", name))
+
+
+def _share(source: pathlib.Path, target: pathlib.Path) -> None:
+    """A file is mounted elsewhere and linked, because a mount point cannot be removed."""
+    if source.is_symlink():
+        target.symlink_to(source.readlink())
+    elif source.is_dir():
+        target.mkdir()
+        _mount(str(source), str(target), _MS_BIND | _MS_REC)
+    else:
+        mount_point = target.with_name(SCRATCH_PREFIX + target.name)
+        mount_point.touch()
+        _mount(str(source), str(mount_point), _MS_BIND)
+        target.symlink_to(mount_point)
 
 
 def own_addresses() -> List[bytes]:
@@ -108,15 +114,14 @@ def add_addresses(addresses: List[bytes]) -> None:
                                 _IFREQ_ADDRESS.pack(b"lo:%d" % number, socket.AF_INET, value))
 
 
-def refusal() -> str:
-    """Why the namespaces cannot be made here (a child tries it); empty if they can."""
+def refusal(*steps: Callable[[], None]) -> str:
+    """Why these steps, by default enter(), fail here (a child tries them); empty if they work."""
     ours, theirs = os.pipe()
     pid = os.fork()
     if pid == 0:
         try:
-            enter()
-            enter_mounts()
-            become_init()
+            for step in steps or (enter,):
+                step()
         except OSError as error:
             os.write(theirs, reason(error).encode("utf-8", "backslashreplace"))
         finally:

@@ -11,7 +11,8 @@ from .side_by_side import CORRECT, NOT_RUN, WRONG, Outcome
 class Observer(Protocol):
     """Follows the grading of one submission."""
 
-    def build_failed(self, lines: List[str]) -> None: ...
+    def warn(self, line: str) -> None: ...
+    def abort(self, lines: List[str]) -> None: ...
     def begin(self, name: str) -> None: ...
     def note(self, line: str) -> None: ...
     def end(self, script: pathlib.Path, outcome: Outcome) -> None: ...
@@ -40,10 +41,13 @@ class Progress:
         self._forgiven: List[str] = []
         self._terminal = os.isatty(2)
         self._eraser = ""  # what removes the line of progress, if a terminal shows one
-        self.build_errors: List[str] = []
+        self.errors: List[str] = []  # the reason why grading has ended early
 
-    def build_failed(self, lines: List[str]) -> None:
-        self.build_errors = lines or ["the build has failed"]
+    def warn(self, line: str) -> None:
+        self._show(line)
+
+    def abort(self, lines: List[str]) -> None:
+        self.errors = lines or ["the build has failed"]
         for line in lines:
             self._show(line)
 
@@ -74,7 +78,8 @@ class Progress:
             line += " (alone)"
             self._forgiven.append(name)
         earlier = self._provisional.pop(script, None)
-        self._show(line, *([] if earlier and earlier.wrong == details else details))
+        shown = earlier.wrong if earlier else []
+        self._show(line, *details[len(shown) if details[:len(shown)] == shown else 0:])
 
     def interrupt(self) -> None:
         """The provisional failures stand, because no script will run again."""

@@ -18,14 +18,14 @@ View = Optional[Set[NodeId]]
 
 @dataclasses.dataclass(frozen=True)
 class Pace:
-    """For how many seconds the masters of a later lab sleep, whatever the nodes do meanwhile."""
+    """The fixed delays of the course's masters, and their timeout, in seconds."""
 
     start: float = START_SECONDS  # after a start
     connected: float = 0.0  # after the master has then connected
     restart: float = 0.0  # before a start, if the node was started before
     line: float = 0.0  # after every line
     get: float = 0.0  # before the first of several get in a row
-    reply: float = LAB_SECONDS_MAX  # at most, while a reply is due
+    reply: float = LAB_SECONDS_MAX  # the longest wait for a reply
 
 
 class LabSleeps:

@@ -59,7 +59,7 @@ def confirmed(verdicts: Iterable[Verdict], run_alone: Callable[[pathlib.Path], O
             outcome = outcome._replace(is_provisional=True)
         yield script, outcome
     passed = failed = 0
-    for script, outcome in doubtful:
+    for script, outcome in sorted(doubtful):
         if failed <= passed or not outcome.has_run:
             note(f"{script.stem} failed beside other scripts; running it again alone")
             again = run_alone(script)
@@ -69,6 +69,9 @@ def confirmed(verdicts: Iterable[Verdict], run_alone: Callable[[pathlib.Path], O
                 outcome = Outcome([], forgiven=outcome.wrong)
             elif not outcome.has_run:
                 outcome = again
+        else:
+            outcome = outcome._replace(wrong=[*outcome.wrong, "not repeated alone; use --jobs 1 "
+                                              "if the other scripts may have slowed it down"])
         yield script, outcome
 
 

@@ -55,11 +55,12 @@ class ClassTest(GraderCase):
         self.submit("empty")
         (self.directories[-1] / "process").unlink()
         self.directories.append(self.folder / "class" / "missing")
-        self.submit("good")
+        self.submit("good", build="exit 1")
+        (self.directories[-1] / "build").chmod(0o644)
         for program in ((GRADING,), WITHOUT_NAMESPACES):
             output, progress = self.grade_class(program, "--build-timeout", 1)
             self.assertIn("[7/7] good: [1/2] a\n", progress)
-            self.assertIn("\ngood: a correct\n", output)
+            self.assertRegex(output, r"\ngood: grading: .* not executable.*\ngood: a correct\n")
             self.assertTrue(output.endswith("submissions: 1 correct, 1 wrong, 5 not run\n"))
             document, rows = self.results()
             self.assertTrue(document["finished"])
@@ -114,6 +115,10 @@ class ClassTest(GraderCase):
             self.assertEqual(gradebook.as_text(cell), f"'{cell}")
         for cell in ("", "janet23", "la13", "truest"):
             self.assertEqual(gradebook.as_text(cell), cell)
+
+    def test_results_beside_the_scripts_are_no_configuration(self):
+        self.grade("--json", self.scripts / "grades.json")
+        self.grade()
 
     def test_a_usage_error_comes_before_any_file_is_written(self):
         self.submit("good")

@@ -9,7 +9,8 @@ import unittest
 
 from lab_case import PYTHON_DIR
 from support import ROOT, TIMEOUT
-from lab import grading, namespace, side_by_side, verdict
+from lab import namespace, side_by_side, verdict
+from lab.extras import read_extras
 from lab.side_by_side import Outcome
 import grading_test
 
@@ -118,7 +119,7 @@ class ConfirmationTest(unittest.TestCase):
 class SourcesTest(unittest.TestCase):
     def test_required_scripts_ask_only_what_the_handout_does(self):
         directory = ROOT / "test" / "lab0"
-        extras = grading.read_extras(directory)
+        extras = read_extras(directory)
         for script in (path for path in directory.glob("*.input") if path.stem not in extras):
             with self.subTest(script.stem):
                 text, output = script.read_text(), script.with_suffix(".output").read_text()

@@ -59,7 +59,7 @@ class World:
     def connect(self, _node):
         return True
 
-    def set_aside(self, node):
+    def release_id(self, node):
         del self.nodes[node.id]
 
     def show(self, line):
@@ -191,7 +191,8 @@ class FramingTest(unittest.TestCase):
     def test_a_dialect_fixes_the_framing(self):
         self.assertEqual(self.heard("", b"\nack 1", b" 2\n3-a b\n"), [b"", b"ack 1 2", b"3-a b"])
         self.assertEqual(self.heard("2017", b"7-ack 1 2\n"), [b"7-ack 1 2"])
-        self.assertEqual(self.heard("2019", b"what?", b"3-a b"), [b"what?", b"a b"])
+        self.assertEqual(self.heard("2019", b"ack 1 2\n", b"3-a b"),
+                         [b"reply without a length: ack 1 2", b"a b"])
 
 
 class ProcessesTest(LabCase):

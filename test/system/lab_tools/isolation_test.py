@@ -84,9 +84,26 @@ esac""")
     def test_files_in_tmp_reach_no_other_script(self):
         log = pathlib.Path("/tmp", f"ovid-test-{uuid.uuid4().hex}")
         self.addCleanup(shutil.rmtree, log, ignore_errors=True)
-        self.before_start(f"mkdir {log} || exit")
-        self.grade("--repeat", 3, "--jobs", 2)
-        self.assertFalse(log.exists())
+        stale = log.with_suffix(".old")
+        stale.write_text("")
+        self.addCleanup(stale.unlink, missing_ok=True)
+        rename = "import os, tempfile; os.rename(tempfile.mkstemp()[1], 'log')"
+        self.before_start(f"set -e; mkdir {log}; rm {stale}; '{sys.executable}' -c \"{rename}\"")
+        for jobs in (1, 2):
+            for option in ("--process", "--submissions"):
+                subprocess.run([sys.executable, GRADING, self.scripts, option, self.nodes, "--jobs",
+                                str(jobs), "--repeat", "2"], timeout=TIMEOUT, check=True)
+        self.assertEqual((log.exists(), stale.exists()), (False, True))
+
+    @NEEDS_NAMESPACES
+    def test_scripts_run_in_parallel_where_only_a_new_proc_is_refused(self):
+        program = WITHOUT_NAMESPACES[1].replace("_unshare = refused",
+                                                "become_init = lambda: refused(0)")
+        with socket.create_server(("127.0.0.1", self.port)):
+            done = subprocess.run([sys.executable, "-c", program, self.scripts, "--process",
+                                   self.nodes, "--jobs", "2"], capture_output=True, text=True,
+                                  timeout=TIMEOUT, check=True)
+        self.assertRegex(done.stderr, r"^grading: .*no PID namespaces.*\n\[1/1\] a\n$")
 
     def test_a_node_that_floods_its_log_does_not_fill_the_disk(self):
         self.before_start(f"""head -c 50000000 /dev/zero | tr '\\0' x

@@ -46,14 +46,16 @@ class SetRuleTest(unittest.TestCase):
     def test_equal_lines_with_the_right_texts_in_any_order_are_correct(self) -> None:
         for line in (b"a,b", b"b,a", b"c,a,b"):
             self.assertEqual(self.wrong(line + b"\n" + line + b"\n"), "")
+        self.assertEqual(self.wrong(b"a,b\na,b\nanything"), "")
         self.assertEqual(self.wrong(b"x\n\nb,a\nb,a\n", b"x\n\n" + self.RULE), "")
 
     def test_everything_else_is_named(self) -> None:
         for actual, what in ((b"a,b\nb,a", "line 2 differs from line 1"),
+                             (b"a,b,\na,b,", "unexpected empty text"),
                              (b"a,c\na,c", "is missing b"), (b"a,b,d\na,b,d", "unexpected d"),
-                             (b"a,b", "1 lines from line 1 on instead of 2"), (b"", "0 lines"),
-                             (b"a,b\na,b\na,b", "3 lines instead of 2")):
+                             (b"a,b", "1 lines from line 1 on instead of 2"), (b"", "0 lines")):
             self.assertIn(what, self.wrong(actual))
+        self.assertIn("4 lines instead of 3", self.wrong(b"a,b\na,b\nx\nx", self.RULE + b"x"))
         self.assertIn("line 1 is not `x`", self.wrong(b"y\na,b\na,b", b"x\n" + self.RULE))
 
 

@@ -4,8 +4,8 @@ import unittest
 from unittest import mock
 
 from support import ROOT
-import grading
 import grading_test
+from lab.extras import read_extras
 
 
 class SubmissionTest(grading_test.GraderCase):
@@ -57,7 +57,7 @@ class SubmissionTest(grading_test.GraderCase):
     def test_every_listed_extra_exists(self):
         for lab in ("lab0", "lab1", "lab2"):
             directory = ROOT / "test" / lab
-            extras = set(grading.read_extras(directory))
+            extras = set(read_extras(directory))
             self.assertTrue(extras)
             self.assertLess(extras, {path.stem for path in directory.glob("*.input")})
 
