@@ -7,9 +7,8 @@ import signal
 import sys
 import unittest
 
-from lab_case import WITHOUT_NAMESPACES
+from lab_case import KILL_BY_NAME, NEEDS_NAMESPACES, WITHOUT_NAMESPACES
 from grading_test import GRADING, GraderCase
-from isolation_test import KILL_BY_NAME, NEEDS_NAMESPACES
 from lab import gradebook
 from support import TIMEOUT
 from support.processes import processes_with

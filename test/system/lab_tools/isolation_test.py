@@ -10,22 +10,10 @@ import sys
 import unittest
 import uuid
 
-from lab_case import WITHOUT_NAMESPACES
+from lab_case import KILL_BY_NAME, NEEDS_NAMESPACES, WITHOUT_NAMESPACES
 from grading_test import GRADING, GraderCase
-from lab import namespace
 from support import TIMEOUT
 from support.ports import free_ports
-
-NEEDS_NAMESPACES = unittest.skipIf(namespace.refusal(), "needs network namespaces")
-# Kills every other process whose command line has the word in $1, as `pkill -f` would.
-KILL_BY_NAME = """kill_by_name() {
-for each in /proc/[0-9]*; do
-    if [ "${each#/proc/}" != $$ ] && tr '\\0' ' ' <"$each/cmdline" | grep -qF -f "$1"; then
-        kill -KILL "${each#/proc/}"
-    fi
-done 2>/dev/null
-}
-"""
 
 
 class IsolationTest(GraderCase):

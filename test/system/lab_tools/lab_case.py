@@ -3,15 +3,27 @@ import os
 import pathlib
 import subprocess
 import sys
+import unittest
 from typing import Callable
 
 from support import ROOT
 from support.case import Case
 from support.processes import Process, processes_with
+from lab import namespace
 
 PYTHON_DIR = ROOT / "python"
 FAKE_NODE = pathlib.Path(__file__).resolve().with_name("fake_node.py")
 
+NEEDS_NAMESPACES = unittest.skipIf(namespace.refusal(), "needs network namespaces")
+# Kills every other process whose command line has the word in $1, as `pkill -f` would.
+KILL_BY_NAME = """kill_by_name() {
+for each in /proc/[0-9]*; do
+    if [ "${each#/proc/}" != $$ ] && tr '\\0' ' ' <"$each/cmdline" | grep -qF -f "$1"; then
+        kill -KILL "${each#/proc/}"
+    fi
+done 2>/dev/null
+}
+"""
 # Arguments of Python: grading.py where entering a namespace is not allowed.
 WITHOUT_NAMESPACES = ("-c", f"""
 import sys
