@@ -39,6 +39,8 @@ def build(directory: pathlib.Path, timeout: float, needs_full_program: bool,
     elif script.is_file():
         _check(script, submission.missing_interpreter(script, in_shell=True))
         _build_submission(script, timeout)
+    if process.is_dir():
+        _check(process, "it is a directory")
     if not process.is_file():
         _check(process, "`build` has not created it" if script.is_file() else "it does not exist")
     if not os.access(process, os.X_OK):

@@ -8,7 +8,8 @@ import subprocess
 import time
 from typing import List, Optional, Set, Tuple
 
-from . import arguments, boxes, checkout, child, picture, submission, text, tool, verdict
+from . import (arguments, boxes, checkout, child, namespace, picture, submission, text, tool,
+               verdict)
 from .script import Refused, is_command, parse
 from .side_by_side import Outcome, not_run
 from .words import Words
@@ -25,7 +26,9 @@ _TAIL_BYTES = 1 << 16
 class Grader:
     """Runs one script after the other and leaves no process behind."""
 
-    def __init__(self, options: argparse.Namespace) -> None:
+    def __init__(self, options: argparse.Namespace, mounts_copy: bool) -> None:
+        """With `mounts_copy`, grade() needs a mount namespace that ends with the script."""
+        self._mounts_copy = mounts_copy
         self._options, self._timeout = options, options.timeout
         self._pictures: Optional[pathlib.Path] = options.pictures
         where = ["--config", options.config] if options.config else ["--base-port",
@@ -74,6 +77,9 @@ class Grader:
         process = self._options.process
         if not self._options.in_place:
             process = submission.fresh_copy(process, folder / "copy")
+            if self._mounts_copy and not folder.is_relative_to(self._options.process):
+                # A build may have written the absolute path of its directory into the program.
+                namespace.bind(process, self._options.process)
         command = [*self._command, "--process", str(process), "--log-dir", str(logs)]
         if (self._options.is_ovid and not self._options.lab_timing
                 and script.parent.resolve() == self._options.lab.scripts):

@@ -160,7 +160,6 @@ def default_jobs(options: argparse.Namespace) -> int:
 
 def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, str]) -> Verdicts:
     """Each script and what is wrong with it, as the scripts end."""
-    grader = Grader(options)
     runs = itertools.chain.from_iterable(itertools.repeat(options.scripts, options.repeat))
     count = options.jobs or default_jobs(options)
     has_daemon = child.has_children()  # The build has left it, and the nodes may look for it.
@@ -168,11 +167,12 @@ def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, 
     # Without a second attempt, a parallel script is the only chance to find the daemon.
     isolation = available._replace(
         processes=available.processes and not (has_daemon and options.jobs),
-        tmp=available.tmp and not options.pictures)
+        tmp=available.tmp and not (options.pictures or options.in_place))
+    grader = Grader(options, mounts_copy=isolation.tmp and not has_daemon)
 
     def run_alone(script: pathlib.Path) -> Outcome:
         """On the host's network, as the course would, unless another program is in the way."""
-        needed = Isolation(tmp=isolation.tmp and not options.in_place)
+        needed = Isolation(tmp=isolation.tmp)
         if options.submissions and not has_daemon:
             needed = needed._replace(processes=isolation.processes)
         if isolation.network and grader.has_port_conflict(script, only_certain=has_daemon):

@@ -4,8 +4,10 @@ import ctypes
 import fcntl
 import os
 import pathlib
+import shutil
 import signal
 import socket
+import stat
 import struct
 from typing import Callable, Dict, List
 
@@ -64,7 +66,8 @@ def replace_tmp(directory: pathlib.Path) -> None:
     """Keeps what is created directly in /tmp private, in this new directory.
 
     Call enter_mounts() first. The present entries stay shared, because the checkout or the
-    submission may be among them. The grader's temporary directories are left out.
+    submission may be among them. Those without data are copied, since a build creates them for the
+    nodes' state. The grader's temporary directories are left out.
     """
     directory.mkdir()
     directory.chmod(0o1777)
@@ -72,7 +75,7 @@ def replace_tmp(directory: pathlib.Path) -> None:
         shared = os.open("/tmp", os.O_RDONLY)
         stack.callback(os.close, shared)
         names = [name for name in os.listdir(shared) if not name.startswith(SCRATCH_PREFIX)]
-        _mount(str(directory), "/tmp", _MS_BIND)
+        bind(directory, pathlib.Path("/tmp"))
         for name in names:
             with contextlib.suppress(OSError):  # Its owner may have removed it meanwhile.
                 _share(pathlib.Path(f"/proc/self/fd/{shared}", name), pathlib.Path("/tmp", name))
@@ -82,14 +85,33 @@ def _share(source: pathlib.Path, target: pathlib.Path) -> None:
     """A file is mounted elsewhere and linked, because a mount point cannot be removed."""
     if source.is_symlink():
         target.symlink_to(source.readlink())
+    elif _is_empty(source):
+        (shutil.copytree if source.is_dir() else shutil.copy2)(source, target)
     elif source.is_dir():
         target.mkdir()
-        _mount(str(source), str(target), _MS_BIND | _MS_REC)
+        bind(source, target)
     else:
-        mount_point = target.with_name(SCRATCH_PREFIX + target.name)
+        mount_point = target.with_name(".ovid-shared-" + target.name)
         mount_point.touch()
-        _mount(str(source), str(mount_point), _MS_BIND)
+        bind(source, mount_point)
         target.symlink_to(mount_point)
+
+
+def _is_empty(path: pathlib.Path) -> bool:
+    """Whether the path has only directories and empty files, all of which are readable."""
+    try:
+        status = path.lstat()
+        if stat.S_ISDIR(status.st_mode):
+            # TMPDIR contains the new /tmp, and must not be copied into it.
+            return not path.name.startswith(SCRATCH_PREFIX) and all(map(_is_empty, path.iterdir()))
+    except (OSError, RecursionError):
+        return False
+    return stat.S_ISREG(status.st_mode) and status.st_size == 0 and os.access(path, os.R_OK)
+
+
+def bind(source: pathlib.Path, target: pathlib.Path) -> None:
+    """Makes `source` appear at `target` too. Call enter_mounts() first."""
+    _mount(str(source), str(target), _MS_BIND | _MS_REC)
 
 
 def own_addresses() -> List[bytes]:

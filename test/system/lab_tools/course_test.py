@@ -28,6 +28,9 @@ class ShapesTest(grading_test.GraderCase):
         self.grade()
         self.process.rename(self.nodes / "source")
         self.assertIn("`build` has not created it", self.grade(status=1)[0])
+        self.process.mkdir()
+        self.assertIn("it is a directory", self.grade(status=1)[0])
+        self.process.rmdir()
         self.write_program(self.build, "cp source process")
         self.grade()
 

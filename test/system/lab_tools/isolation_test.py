@@ -15,6 +15,9 @@ from grading_test import GRADING, GraderCase
 from support import TIMEOUT
 from support.ports import free_ports
 
+RENAME_FROM_TMP = (f"'{sys.executable}' -c "
+                   "\"import os, tempfile; os.rename(tempfile.mkstemp()[1], 'log')\"")
+
 
 class IsolationTest(GraderCase):
     def setUp(self):
@@ -24,6 +27,18 @@ class IsolationTest(GraderCase):
     def before_start(self, commands):
         process = self.nodes / "process"
         process.write_text(process.read_text().replace("exec ", f"{commands}\nexec "))
+
+    def name_in_tmp(self):
+        path = pathlib.Path("/tmp", f"ovid-test-{uuid.uuid4().hex}")
+        self.addCleanup(path.unlink, missing_ok=True)
+        self.addCleanup(shutil.rmtree, path, ignore_errors=True)
+        return path
+
+    def grade_twice_in_each_way(self):
+        for jobs in (1, 2):
+            for option in ("--process", "--submissions"):
+                subprocess.run([sys.executable, GRADING, self.scripts, option, self.nodes, "--jobs",
+                                str(jobs), "--repeat", "2"], timeout=TIMEOUT, check=True)
 
     def without_namespaces(self, *options):
         return self.start(sys.executable, *WITHOUT_NAMESPACES, self.scripts, "--process",
@@ -70,18 +85,26 @@ esac""")
 
     @NEEDS_NAMESPACES
     def test_files_in_tmp_reach_no_other_script(self):
-        log = pathlib.Path("/tmp", f"ovid-test-{uuid.uuid4().hex}")
-        self.addCleanup(shutil.rmtree, log, ignore_errors=True)
-        stale = log.with_suffix(".old")
-        stale.write_text("")
-        self.addCleanup(stale.unlink, missing_ok=True)
-        rename = "import os, tempfile; os.rename(tempfile.mkstemp()[1], 'log')"
-        self.before_start(f"set -e; mkdir {log}; rm {stale}; '{sys.executable}' -c \"{rename}\"")
-        for jobs in (1, 2):
-            for option in ("--process", "--submissions"):
-                subprocess.run([sys.executable, GRADING, self.scripts, option, self.nodes, "--jobs",
-                                str(jobs), "--repeat", "2"], timeout=TIMEOUT, check=True)
+        log, stale = self.name_in_tmp(), self.name_in_tmp()
+        stale.write_text("old")
+        self.before_start(f"set -e; mkdir {log}; grep old {stale}; rm {stale}; {RENAME_FROM_TMP}")
+        self.grade_twice_in_each_way()
         self.assertEqual((log.exists(), stale.exists()), (False, True))
+
+    @NEEDS_NAMESPACES
+    def test_the_places_that_a_build_prepares_for_state_are_fresh_for_each_script(self):
+        directory, file = self.name_in_tmp(), self.name_in_tmp()
+        self.write_program(self.nodes / "build", f"#!/bin/sh\nmkdir -p {directory}/0; : >{file}\n")
+        self.before_start(f"set -e; mkdir {directory}/0/log '{self.nodes}/log'\n"
+                          f"test -f {file}; test ! -s {file}; echo state >{file}")
+        self.grade_twice_in_each_way()
+        self.assertFalse((self.nodes / "log").exists())
+
+    @NEEDS_NAMESPACES
+    def test_a_node_renames_a_temporary_file_into_a_directory_that_is_graded_in_place(self):
+        self.before_start(f"set -e; {RENAME_FROM_TMP}")
+        self.grade("--in-place", "--jobs", 2)
+        self.assertTrue((self.nodes / "log").exists())
 
     @NEEDS_NAMESPACES
     def test_scripts_run_in_parallel_where_only_a_new_proc_is_refused(self):
