@@ -32,6 +32,10 @@ class GraderCase(LabCase):
         (self.scripts / f"{name}.input").write_text(start + script)
         (self.scripts / f"{name}.output").write_text(expected)
 
+    def before_start(self, commands: str) -> None:
+        process = self.nodes / "process"
+        process.write_text(process.read_text().replace("exec ", f"set -e\n{commands}\nexec "))
+
     def grade(self, *options: object, status: int = 0) -> Tuple[str, str]:
         command = [sys.executable, GRADING, self.scripts, "--process", self.nodes, *options]
         done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,

@@ -24,10 +24,6 @@ class IsolationTest(GraderCase):
         super().setUp()
         self.add("a", "0 alive\n", "alive 0")
 
-    def before_start(self, commands):
-        process = self.nodes / "process"
-        process.write_text(process.read_text().replace("exec ", f"{commands}\nexec "))
-
     def name_in_tmp(self):
         path = pathlib.Path("/tmp", f"ovid-test-{uuid.uuid4().hex}")
         self.addCleanup(path.unlink, missing_ok=True)
@@ -87,7 +83,7 @@ esac""")
     def test_files_in_tmp_reach_no_other_script(self):
         log, stale = self.name_in_tmp(), self.name_in_tmp()
         stale.write_text("old")
-        self.before_start(f"set -e; mkdir {log}; grep old {stale}; rm {stale}; {RENAME_FROM_TMP}")
+        self.before_start(f"mkdir {log}; grep old {stale}; rm {stale}; {RENAME_FROM_TMP}")
         self.grade_twice_in_each_way()
         self.assertEqual((log.exists(), stale.exists()), (False, True))
 
@@ -95,14 +91,14 @@ esac""")
     def test_the_places_that_a_build_prepares_for_state_are_fresh_for_each_script(self):
         directory, file = self.name_in_tmp(), self.name_in_tmp()
         self.write_program(self.nodes / "build", f"#!/bin/sh\nmkdir -p {directory}/0; : >{file}\n")
-        self.before_start(f"set -e; mkdir {directory}/0/log '{self.nodes}/log'\n"
+        self.before_start(f"mkdir {directory}/0/log '{self.nodes}/log'\n"
                           f"test -f {file}; test ! -s {file}; echo state >{file}")
         self.grade_twice_in_each_way()
         self.assertFalse((self.nodes / "log").exists())
 
     @NEEDS_NAMESPACES
     def test_a_node_renames_a_temporary_file_into_a_directory_that_is_graded_in_place(self):
-        self.before_start(f"set -e; {RENAME_FROM_TMP}")
+        self.before_start(RENAME_FROM_TMP)
         self.grade("--in-place", "--jobs", 2)
         self.assertTrue((self.nodes / "log").exists())
 

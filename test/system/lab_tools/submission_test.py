@@ -13,10 +13,6 @@ class SubmissionTest(grading_test.GraderCase):
         super().setUp()
         self.add("a", "0 alive\n", "alive 0")
 
-    def before_start(self, commands):
-        process = self.nodes / "process"
-        process.write_text(process.read_text().replace("exec ", f"set -e\n{commands}\nexec "))
-
     def test_each_script_starts_from_the_built_directory(self):
         self.write_program(self.nodes / "build", "#!/bin/sh\necho built >log\n")
         self.write_program(self.nodes / "stopall", f"#!/bin/sh\ntouch '{self.folder}/stopped'\n")
