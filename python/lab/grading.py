@@ -164,15 +164,16 @@ def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, 
     count = options.jobs or default_jobs(options)
     has_daemon = child.has_children()  # The build has left it, and the nodes may look for it.
     available = available_isolation()
+    tmp = available.tmp and not (options.pictures or options.in_place)
     # Without a second attempt, a parallel script is the only chance to find the daemon.
     isolation = available._replace(
         processes=available.processes and not (has_daemon and options.jobs),
-        tmp=available.tmp and not (options.pictures or options.in_place))
-    grader = Grader(options, mounts_copy=isolation.tmp and not has_daemon)
+        tmp=tmp, build_paths=tmp and not has_daemon)
+    grader = Grader(options, mounts_copy=isolation.build_paths)
 
     def run_alone(script: pathlib.Path) -> Outcome:
         """On the host's network, as the course would, unless another program is in the way."""
-        needed = Isolation(tmp=isolation.tmp)
+        needed = Isolation(tmp=isolation.tmp, build_paths=isolation.build_paths)
         if options.submissions and not has_daemon:
             needed = needed._replace(processes=isolation.processes)
         if isolation.network and grader.has_port_conflict(script, only_certain=has_daemon):

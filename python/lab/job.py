@@ -25,14 +25,16 @@ class Isolation(NamedTuple):
     network: bool = False
     processes: bool = False
     tmp: bool = False
+    build_paths: bool = False  # the submission's directory and the empty entries of /tmp
 
 
 def available_isolation() -> Isolation:
     """A container may allow some namespaces, but no new /proc."""
+    tmp = (os.access("/tmp", os.R_OK) and os.path.isdir("/proc/self/fd")
+           and not namespace.refusal(namespace.enter_mounts))
     return Isolation(network=not namespace.refusal(),
                      processes=not namespace.refusal(namespace.enter_mounts, namespace.become_init),
-                     tmp=(os.access("/tmp", os.R_OK) and os.path.isdir("/proc/self/fd")
-                          and not namespace.refusal(namespace.enter_mounts)))
+                     tmp=tmp, build_paths=tmp)
 
 
 @contextlib.contextmanager
@@ -145,7 +147,7 @@ def _isolate(isolation: Isolation, arrange: Callable[[], None], directory: pathl
     if isolation.processes:
         namespace.become_init()
     if isolation.tmp:
-        namespace.replace_tmp(directory / "tmp")
+        namespace.replace_tmp(directory / "tmp", copies_empty=isolation.build_paths)
         # A node can rename a temporary file into its directory only within one mount.
         os.environ["TMPDIR"] = "/tmp"
         directory = pathlib.Path("/tmp", directory.name)

@@ -4,7 +4,6 @@ import ctypes
 import fcntl
 import os
 import pathlib
-import shutil
 import signal
 import socket
 import stat
@@ -12,7 +11,7 @@ import struct
 from typing import Callable, Dict, List
 
 from . import child
-from .submission import SCRATCH_PREFIX
+from .submission import SCRATCH_PREFIX, copy_tree
 from .tool import reason
 
 _CLONE_NEWUSER, _CLONE_NEWNET = 0x10000000, 0x40000000
@@ -62,12 +61,12 @@ def become_init() -> None:
     _mount("proc", "/proc", _MS_NOSUID_NODEV_NOEXEC, kind="proc")
 
 
-def replace_tmp(directory: pathlib.Path) -> None:
+def replace_tmp(directory: pathlib.Path, copies_empty: bool) -> None:
     """Keeps what is created directly in /tmp private, in this new directory.
 
-    Call enter_mounts() first. The present entries stay shared, because the checkout or the
-    submission may be among them. Those without data are copied, since a build creates them for the
-    nodes' state. The grader's temporary directories are left out.
+    Call enter_mounts() first. Existing entries are shared, because the checkout or the submission
+    may be among them; with `copies_empty`, the empty ones are copied instead. The grader's
+    temporary directories are left out.
     """
     directory.mkdir()
     directory.chmod(0o1777)
@@ -78,19 +77,22 @@ def replace_tmp(directory: pathlib.Path) -> None:
         bind(directory, pathlib.Path("/tmp"))
         for name in names:
             with contextlib.suppress(OSError):  # Its owner may have removed it meanwhile.
-                _share(pathlib.Path(f"/proc/self/fd/{shared}", name), pathlib.Path("/tmp", name))
+                source = pathlib.Path(f"/proc/self/fd/{shared}", name)
+                if copies_empty and _is_empty(source):
+                    copy_tree(source, pathlib.Path("/tmp", name))
+                else:
+                    _share(source, pathlib.Path("/tmp", name))
 
 
 def _share(source: pathlib.Path, target: pathlib.Path) -> None:
     """A file is mounted elsewhere and linked, because a mount point cannot be removed."""
     if source.is_symlink():
         target.symlink_to(source.readlink())
-    elif _is_empty(source):
-        (shutil.copytree if source.is_dir() else shutil.copy2)(source, target)
     elif source.is_dir():
         target.mkdir()
         bind(source, target)
     else:
+        # SCRATCH_PREFIX would hide the file from a nested namespace.
         mount_point = target.with_name(".ovid-shared-" + target.name)
         mount_point.touch()
         bind(source, mount_point)

@@ -22,7 +22,7 @@ def fresh_copy(source: pathlib.Path, root: pathlib.Path) -> pathlib.Path:
             if sibling.name != name:
                 (root / sibling.name).symlink_to(sibling)
         root /= name
-    _copy(source, source, root)
+    copy_tree(source, root)
     if not os.access(root / "process", os.X_OK):
         raise OSError("cannot execute programs in the temporary directory; set TMPDIR or use "
                       "--in-place")
@@ -34,9 +34,13 @@ def _entries(directory: pathlib.Path) -> List[pathlib.Path]:
     return [path for path in directory.iterdir() if not path.name.startswith(SCRATCH_PREFIX)]
 
 
-def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
+def copy_tree(source: pathlib.Path, copy: pathlib.Path) -> None:
     """Unlike shutil.copytree: skips sockets, keeps directories writable, and redirects absolute
     links into `source`, through which a run would modify the original."""
+    _copy(source, source, copy)
+
+
+def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
     target, mode = copy / path.relative_to(source), path.lstat().st_mode
     if stat.S_ISDIR(mode):
         target.mkdir()

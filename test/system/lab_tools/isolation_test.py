@@ -97,6 +97,28 @@ esac""")
         self.assertFalse((self.nodes / "log").exists())
 
     @NEEDS_NAMESPACES
+    def test_a_daemon_of_the_build_shares_those_places_with_the_nodes(self):
+        directory = self.name_in_tmp()
+        self.write_program(self.nodes / "build", f"#!/bin/sh\nmkdir {directory}\nsleep 3600 &\n")
+        self.before_start(f"touch {directory}/request '{self.nodes}/request'")
+        self.grade()
+        self.assertTrue((directory / "request").exists())
+        self.assertTrue((self.nodes / "request").exists())
+
+    @NEEDS_NAMESPACES
+    def test_the_copy_of_a_read_only_directory_in_tmp_can_be_removed(self):
+        directory = self.name_in_tmp()
+        directory.mkdir(mode=0o555)
+        self.before_start(f"stat -c %A {directory} | grep ^drwx")
+        self.grade()
+
+    @NEEDS_NAMESPACES
+    def test_a_node_renames_a_temporary_file_when_the_grader_starts_in_its_directory(self):
+        self.before_start(f'cd "$PWD"; {RENAME_FROM_TMP}')
+        subprocess.run([sys.executable, GRADING, self.scripts, "--process", "."], cwd=self.nodes,
+                       env={**os.environ, "PWD": str(self.nodes)}, timeout=TIMEOUT, check=True)
+
+    @NEEDS_NAMESPACES
     def test_a_node_renames_a_temporary_file_into_a_directory_that_is_graded_in_place(self):
         self.before_start(RENAME_FROM_TMP)
         self.grade("--in-place", "--jobs", 2)
