@@ -294,6 +294,9 @@ void Mesh::report(link::Receiver& to, base::NodeId id) {
       if (drop_own(id, static_cast<int>(event->value)))
         refused(to, id);  // no process listens there
     } else if (event->kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+      // A send processes the I/O thread's commands at most once a millisecond, so it could still
+      // write to the queue of a lost connection. Reading this option processes all of them.
+      static_cast<void>(peer.sockets->dealer.get(zmq::sockopt::events));
       peer.attempt = Attempt::Made;
       peer.met = true;
       to.report(id, Report::Connected);

@@ -2,12 +2,17 @@
 
 #include <algorithm>
 #include <atomic>
+#include <filesystem>
+#include <fstream>
 #include <optional>
 
 #include "grid.hpp"
 #include "patience.hpp"
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
 #include <zmq.h>
 
 #include "core/base/cannot_start.hpp"
@@ -193,6 +198,44 @@ TEST(Mesh, ALostConnectionIsMadeAgainWithinTheSession) {
   EXPECT_TRUE(receives(grid, 1, 0, numbers(1, 1)));
   EXPECT_EQ(grid.session(0, 1).mine, before);
   EXPECT_EQ(grid.witness(0).changes(), 1u);
+  EXPECT_EQ(grid.witness(1).changes(), 1u);
+}
+
+/// Moves the nodes' threads to one processor, where a loop that wakes up preempts libzmq's I/O
+/// thread.
+void let_loops_preempt_io_threads() {
+  cpu_set_t processor{};
+  CPU_SET(static_cast<std::size_t>(sched_getcpu()), &processor);
+  const int nice = getpriority(PRIO_PROCESS, 0) + 5;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    const pid_t thread = std::stoi(task.path().filename());
+    if (thread == gettid()) continue;
+    sched_setaffinity(thread, sizeof processor, &processor);
+    std::string name;
+    std::ifstream(task.path() / "comm") >> name;
+    if (name.starts_with("ZMQbg/IO")) setpriority(PRIO_PROCESS, static_cast<id_t>(thread), nice);
+  }
+}
+
+/// The loop can learn of a lost connection before libzmq has closed that connection's queue.
+TEST(Mesh, RecordsSentAroundAQuickReconnectionArriveWithinTheSession) {
+  constexpr std::size_t kCuts = 200;
+  Grid grid(2);
+  ASSERT_TRUE(grid.all_see_all());
+  let_loops_preempt_io_threads();
+  Counting client(grid.client(0));
+  Counting peer(grid.client(1));
+  for (std::size_t cut = 1; cut <= kCuts; ++cut) {
+    // A node that has heard from its peer connects again without a pause.
+    peer.say(1);
+    ASSERT_TRUE(receives(grid, 0, 1, numbers(1, peer.said())));
+    client.say(1);
+    ASSERT_EQ(cut_connections_to(grid.ports().mesh(1)), 1);
+    client.say(1);
+    ASSERT_TRUE(eventually([&] { return reconnections(grid, 0, 1) == cut; }));
+    client.say(1);
+    ASSERT_TRUE(receives(grid, 1, 0, numbers(1, client.said()))) << "cut " << cut;
+  }
   EXPECT_EQ(grid.witness(1).changes(), 1u);
 }
 
