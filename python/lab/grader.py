@@ -80,8 +80,6 @@ class Grader:
             if self._mounts_copy and not folder.is_relative_to(self._options.process):
                 # A build may have written the absolute path of its directory into the program.
                 namespace.bind(process, self._options.process)
-                # A shell would trust that path as its own, and rename() fails between mounts.
-                environment.pop("PWD", None)
         command = [*self._command, "--process", str(process), "--log-dir", str(logs)]
         if (self._options.is_ovid and not self._options.lab_timing
                 and script.parent.resolve() == self._options.lab.scripts):

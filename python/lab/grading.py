@@ -183,6 +183,9 @@ def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, 
         (_, outcome), = side_by_side(grader.grade, [script], lambda _name: None, needed)
         return outcome
 
+    if tmp and has_daemon:
+        observer.note("grading: the build has left a daemon, so scripts share what the build "
+                      "created in /tmp")
     if count > 1 and not available.network:
         observer.note(f"grading: network namespaces unavailable ({namespace.refusal()}); running "
                       "sequentially")

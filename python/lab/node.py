@@ -1,4 +1,5 @@
 """One started node: its process group and the connection to its master port."""
+import os
 import pathlib
 import signal
 import socket
@@ -34,9 +35,11 @@ class Node:
         self._statuses: Dict[int, int] = {}  # These are the reaped members, in order.
         self._is_detached = False  # The node has outlived its leader.
         self._is_gone = False  # The group is empty, so its id may be reused.
+        # A shell keeps an inherited PWD that reaches its directory through another mount.
+        environment = {**os.environ, "PWD": os.path.realpath(folder)}
         self._process = subprocess.Popen(
             ["./process", *arguments, str(port)], cwd=folder, stdin=subprocess.DEVNULL,
-            stdout=words.fd, stderr=words.fd, start_new_session=True,
+            stdout=words.fd, stderr=words.fd, start_new_session=True, env=environment,
             preexec_fn=child.dies_with_parent(signal.SIGKILL))
 
     @property

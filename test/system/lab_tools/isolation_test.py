@@ -101,15 +101,19 @@ esac""")
         directory = self.name_in_tmp()
         self.write_program(self.nodes / "build", f"#!/bin/sh\nmkdir {directory}\nsleep 3600 &\n")
         self.before_start(f"touch {directory}/request '{self.nodes}/request'")
-        self.grade()
+        self.assertIn("the build has left a daemon", self.grade()[1])
         self.assertTrue((directory / "request").exists())
         self.assertTrue((self.nodes / "request").exists())
+        (directory / "request").unlink()
+        subprocess.run([sys.executable, GRADING, self.scripts, "--submissions", self.nodes],
+                       timeout=TIMEOUT, check=True)
+        self.assertTrue((directory / "request").exists())
 
     @NEEDS_NAMESPACES
-    def test_the_copy_of_a_read_only_directory_in_tmp_can_be_removed(self):
+    def test_the_copy_of_a_directory_in_tmp_stays_private_and_can_be_removed(self):
         directory = self.name_in_tmp()
-        directory.mkdir(mode=0o555)
-        self.before_start(f"stat -c %A {directory} | grep ^drwx")
+        directory.mkdir(mode=0o500)
+        self.before_start(f"stat -c %A {directory} | grep ^drwx------")
         self.grade()
 
     @NEEDS_NAMESPACES
@@ -117,6 +121,17 @@ esac""")
         self.before_start(f'cd "$PWD"; {RENAME_FROM_TMP}')
         subprocess.run([sys.executable, GRADING, self.scripts, "--process", "."], cwd=self.nodes,
                        env={**os.environ, "PWD": str(self.nodes)}, timeout=TIMEOUT, check=True)
+
+    def test_a_node_without_a_shell_finds_its_directory_in_pwd(self):
+        process = self.nodes / "process"
+        process.rename(self.nodes / "server")
+        self.write_program(process, f"""#!{sys.executable}
+import os, sys
+assert os.path.samefile(os.environ["PWD"], ".")
+os.execv("server", sys.argv)
+""")
+        self.grade()
+        self.grade("--in-place")
 
     @NEEDS_NAMESPACES
     def test_a_node_renames_a_temporary_file_into_a_directory_that_is_graded_in_place(self):
