@@ -89,12 +89,12 @@ Authenticator::Authenticator(zmq::context_t& context, std::optional<KeyPair> own
   if (!own_) return;
   handler_ = zmq::socket_t(context, zmq::socket_type::rep);
   handler_.set(zmq::sockopt::linger, 0);
-  handler_.bind(kZapEndpoint);
+  if (TEMP_FAILURE_RETRY(zmq_bind(handler_.handle(), kZapEndpoint)) != 0) throw zmq::error_t();
   serve();  // arms the descriptor
 }
 
 Authenticator::~Authenticator() {
-  if (own_) zmq_unbind(handler_.handle(), kZapEndpoint);
+  if (own_) TEMP_FAILURE_RETRY(zmq_unbind(handler_.handle(), kZapEndpoint));
 }
 
 void Authenticator::protect(zmq::socket_t& socket, const std::string& domain) {

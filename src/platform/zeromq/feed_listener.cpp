@@ -28,7 +28,7 @@ FeedListener::FeedListener(zmq::context_t& context,
   for (const auto& [node, endpoint] : endpoints) {
     nodes_.emplace(endpoint, node);
     there_.emplace(node, std::nullopt);
-    socket_.connect(endpoint);
+    connect_to(socket_, endpoint);
   }
 }
 

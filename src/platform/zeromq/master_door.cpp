@@ -286,7 +286,7 @@ Sent MasterDoor::send_front(const std::string& id, Connection& connection) {
 }
 
 bool MasterDoor::sending_took_news() {
-  return std::exchange(sent_, false) && (socket_.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
+  return std::exchange(sent_, false) && (events_of(socket_) & ZMQ_POLLIN) != 0;
 }
 
 /// One piece for each client, again and again, until no connection takes more.

@@ -133,7 +133,7 @@ void Mesh::dial(base::NodeId id) {
   zmq::socket_t& dealer = peer.sockets->dealer;
   dealer.set(zmq::sockopt::ipv6, peer.address.is_ipv6());
   if (config_.key) use_curve_client(dealer, *config_.key, peer.route.key());
-  dealer.connect(peer.endpoint);
+  connect_to(dealer, peer.endpoint);
   const std::string own = address_of(config_, config_.self).host;
   if (!config_.bind && !is_loopback_host(own) && is_loopback_host(listener_.address().host) &&
       !is_loopback_host(peer.address.host))
@@ -184,7 +184,7 @@ void Mesh::give_up(base::NodeId id) {
     } catch (const std::exception&) {
     }
   }
-  zmq_disconnect(peer.sockets->dealer.handle(), peer.endpoint.c_str());
+  TEMP_FAILURE_RETRY(zmq_disconnect(peer.sockets->dealer.handle(), peer.endpoint.c_str()));
 }
 
 int Mesh::events_needed() const {
@@ -238,7 +238,7 @@ bool Mesh::send(base::NodeId id, const wire::Envelope& envelope, const base::Byt
   if (net::send(peer.sockets->dealer, head, true) != Sent::Yes) {
     // A send processes events of the I/O thread only now and then. This processes all of them;
     // otherwise the descriptor would never report again.
-    const bool room = (peer.sockets->dealer.get(zmq::sockopt::events) & ZMQ_POLLOUT) != 0;
+    const bool room = (events_of(peer.sockets->dealer) & ZMQ_POLLOUT) != 0;
     if (!room || net::send(peer.sockets->dealer, head, true) != Sent::Yes) {
       peer.full = true;
       // Not earlier: the end of a connection makes the dealer's descriptor readable several times,
@@ -277,7 +277,7 @@ void Mesh::report_connections(link::Receiver& to) {
       read_probe(to, id);
     } else {
       Peer& peer = peers_[id.value];
-      const bool room = (peer.sockets->dealer.get(zmq::sockopt::events) & ZMQ_POLLOUT) != 0;
+      const bool room = (events_of(peer.sockets->dealer) & ZMQ_POLLOUT) != 0;
       if (peer.attempt == Attempt::Made && peer.full && room) {
         peer.full = false;
         to.report(id, Report::Writable);
@@ -295,8 +295,8 @@ void Mesh::report(link::Receiver& to, base::NodeId id) {
         refused(to, id);  // no process listens there
     } else if (event->kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
       // A send processes the I/O thread's commands at most once a millisecond, so it could still
-      // write to the queue of a lost connection. Reading this option processes all of them.
-      static_cast<void>(peer.sockets->dealer.get(zmq::sockopt::events));
+      // write to the queue of a lost connection. This call processes all of them.
+      events_of(peer.sockets->dealer);
       peer.attempt = Attempt::Made;
       peer.met = true;
       to.report(id, Report::Connected);
@@ -334,7 +334,7 @@ bool Mesh::drop_own(base::NodeId id, int descriptor) {
   const bool own = copy && is_own_connection(copy.number());
   if (own) {
     abort_connection(copy.number());
-    zmq_disconnect(peer.sockets->dealer.handle(), peer.endpoint.c_str());
+    TEMP_FAILURE_RETRY(zmq_disconnect(peer.sockets->dealer.handle(), peer.endpoint.c_str()));
     stream_.tell(observe::ConnectedToItself{id, peer.endpoint, ++own_connections_});
   }
   return own;

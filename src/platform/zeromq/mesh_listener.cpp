@@ -231,7 +231,7 @@ void MeshListener::read_monitor() {
 }
 
 bool MeshListener::has_messages() {
-  const bool has = (router_.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
+  const bool has = (events_of(router_) & ZMQ_POLLIN) != 0;
   if (!has) teller_.port_emptied();
   return has;
 }

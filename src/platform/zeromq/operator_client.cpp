@@ -194,7 +194,8 @@ class OperatorClient::Channel {
             ZMQ_EVENT_CLOSED);
     client_.epoll_.watch(monitor_->descriptor(), 0);
     client_.epoll_.watch(dealer_.get(zmq::sockopt::fd), 0);
-    if (zmq_connect(dealer_.handle(), ("tcp://" + text_of(current_.address)).c_str()) != 0)
+    const std::string endpoint = "tcp://" + text_of(current_.address);
+    if (TEMP_FAILURE_RETRY(zmq_connect(dealer_.handle(), endpoint.c_str())) != 0)
       return try_next(RequestError::NoRoute);
     read_monitor();
   }

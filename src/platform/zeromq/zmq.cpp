@@ -40,7 +40,8 @@ void bind_or_throw(zmq::socket_t& socket, const Address& here, const char* purpo
     throw base::CannotStart(fmt::format("{} host {} is not a unicast address", purpose, here.host));
   socket.set(zmq::sockopt::ipv6, here.is_ipv6());
   const std::string endpoint = "tcp://" + text_of(here);
-  if (zmq_bind(socket.handle(), endpoint.c_str()) != 0) cannot_bind(here, purpose, zmq_errno());
+  if (TEMP_FAILURE_RETRY(zmq_bind(socket.handle(), endpoint.c_str())) != 0)
+    cannot_bind(here, purpose, zmq_errno());
 }
 
 void cannot_bind(const Address& here, const char* purpose, int error) {
@@ -70,6 +71,18 @@ zmq::message_t message_of(const base::Bytes& bytes) {
 
 std::string_view view_of(const zmq::message_t& message) {
   return {static_cast<const char*>(message.data()), message.size()};
+}
+
+void connect_to(zmq::socket_t& socket, const std::string& endpoint) {
+  if (TEMP_FAILURE_RETRY(zmq_connect(socket.handle(), endpoint.c_str())) != 0) throw zmq::error_t();
+}
+
+int events_of(zmq::socket_t& socket) {
+  int events = 0;
+  std::size_t size = sizeof events;
+  base::check(TEMP_FAILURE_RETRY(zmq_getsockopt(socket.handle(), ZMQ_EVENTS, &events, &size)) == 0,
+              "zmq_getsockopt");
+  return events;
 }
 
 bool receive(zmq::socket_t& socket, zmq::message_t& message) {

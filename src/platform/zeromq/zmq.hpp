@@ -3,8 +3,10 @@
 // messages that share bytes. Only the net layer includes it.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include <unistd.h>
 #include <zmq.hpp>
 
 #include "ovid/base/bytes.hpp"
@@ -36,6 +38,13 @@ zmq::message_t message_of(const base::Bytes& bytes);
 
 /// The bytes of a received message.
 std::string_view view_of(const zmq::message_t& message);
+
+/// Connects, or throws zmq::error_t. Retries when interrupted: every call that processes the I/O
+/// thread's commands can fail with EINTR, even if it does not wait.
+void connect_to(zmq::socket_t& socket, const std::string& endpoint);
+
+/// Processes all commands of the I/O thread, and returns ZMQ_EVENTS. Retries when interrupted.
+int events_of(zmq::socket_t& socket);
 
 /// Receives without waiting; false if there is nothing. Retries when interrupted.
 bool receive(zmq::socket_t& socket, zmq::message_t& message);

@@ -141,9 +141,7 @@ void ZmqGateway::flush(base::Time now) {
   retry_at_ = replies_left ? now + kSendRetry : base::kNever;
   has_work_ = sessions_.can_run();
   if (!used_socket_) return;
-  int events = ZMQ_POLLIN;  // stays so if a signal interrupts the call
-  std::size_t size = sizeof events;
-  zmq_getsockopt(socket_.handle(), ZMQ_EVENTS, &events, &size);
+  const int events = net::events_of(socket_);
   has_work_ |= reads_ && (events & ZMQ_POLLIN) != 0;
 }
 

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <thread>
 
 #include "grid.hpp"
 #include "patience.hpp"
@@ -201,28 +203,30 @@ TEST(Mesh, ALostConnectionIsMadeAgainWithinTheSession) {
   EXPECT_EQ(grid.witness(1).changes(), 1u);
 }
 
+std::vector<pid_t> other_threads() {
+  std::vector<pid_t> threads;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task"))
+    threads.push_back(std::stoi(task.path().filename()));
+  std::erase(threads, gettid());
+  return threads;
+}
+
 /// Moves the nodes' threads to one processor, where a loop that wakes up preempts libzmq's I/O
 /// thread.
 void let_loops_preempt_io_threads() {
   cpu_set_t processor{};
   CPU_SET(static_cast<std::size_t>(sched_getcpu()), &processor);
   const int nice = getpriority(PRIO_PROCESS, 0) + 5;
-  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
-    const pid_t thread = std::stoi(task.path().filename());
-    if (thread == gettid()) continue;
+  for (const pid_t thread : other_threads()) {
     sched_setaffinity(thread, sizeof processor, &processor);
     std::string name;
-    std::ifstream(task.path() / "comm") >> name;
+    std::ifstream(fmt::format("/proc/self/task/{}/comm", thread)) >> name;
     if (name.starts_with("ZMQbg/IO")) setpriority(PRIO_PROCESS, static_cast<id_t>(thread), nice);
   }
 }
 
-/// The loop can learn of a lost connection before libzmq has closed that connection's queue.
-TEST(Mesh, RecordsSentAroundAQuickReconnectionArriveWithinTheSession) {
+void expect_all_records_around_reconnections(Grid& grid) {
   constexpr std::size_t kCuts = 200;
-  Grid grid(2);
-  ASSERT_TRUE(grid.all_see_all());
-  let_loops_preempt_io_threads();
   Counting client(grid.client(0));
   Counting peer(grid.client(1));
   for (std::size_t cut = 1; cut <= kCuts; ++cut) {
@@ -237,6 +241,31 @@ TEST(Mesh, RecordsSentAroundAQuickReconnectionArriveWithinTheSession) {
     ASSERT_TRUE(receives(grid, 1, 0, numbers(1, client.said()))) << "cut " << cut;
   }
   EXPECT_EQ(grid.witness(1).changes(), 1u);
+}
+
+/// The loop can learn of a lost connection before libzmq has closed that connection's queue.
+TEST(Mesh, RecordsSentAroundAQuickReconnectionArriveWithinTheSession) {
+  Grid grid(2);
+  ASSERT_TRUE(grid.all_see_all());
+  let_loops_preempt_io_threads();
+  expect_all_records_around_reconnections(grid);
+}
+
+/// A wall-clock profiler interrupts system calls, and libzmq passes EINTR on to its caller.
+TEST(Mesh, SignalsWithAHandlerDoNotDisturbReconnections) {
+  Grid grid(2);
+  ASSERT_TRUE(grid.all_see_all());
+  const auto former = std::signal(SIGURG, [](int) {});
+  {
+    const std::jthread profiler([threads = other_threads()](const std::stop_token& stop) {
+      while (!stop.stop_requested()) {
+        for (const pid_t thread : threads) tgkill(getpid(), thread, SIGURG);
+        std::this_thread::sleep_for(std::chrono::microseconds(1));
+      }
+    });
+    expect_all_records_around_reconnections(grid);
+  }
+  static_cast<void>(std::signal(SIGURG, former));
 }
 
 /// A peer ends and starts again while others broadcast. It receives nothing that was sent to its
