@@ -47,7 +47,7 @@ def grade_in_job(grade: Callable[[Observer], None], observer: Observer) -> str:
     job = Job()
     try:
         job.start(lambda send, _directory: grade(_Forwarder(send)),
-                  available_isolation()._replace(network=False, build_paths=False))
+                  available_isolation()._replace(network=False))
         while not job.is_done:
             for method, *arguments in job.receive():
                 if method == "end":

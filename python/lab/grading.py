@@ -184,8 +184,8 @@ def verdicts(options: argparse.Namespace, observer: Observer, extras: Dict[str, 
         return outcome
 
     if tmp and has_daemon:
-        observer.note("grading: the build has left a daemon, so scripts share what the build "
-                      "created in /tmp")
+        observer.note("grading: the build has left a daemon, so scripts share the existing "
+                      "entries of /tmp and the submission's absolute path")
     if count > 1 and not available.network:
         observer.note(f"grading: network namespaces unavailable ({namespace.refusal()}); running "
                       "sequentially")

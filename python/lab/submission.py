@@ -43,7 +43,8 @@ def copy_tree(source: pathlib.Path, copy: pathlib.Path) -> None:
 def _copy(path: pathlib.Path, source: pathlib.Path, copy: pathlib.Path) -> None:
     target, mode = copy / path.relative_to(source), path.lstat().st_mode
     if stat.S_ISDIR(mode):
-        target.mkdir(stat.S_IMODE(mode) | stat.S_IRWXU)
+        target.mkdir()
+        target.chmod(stat.S_IMODE(mode) | stat.S_IRWXU)
         for entry in _entries(path):
             with contextlib.suppress(FileNotFoundError):  # A daemon of the build may remove files.
                 _copy(entry, source, copy)

@@ -104,16 +104,31 @@ esac""")
         self.assertIn("the build has left a daemon", self.grade()[1])
         self.assertTrue((directory / "request").exists())
         self.assertTrue((self.nodes / "request").exists())
-        (directory / "request").unlink()
-        subprocess.run([sys.executable, GRADING, self.scripts, "--submissions", self.nodes],
-                       timeout=TIMEOUT, check=True)
-        self.assertTrue((directory / "request").exists())
 
     @NEEDS_NAMESPACES
-    def test_the_copy_of_a_directory_in_tmp_stays_private_and_can_be_removed(self):
+    def test_an_empty_directory_in_tmp_carries_no_state_to_a_classmate(self):
+        directory = self.name_in_tmp()
+        directory.mkdir()
+        self.before_start(f"test ! -e {directory}/log; echo state >{directory}/log")
+        classmate = shutil.copytree(self.nodes, self.folder / "classmate")
+        # This submission starts only when its daemon has seen what the node wrote.
+        self.before_start(f"until [ -e {directory}/seen ]; do sleep 0.02; done")
+        self.write_program(self.nodes / "build", f"""#!/bin/sh
+(until [ -e {directory}/log ]; do sleep 0.02; done; : >{directory}/seen) &
+""")
+        subprocess.run([sys.executable, GRADING, self.scripts, "--submissions", self.nodes,
+                        classmate], timeout=TIMEOUT, check=True)
+        self.assertEqual(list(directory.iterdir()), [])
+
+    @NEEDS_NAMESPACES
+    def test_the_copy_of_a_directory_in_tmp_keeps_its_mode_and_can_be_removed(self):
         directory = self.name_in_tmp()
         directory.mkdir(mode=0o500)
-        self.before_start(f"stat -c %A {directory} | grep ^drwx------")
+        public = self.name_in_tmp()
+        public.mkdir()
+        public.chmod(0o1777)
+        self.before_start(f"stat -c %A {directory} | grep ^drwx------\n"
+                          f"stat -c %A {public} | grep ^drwxrwxrwt")
         self.grade()
 
     @NEEDS_NAMESPACES
