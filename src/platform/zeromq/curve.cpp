@@ -89,7 +89,7 @@ Authenticator::Authenticator(zmq::context_t& context, std::optional<KeyPair> own
   if (!own_) return;
   handler_ = zmq::socket_t(context, zmq::socket_type::rep);
   handler_.set(zmq::sockopt::linger, 0);
-  if (TEMP_FAILURE_RETRY(zmq_bind(handler_.handle(), kZapEndpoint)) != 0) throw zmq::error_t();
+  if (!try_bind(handler_, kZapEndpoint)) throw zmq::error_t();
   serve();  // arms the descriptor
 }
 

@@ -101,7 +101,7 @@ Feed::Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoi
   socket_.set(zmq::sockopt::sndhwm, kEventsMax);
   socket_.set(zmq::sockopt::maxmsgsize, kSubscriptionMax);
   socket_.set(zmq::sockopt::xpub_verboser, true);
-  if (!endpoint.empty() && TEMP_FAILURE_RETRY(zmq_bind(socket_.handle(), endpoint.c_str())) != 0)
+  if (!endpoint.empty() && !try_bind(socket_, endpoint))
     throw base::CannotStart(why_not(endpoint, zmq_errno()));
 }
 

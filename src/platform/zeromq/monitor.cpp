@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
+#include "platform/zeromq/blocked_signals.hpp"
 
 namespace ovid::net {
 
@@ -22,8 +23,8 @@ zmq::socket_t Monitor::receiver_for(int events) {
   const std::string endpoint = fmt::format("inproc://{}.{}", name_, changes_++);
   zmq::socket_t receiver(context_, zmq::socket_type::pair);
   receiver.set(zmq::sockopt::linger, 0);
-  if (TEMP_FAILURE_RETRY(zmq_socket_monitor(watched_.handle(), endpoint.c_str(), events)) != 0)
-    throw zmq::error_t();
+  const BlockedSignals blocked;
+  if (zmq_socket_monitor(watched_.handle(), endpoint.c_str(), events) != 0) throw zmq::error_t();
   connect_to(receiver, endpoint);
   return receiver;
 }

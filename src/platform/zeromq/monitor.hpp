@@ -17,6 +17,9 @@ struct MonitorEvent {
 
 /// Owned with the monitored socket and destroyed before it; used on its thread. Nothing is reported
 /// to one that is no more: without a receiver, the I/O thread would wait for it.
+///
+/// libzmq sends the events of a bind and of change() on the calling thread, and drops a frame if a
+/// signal interrupts that. Both calls therefore block signals.
 class Monitor {
  public:
   /// `name` is unique in the context; `events` a mask of ZMQ_EVENT_...

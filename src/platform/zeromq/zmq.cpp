@@ -7,6 +7,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/check.hpp"
 #include "ovid/base/ids.hpp"
+#include "platform/zeromq/blocked_signals.hpp"
 #include "platform/zeromq/keep_alive.hpp"
 
 // These exist only in a program that runs under ThreadSanitizer, which cannot see how the queues of
@@ -35,13 +36,17 @@ zmq::context_t make_context() try {
   cannot_start(error);
 }
 
+bool try_bind(zmq::socket_t& socket, const std::string& endpoint) {
+  const BlockedSignals blocked;
+  return zmq_bind(socket.handle(), endpoint.c_str()) == 0;
+}
+
 void bind_or_throw(zmq::socket_t& socket, const Address& here, const char* purpose) {
   if (is_subnet_broadcast(here))
     throw base::CannotStart(fmt::format("{} host {} is not a unicast address", purpose, here.host));
   socket.set(zmq::sockopt::ipv6, here.is_ipv6());
   const std::string endpoint = "tcp://" + text_of(here);
-  if (TEMP_FAILURE_RETRY(zmq_bind(socket.handle(), endpoint.c_str())) != 0)
-    cannot_bind(here, purpose, zmq_errno());
+  if (!try_bind(socket, endpoint)) cannot_bind(here, purpose, zmq_errno());
 }
 
 void cannot_bind(const Address& here, const char* purpose, int error) {

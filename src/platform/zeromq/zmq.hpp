@@ -24,6 +24,8 @@ inline constexpr int kReconnectNever = 24 * 3600 * 1000;
 /// A context that can hold the sockets and monitors of the largest grid. Throws CannotStart.
 zmq::context_t make_context();
 
+/// Binds with signals blocked (see Monitor); false, with zmq_errno() set, if it cannot.
+bool try_bind(zmq::socket_t& socket, const std::string& endpoint);
 /// Binds to this address, or throws CannotStart naming the port and its purpose.
 void bind_or_throw(zmq::socket_t& socket, const Address& here, const char* purpose);
 /// Says that it cannot, with this errno.

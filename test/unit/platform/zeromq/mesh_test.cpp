@@ -5,6 +5,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <optional>
 #include <thread>
 
@@ -18,6 +19,7 @@
 #include <zmq.h>
 
 #include "core/base/cannot_start.hpp"
+#include "platform/zeromq/monitor.hpp"
 
 namespace ovid::net_test {
 namespace {
@@ -251,21 +253,45 @@ TEST(Mesh, RecordsSentAroundAQuickReconnectionArriveWithinTheSession) {
   expect_all_records_around_reconnections(grid);
 }
 
-/// A wall-clock profiler interrupts system calls, and libzmq passes EINTR on to its caller.
+/// Interrupts the system calls of these threads during `work`, as a wall-clock profiler does.
+void with_signals_to(const std::vector<pid_t>& threads, std::chrono::microseconds pause,
+                     const std::function<void()>& work) {
+  const auto former = std::signal(SIGURG, [](int) {});
+  {
+    const std::jthread profiler([&](const std::stop_token& stop) {
+      // Without a pause, signals can starve their target, so their number is limited.
+      for (int sent = 0; sent < 500'000 && !stop.stop_requested(); ++sent) {
+        for (const pid_t thread : threads) tgkill(getpid(), thread, SIGURG);
+        std::this_thread::sleep_for(pause);
+      }
+    });
+    work();
+  }
+  static_cast<void>(std::signal(SIGURG, former));
+}
+
+/// libzmq passes EINTR on to its caller.
 TEST(Mesh, SignalsWithAHandlerDoNotDisturbReconnections) {
   Grid grid(2);
   ASSERT_TRUE(grid.all_see_all());
-  const auto former = std::signal(SIGURG, [](int) {});
-  {
-    const std::jthread profiler([threads = other_threads()](const std::stop_token& stop) {
-      while (!stop.stop_requested()) {
-        for (const pid_t thread : threads) tgkill(getpid(), thread, SIGURG);
-        std::this_thread::sleep_for(std::chrono::microseconds(1));
+  with_signals_to(other_threads(), std::chrono::microseconds(1),
+                  [&] { expect_all_records_around_reconnections(grid); });
+}
+
+/// libzmq sends this event on the calling thread, and drops a frame if a signal interrupts that.
+TEST(Mesh, SignalsWithAHandlerDoNotTruncateAMonitorsEvents) {
+  with_signals_to({gettid()}, std::chrono::microseconds(0), [] {
+    for (int round = 0; round < 10; ++round) {
+      // libzmq releases the descriptors of closed sockets late, at the latest with their context.
+      zmq::context_t context = net::make_context();
+      zmq::socket_t socket(context, zmq::socket_type::dealer);
+      net::Monitor monitor(context, socket, "interrupted", ZMQ_EVENT_ALL);
+      for (int change = 0; change < 100; ++change) {
+        monitor.change(ZMQ_EVENT_ALL);
+        ASSERT_EQ(monitor.next().value_or(net::MonitorEvent{}).kind, ZMQ_EVENT_MONITOR_STOPPED);
       }
-    });
-    expect_all_records_around_reconnections(grid);
-  }
-  static_cast<void>(std::signal(SIGURG, former));
+    }
+  });
 }
 
 /// A peer ends and starts again while others broadcast. It receives nothing that was sent to its
