@@ -46,14 +46,15 @@ constexpr std::size_t records_of(std::size_t bytes) {
   return bytes == 0 ? 1 : (bytes + kPieceBytesMax - 1) / kPieceBytesMax;
 }
 
-/// Calls each(Record) for the records of a message, in order.
+/// Calls each(Record) for the records of a message, in order. If the message `goes_on`, the
+/// contents are a part of it that fills its records.
 template <typename Each>
-void for_each_piece(std::string_view contents, Each&& each) {
+void for_each_piece(std::string_view contents, Each&& each, bool goes_on = false) {
   while (contents.size() > kPieceBytesMax) {
     each(Record{contents.substr(0, kPieceBytesMax), true});
     contents.remove_prefix(kPieceBytesMax);
   }
-  each(Record{contents, false});
+  each(Record{contents, goes_on});
 }
 
 /// Builds a body of msg records of one sender.

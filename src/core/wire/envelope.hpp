@@ -11,7 +11,7 @@
 //       12    2  count of records in the body
 //       14    2  marks: 1 for a greeting, 2 asks for an acknowledgement at once, which a greeting
 //                does not; and 4 x `silent`: for how many times 4 ms the sender has received
-//                nothing from the receiver, up to 16383; 0 in a greeting
+//                nothing from the receiver, up to 16383; in a greeting 0, or kTermsMark
 //       16    8  from_incarnation
 //       24    8  to_incarnation   (0: not known)
 //       32    8  from_epoch

@@ -23,9 +23,10 @@ bool is_grid_name(std::string_view name) {
   return name.size() <= kGridNameBytesMax && std::all_of(name.begin(), name.end(), is_name_byte);
 }
 
-base::Bytes hello_body(base::NodeId sender, const Hello& hello) {
+base::Bytes hello_body(base::NodeId sender, const Hello& hello, const std::optional<Terms>& terms) {
   BodyWriter writer(sender);
   writer.add({fmt::format("{}{} {}", kWord, hello.nodes, hello.grid)});
+  if (terms) writer.add({encode(*terms)});
   return writer.take();
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// The contents of a greeting: the grid of its sender. It is the only record of a message whose
-// envelope is marked as a greeting:
+// The contents of a greeting: the grid of its sender. It is the first record of a message whose
+// envelope is marked as a greeting, and only terms (terms.hpp) may follow it:
 //
 //   msg <sender> hello <n> <grid>      n: the grid's size; grid: its name, often empty
 
@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/wire/terms.hpp"
 #include "ovid/base/bytes.hpp"
 #include "ovid/base/ids.hpp"
 
@@ -27,7 +28,8 @@ struct Hello {
 bool is_grid_name(std::string_view name);
 
 /// The body of a greeting. `hello` is within its ranges.
-base::Bytes hello_body(base::NodeId sender, const Hello& hello);
+base::Bytes hello_body(base::NodeId sender, const Hello& hello,
+                       const std::optional<Terms>& terms = std::nullopt);
 
 /// Reads the contents of a greeting's record; nullopt unless they have exactly the form above.
 std::optional<Hello> read_hello(std::string_view contents);

@@ -4,4 +4,5 @@ core_wire_files = files(
   'foreign.cpp',
   'hello.cpp',
   'master_line.cpp',
+  'terms.cpp',
 )

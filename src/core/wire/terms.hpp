@@ -1,0 +1,44 @@
+#pragma once
+
+// What a node announces about itself in the optional second record of a greeting:
+//
+//   msg <sender> terms *(" " name "=" value)
+//
+// A reader skips names that it does not know. Only a peer whose greetings have kTermsMark gets this
+// record, because other nodes drop a greeting of two records.
+
+#include <bitset>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "ovid/base/ids.hpp"
+
+namespace ovid::wire {
+
+/// In a greeting, this bit of Envelope::silent says that the sender reads terms.
+inline constexpr std::uint16_t kTermsMark = 1;
+/// Terms::message_bytes_max of a node that announces no terms.
+inline constexpr std::size_t kUnannouncedMessageBytesMax = std::size_t{1} << 20;
+inline constexpr std::chrono::milliseconds kAnnouncedSilenceMax = std::chrono::minutes(1);
+
+struct Terms {
+  std::chrono::milliseconds silence{};
+  std::uint64_t message_bytes_max = kUnannouncedMessageBytesMax;
+  /// The sender's "host:port". Only the members of an open mesh have one, and the next field.
+  std::string address{};
+  std::bitset<base::kNodesMax> up{};  ///< The peers with which the sender has a session.
+  bool is_closing = false;
+  /// The number of the sender's last record in the session. It makes the greeting a farewell.
+  std::optional<std::uint64_t> last_record{};
+  bool operator==(const Terms&) const = default;
+};
+
+/// Returns the contents of the record.
+std::string encode(const Terms& terms);
+std::optional<Terms> decode_terms(std::string_view contents);
+
+}  // namespace ovid::wire
