@@ -6,12 +6,22 @@ namespace ovid::link {
 
 std::optional<std::string_view> Assembly::add_piece(const wire::Record& record) {
   ended_too_long_ = false;
-  if (!std::exchange(unfinished_, record.goes_on)) message_ = {};
-  if (!too_long_ && record.contents.size() > wire::kContentsBytesMax - message_.size()) {
+  if (!std::exchange(unfinished_, record.goes_on)) {
     message_ = {};
-    too_long_ = true;
+    bytes_ = 0;
   }
-  if (!too_long_) message_ += record.contents;
+  bytes_ += record.contents.size();
+  too_long_ = bytes_ > bytes_max_;
+  if (too_long_) {
+    message_ = {};
+    head_.clear();
+  } else {
+    if (record.contents.size() > wire::kContentsBytesMax - message_.size()) {
+      head_.push_back(std::exchange(message_, {}));
+      message_.reserve(wire::kContentsBytesMax);
+    }
+    message_ += record.contents;
+  }
   if (unfinished_) return std::nullopt;
   ended_too_long_ = std::exchange(too_long_, false);
   if (ended_too_long_) return std::nullopt;

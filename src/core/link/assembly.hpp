@@ -1,17 +1,22 @@
 #pragma once
 // Puts the pieces of long messages together again. A pure value of one session.
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "core/wire/body.hpp"
 
 namespace ovid::link {
 
-/// Holds at most one unfinished message, of at most wire::kContentsBytesMax bytes.
+/// Holds at most one unfinished message, of at most `bytes_max` bytes.
 class Assembly {
  public:
+  explicit Assembly(std::size_t bytes_max = wire::kContentsBytesMax) : bytes_max_(bytes_max) {}
+
   /// The next record of the session. Returns the message that it completes: a view into the record
   /// or into this object, valid until the next call; nullopt if the message goes on or is too long.
   std::optional<std::string_view> add(const wire::Record& record) {
@@ -19,6 +24,9 @@ class Assembly {
       return record.contents;
     return add_piece(record);
   }
+  /// A message above wire::kContentsBytesMax is kept in parts of about that size, so that no record
+  /// causes a longer copy. add() returns the last part, and this function the ones before it.
+  std::vector<std::string> take_head() { return std::exchange(head_, {}); }
   /// Forgets the message that add() returned last.
   void release() {
     if (!unfinished_ && !message_.empty()) message_ = {};
@@ -29,6 +37,9 @@ class Assembly {
  private:
   std::optional<std::string_view> add_piece(const wire::Record& record);
 
+  std::size_t bytes_max_;
+  std::size_t bytes_ = 0;  // The size of the unfinished message so far.
+  std::vector<std::string> head_;
   std::string message_;  // the pieces so far, or the last whole one
   bool unfinished_ = false;
   bool too_long_ = false;  // the unfinished one: nothing of it is kept

@@ -22,22 +22,27 @@ constexpr base::Duration kGrownMax = 1min;
 }  // namespace
 
 Config Config::for_grid(base::NodeId self, int nodes, int nodes_here) {
+  Config config;
+  config.self = self;
+  config.nodes = nodes;
+  config.scale(nodes_here);
+  return config;
+}
+
+void Config::scale(int nodes_here) {
   const auto for_pairs = [pairs = nodes_here * nodes_here](base::Duration least,
                                                            base::Duration each) {
     return std::max(least, std::min(each * pairs, kGrownMax));
   };
-  Config config;
-  config.self = self;
-  config.nodes = nodes;
-  config.silence = for_pairs(config.silence, kSilencePerPair);
-  config.ping = config.silence / 2;
-  config.hello = std::max(config.hello, kHelloPerNode * nodes_here);
-  config.refused = for_pairs(config.refused, kRefusedPerPair);
-  config.retry_max = for_pairs(config.retry_max, kRetryPerPair);
-  config.mute = for_pairs(config.mute, kMutePerPair);
-  config.connect_max = for_pairs(config.connect_max, kConnectPerPair);
-  config.handshake_max = for_pairs(config.handshake_max, kHandshakePerPair);
-  return config;
+  const Config least;
+  silence = for_pairs(least.silence, kSilencePerPair);
+  ping = silence / 2;
+  hello = std::max(least.hello, kHelloPerNode * nodes_here);
+  refused = for_pairs(least.refused, kRefusedPerPair);
+  retry_max = for_pairs(least.retry_max, kRetryPerPair);
+  mute = for_pairs(least.mute, kMutePerPair);
+  connect_max = for_pairs(least.connect_max, kConnectPerPair);
+  handshake_max = for_pairs(least.handshake_max, kHandshakePerPair);
 }
 
 }  // namespace ovid::link

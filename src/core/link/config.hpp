@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
 
+#include "core/wire/terms.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
 
@@ -34,6 +36,8 @@ struct Config {
   /// here, refused with more than 31, connect_max and handshake_max with more than 44, retry_max
   /// and mute with more than 63, silence with more than 65. None becomes longer than a minute.
   static Config for_grid(base::NodeId self, int nodes, int nodes_here);
+  /// Sets all of those waits, and `ping`, for so many nodes on this machine.
+  void scale(int nodes_here);
 
   base::NodeId self;
   int nodes = 1;  ///< 1..base::kNodesMax; self is below it
@@ -93,6 +97,13 @@ struct Config {
   std::size_t first_window_records = 1;
   /// The node starts without peers, and the driver adds and removes them; `nodes` bounds their ids.
   bool dynamic = false;
+  /// What the node announces to peers that read terms (negotiation.hpp). The links fill in
+  /// `silence`, `is_closing` and `last_record`.
+  std::optional<wire::Terms> terms{};
+  /// The silence limit that a node with terms assumes for a peer without them.
+  base::Duration unannounced_silence{};
+  /// A message is acknowledged only once LinkManager::confirm() has covered it.
+  bool awaits_confirmation = false;
 
   std::size_t overfull_bytes() const { return 2 * unacked_bytes_max + unstoppable_bytes; }
 };

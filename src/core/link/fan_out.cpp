@@ -25,14 +25,14 @@ void FanOut::send(base::NodeId to, std::string_view contents) {
   add(contents);
 }
 
-void FanOut::send(const base::NodeSet& to, std::string_view contents) {
+void FanOut::send(const base::NodeSet& to, std::string_view contents, bool goes_on) {
   if (to.empty()) return;
   if (whom_ != to) {
     seal();
     whom_ = to;
     begin();
   }
-  add(contents);
+  add(contents, goes_on);
 }
 
 void FanOut::broadcast(std::string_view contents) {
@@ -70,17 +70,18 @@ bool FanOut::seal_if_it_leaves() {
 }
 
 /// A long message may fill several batches.
-void FanOut::add(std::string_view contents) {
+void FanOut::add(std::string_view contents, bool goes_on) {
+  const auto add_piece = [this](const wire::Record& record) {
+    if (writer_.full()) {
+      give();
+      begin();
+    }
+    writer_.add(record);
+  };
   if (contents.size() <= wire::kPieceBytesMax) [[likely]]
-    writer_.add({contents});
+    writer_.add({contents, goes_on});
   else
-    wire::for_each_piece(contents, [this](const wire::Record& record) {
-      if (writer_.full()) {
-        give();
-        begin();
-      }
-      writer_.add(record);
-    });
+    wire::for_each_piece(contents, add_piece, goes_on);
   if (writer_.full()) seal();
 }
 

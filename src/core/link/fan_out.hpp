@@ -32,8 +32,9 @@ class FanOut {
 
   /// A message for one peer; no effect unless it is up.
   void send(base::NodeId to, std::string_view contents);
-  /// A message for these peers. Precondition: all of them are up.
-  void send(const base::NodeSet& to, std::string_view contents);
+  /// A message for these peers. Precondition: all of them are up. If it `goes_on`, this part fills
+  /// its records, and the next message for each of these peers continues it.
+  void send(const base::NodeSet& to, std::string_view contents, bool goes_on = false);
   /// A message for every peer that is up.
   void broadcast(std::string_view contents);
   /// Gives the records so far to the links of their receivers.
@@ -57,7 +58,7 @@ class FanOut {
 
  private:
   void begin();
-  void add(std::string_view contents);
+  void add(std::string_view contents, bool goes_on = false);
   void give();
   std::size_t unsealed_bytes() const {
     return writer_.count() > 0 ? Outbox::cost_of(writer_.size()) : 0;

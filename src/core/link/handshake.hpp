@@ -40,6 +40,8 @@ class Handshake {
   SessionName begin(base::Epoch peer);
   /// Drops the offer without a session.
   void withdraw() { offer_ = {}; }
+  /// Drops the offer, and stops echoing the peer's.
+  void cancel() { offer_ = claim_.epoch = {}; }
 
   /// After what time to greet again, if there is no answer; doubles up to eight times as long.
   base::Duration pause(const Config& config) const { return config.hello * (1 << unanswered_); }

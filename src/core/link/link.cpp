@@ -1,9 +1,11 @@
 #include "core/link/link.hpp"
 
+#include <chrono>
 #include <utility>
 
 #include "core/base/check.hpp"
 #include "core/link/told_records.hpp"
+#include "core/wire/hello.hpp"
 
 namespace ovid::link {
 namespace {
@@ -37,6 +39,7 @@ void Link::connected(base::Time now) {
   shared_.stream.tell(observe::ConnectionMade{peer_, up()});
   if (session_) {
     session_->reconnected();
+    if (negotiation_) negotiation_->repeat();
     want_flush();
     ping(now);
   } else {
@@ -60,6 +63,7 @@ void Link::disconnected(base::Time now) {
 
 void Link::refused(base::Time now) {
   dialer_.refused();
+  if (negotiation_) negotiation_->forget_peer();
   shared_.stream.tell(observe::ConnectionRefused{peer_});
   if (session_) end_session(now, Cause::Refused);
   reconnect_after(now, shared_.config.refused);
@@ -87,9 +91,94 @@ void Link::greet(base::Time now) {
   if (handshake_.draw(shared_.random))
     shared_.stream.tell(observe::EpochDrawn{peer_, handshake_.offer()});
   wire::Envelope hello = handshake_.greeting(shared_.config.self, peer_, shared_.incarnation);
-  detector_.stamp(now, hello, shared_.own_node());
-  if (!blocked_) blocked_ = !shared_.transport.send(peer_, hello, shared_.hello);
+  if (negotiation_ && !negotiation_->may_echo(hello.to_incarnation)) hello.to_epoch = {};
+  send_greeting(now, hello, negotiation_ && negotiation_->reads_terms(hello.to_incarnation));
   if (!session_) shared_.timers.set({Kind::Hello, peer_}, now + handshake_.pause(shared_.config));
+}
+
+/// Returns whether the connection has taken it.
+bool Link::send_greeting(base::Time now, wire::Envelope envelope, bool has_terms,
+                         std::optional<std::uint64_t> last_record) {
+  if (blocked_) return false;
+  const Config& own = shared_.config;
+  base::Bytes body = shared_.hello;
+  if (has_terms) {
+    wire::Terms terms = *own.terms;
+    terms.silence = std::chrono::ceil<std::chrono::milliseconds>(own.silence);
+    terms.is_closing = shared_.is_closing;
+    terms.last_record = last_record;
+    body = wire::hello_body(own.self, {own.nodes, own.grid}, terms);
+  }
+  envelope.greeting = true;
+  envelope.count = has_terms ? 2 : 1;
+  envelope.silent = negotiation_ ? wire::kTermsMark : 0;
+  detector_.stamp(now, envelope, own_node());
+  blocked_ = !shared_.transport.send(peer_, envelope, body);
+  return !blocked_;
+}
+
+/// A farewell follows the last record on its connection.
+void Link::send_terms(base::Time now) {
+  const Negotiation::Due due = negotiation_->due();
+  const Outbox& outbox = session_->outbox();
+  const bool is_farewell = due == Negotiation::Due::Farewell;
+  if (due == Negotiation::Due::Nothing || (is_farewell && outbox.has_unsent())) return;
+  if (send_greeting(now, session_->envelope(shared_.config.self, peer_, shared_.incarnation, 0, 0),
+                    true, is_farewell ? std::optional(outbox.offered()) : std::nullopt))
+    negotiation_->said();
+}
+
+void Link::say_farewell() {
+  negotiation_->say_farewell();
+  want_flush();
+}
+
+void Link::announce(base::Time now) {
+  negotiation_->repeat();
+  agree(now);
+  want_ping();
+}
+
+/// The peer has not been pinging at the rate of a shorter timeout, so its silence starts anew.
+void Link::agree(base::Time now) {
+  if (!negotiation_->agree()) return;
+  detector_.session_began(now, own_node());
+  shared_.timers.set({Kind::Silence, peer_}, now + config().silence);
+  want_ping();
+}
+
+void Link::negotiate(base::Time now, const wire::Envelope& envelope,
+                     const std::optional<wire::Terms>& terms) {
+  if (!negotiation_->greeted(envelope, terms)) {
+    handshake_.claimed(envelope.from_incarnation, {});
+    return drop(DropReason::OtherGrid, "a greeting: " + negotiation_->conflict());
+  }
+  if (!terms && !negotiation_->may_echo(envelope.from_incarnation)) return consider(now, envelope);
+  frame(now, envelope, {});
+  if (!terms || !in_session(envelope)) return;
+  if (terms->last_record) return hear_farewell(now, envelope, *terms->last_record);
+  negotiation_->peer_announced(terms->silence);
+  agree(now);
+}
+
+/// The greeting with which this node leaves the session tells the peer that its farewell was read.
+void Link::hear_farewell(base::Time now, const wire::Envelope& envelope,
+                         std::uint64_t last_record) {
+  if (!acknowledge(now, envelope))
+    return drop(DropReason::Malformed, "an acknowledgement of records that were never sent");
+  if (last_record != session_->received()) return leave_session(now, Cause::Gap);
+  leave_session(now, Cause::PeerLeft, observe::Departure::Farewell);
+}
+
+/// Meanwhile its greetings echo only the session that has ended, so that the peer leaves it too.
+bool Link::refuses_sessions(base::Time now) const {
+  const auto pause = shared_.paused_until.find(peer_);
+  return shared_.is_closing || (pause != shared_.paused_until.end() && now < pause->second);
+}
+
+std::string Link::failure() const {
+  const bool conflicts = negotiation_ && !negotiation_->conflict().empty();
+  return conflicts ? negotiation_->conflict() : dialer_.failure();
 }
 
 /// Answers a greeting in the peer's name. The answer goes to the peer's own port only.
@@ -129,7 +218,7 @@ void Link::frame(base::Time now, const wire::Envelope& envelope, std::string_vie
   if (session_ && handshake_.is_echoed_by(envelope, shared_.incarnation))
     end_session(now, envelope.from_incarnation == session_->peer() ? Cause::PeerLeft
                                                                    : Cause::NewIncarnation);
-  if (echoes_offer(envelope)) {
+  if (echoes_offer(envelope) && !refuses_sessions(now)) {
     if (envelope.first > 1) {  // the peer began it earlier: its first records are lost
       handshake_.withdraw();
       return consider(now, envelope);  // the answer shows that this node is not in it
@@ -154,13 +243,14 @@ void Link::consider(base::Time now, const wire::Envelope& e) {
     else if (e.greeting && !same_peer && dialer_.made())
       rival_.greeted(shared_.own_time.at(now), e.from_incarnation);
   }
+  if (refuses_sessions(now)) return;
   handshake_.claimed(e.from_incarnation, e.from_epoch);
-  if (!session_) detector_.arrived(now, e, shared_.own_node());
+  if (!session_) detector_.arrived(now, e, own_node());
   answer(now);
 }
 
 void Link::look_for_rival() {
-  const auto rival = rival_.outlived(detector_.heard_at(), shared_.config.longest_silence());
+  const auto rival = rival_.outlived(detector_.heard_at(), config().longest_silence());
   if (rival)
     shared_.stream.tell(observe::SecondProcess{peer_, *rival, session_->peer(), ++shared_.rivals});
 }
@@ -168,12 +258,16 @@ void Link::look_for_rival() {
 void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
   session_.emplace(handshake_.begin(envelope.from_epoch), envelope.from_incarnation,
                    shared_.config);
-  detector_.arrived(now, envelope, shared_.own_node());
-  detector_.session_began(now, shared_.own_node());
+  if (negotiation_) {
+    negotiation_->session_began(envelope.from_incarnation);
+    want_flush();
+  }
+  detector_.arrived(now, envelope, own_node());
+  detector_.session_began(now, own_node());
   dialer_.session_began();
   shared_.timers.cancel({Kind::Hello, peer_});
   shared_.timers.cancel({Kind::Connect, peer_});
-  shared_.timers.set({Kind::Silence, peer_}, now + shared_.config.silence);
+  shared_.timers.set({Kind::Silence, peer_}, now + config().silence);
   shared_.stream.tell(
       observe::SessionBegan{peer_, session_->peer(), session_->name().mine, session_->name().peer});
   tell_phase();
@@ -184,8 +278,9 @@ void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
   if (envelope.greeting) ping(now);
 }
 
-void Link::end_session(base::Time now, Cause cause) {
-  const Evidence evidence = detector_.evidence(now, cause, shared_.own_node());
+void Link::end_session(base::Time now, Cause cause, observe::Departure departure) {
+  departure_ = departure;
+  const Evidence evidence = detector_.evidence(now, cause, own_node());
   const std::uint64_t held = shared_.keeper.peer_ends(peer_);
   const Session ended = std::move(*session_);
   session_.reset();
@@ -201,13 +296,13 @@ void Link::end_session(base::Time now, Cause cause) {
   shared_.stream.tell(observe::SessionEnded{
       peer_, ended.peer(), ended.name().mine, ended.name().peer, cause, evidence.silent,
       evidence.limit, evidence.late, evidence.round_trip, ledger.offered, ledger.acknowledged,
-      ledger.fate_unknown, ended.messages()});
+      ledger.fate_unknown, ended.messages(), departure});
   tell_phase();
   shared_.keeper.peer_down(peer_, evidence);
 }
 
-void Link::leave_session(base::Time now, Cause cause) {
-  end_session(now, cause);
+void Link::leave_session(base::Time now, Cause cause, observe::Departure departure) {
+  end_session(now, cause, departure);
   if (dialer_.made()) greet(now);
 }
 
@@ -232,7 +327,7 @@ bool Link::acknowledge(base::Time now, const wire::Envelope& envelope) {
   Outbox& outbox = session_->outbox();
   const bool news = envelope.ack > outbox.acknowledged();
   if (!outbox.acknowledge(envelope.ack)) return false;
-  const auto round_trip = detector_.heard(now, envelope, shared_.own_node());
+  const auto round_trip = detector_.heard(now, envelope, own_node());
   if (round_trip) dialer_.measured(*round_trip);
   if (!news) return true;
   if (round_trip) session_->window().returned(*round_trip, outbox.in_flight());
@@ -302,7 +397,9 @@ PeerState Link::state() const {
   state.traffic = traffic_;
   state.round_trip = dialer_.round_trip();
   state.silence_limit = detector_.limit();
+  state.departure = departure_;
   if (!session_) return state;
+  state.reads_terms = negotiation_ && negotiation_->has_terms();
   state.session = session_->name();
   state.incarnation = session_->peer();
   state.traffic.messages_received += session_->messages();
@@ -318,6 +415,7 @@ void Link::flush(base::Time now) {
   const bool ping_wanted = std::exchange(ping_wanted_, false);
   if (!session_ || !dialer_.made() || blocked_) return;
   if (!send_unsent(now) && ping_wanted) ping(now);
+  if (negotiation_) send_terms(now);
 }
 
 /// Returns whether something was sent, and an acknowledgement with it.
@@ -363,19 +461,21 @@ wire::Envelope Link::envelope_of(base::Time now, std::uint64_t first, std::uint3
       session_->envelope(shared_.config.self, peer_, shared_.incarnation, first, count);
   if (shared_.withholds) envelope.ack = session_->withheld_at();
   envelope.asks = shared_.hurries;
-  detector_.stamp(now, envelope, shared_.own_node());
+  detector_.stamp(now, envelope, own_node());
   return envelope;
 }
 
 void Link::ping_due() {
   handshake_.allow_answers();
-  if (session_) want_ping();
+  if (!session_ || ++skipped_ticks_ < ticks_per_ping()) return;
+  skipped_ticks_ = 0;
+  want_ping();
 }
 
 void Link::fire(base::Time now, TimerKey::Kind kind) {
   switch (kind) {
     case Kind::Silence: {
-      const auto verdict = detector_.judge(now, peer_, shared_.own_node());
+      const auto verdict = detector_.judge(now, peer_, own_node());
       if (!verdict.again) return leave_session(now, verdict.cause);
       return shared_.timers.set({Kind::Silence, peer_}, now + *verdict.again);
     }

@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +20,7 @@
 #include "core/link/evidence.hpp"
 #include "core/link/handshake.hpp"
 #include "core/link/ledger.hpp"
+#include "core/link/negotiation.hpp"
 #include "core/link/own_time.hpp"
 #include "core/link/peer_state.hpp"
 #include "core/link/rival.hpp"
@@ -61,14 +64,17 @@ struct Shared {
   bool hurries = false;                  ///< The node waits for acknowledgements.
   std::uint64_t rivals = 0;              ///< ids that two processes claim at the same time
   observe::Drops drops{stream};
-
-  OwnNode own_node() const { return {config, own_time, transport, stream}; }
+  bool is_closing = false;
+  /// Until then, no session begins with the peer. A pause outlasts the peer's link.
+  std::map<base::NodeId, base::Time> paused_until{};
 };
 
 /// Events in, effects out through Shared. All times are the driver's.
 class Link {
  public:
-  Link(base::NodeId peer, Shared& shared) : peer_(peer), shared_(shared) {}
+  Link(base::NodeId peer, Shared& shared) : peer_(peer), shared_(shared) {
+    if (shared.config.terms) negotiation_ = std::make_unique<Negotiation>(shared.config);
+  }
 
   base::NodeId peer() const { return peer_; }
   bool up() const { return session_.has_value(); }
@@ -77,7 +83,7 @@ class Link {
   Ledger ledger() const { return session_ ? ended_ + session_->outbox().ledger() : ended_; }
   PeerState state() const;
   /// Why there is no session with the peer, as text for people. Precondition: not up.
-  std::string failure() const { return dialer_.failure(); }
+  std::string failure() const;
 
   // What the driver reports.
   void connect(base::Time now);
@@ -98,6 +104,9 @@ class Link {
   /// A frame will arrive soon. Only loads memory into the processor's caches.
   void expect() const;
   void frame(base::Time now, const wire::Envelope& envelope, std::string_view body);
+  /// Takes the place of frame() for a greeting to a node with terms.
+  void negotiate(base::Time now, const wire::Envelope& envelope,
+                 const std::optional<wire::Terms>& terms);
 
   // What the link manager drives.
   void fire(base::Time now, TimerKey::Kind kind);
@@ -107,13 +116,23 @@ class Link {
   void ping_between() { want_ping(); }
   /// Whether pings should be more frequent.
   bool unsure(base::Time now) const {
-    return session_ && detector_.unsure(now, shared_.own_node());
+    return session_ && ticks_per_ping() == 1 && detector_.unsure(now, own_node());
   }
   /// From now on acknowledgements are withheld (Shared::withholds), or not any more. Precondition:
   /// there is a session.
   void withhold(bool withholds) { withholds ? session_->withhold() : want_ping(); }
   /// From now on all messages ask for an acknowledgement (Shared::hurries). Precondition: up().
   void hurry() { want_ping(); }
+  /// Precondition: up(). LinkManager has the rules of these three.
+  void confirm(std::size_t held) {
+    if (session_->confirm(held)) want_ping();
+  }
+  std::vector<std::string> take_head() { return session_->take_head(); }
+  void say_farewell();
+  /// The node's timeouts or terms have changed. Precondition: up(), and the node has terms.
+  void announce(base::Time now);
+  /// Stops a handshake that is under way, because the node refuses sessions from now on.
+  void cancel_handshake() { handshake_.cancel(); }
   /// Queues a batch. Precondition: there is a session.
   void push(const Batch& batch);
   /// Whether a batch with so many bytes would be handed over at once, a part of it at least.
@@ -123,7 +142,8 @@ class Link {
   /// Hands over as much as the connection and the path take.
   void flush(base::Time now);
   /// Ends the session and greets the peer for a new one. Precondition: there is a session.
-  void leave_session(base::Time now, Cause cause);
+  void leave_session(base::Time now, Cause cause,
+                     observe::Departure departure = observe::Departure::None);
   /// The peer has left the grid: ends the session, if there is one, and cancels all timers.
   void close(base::Time now) {
     if (session_) end_session(now, Cause::PeerLeft);
@@ -144,7 +164,20 @@ class Link {
   void consider(base::Time now, const wire::Envelope& envelope);
   void begin_session(base::Time now, const wire::Envelope& envelope);
   void hear(base::Time now, const wire::Envelope& envelope, std::string_view body);
-  void end_session(base::Time now, Cause cause);
+  void end_session(base::Time now, Cause cause,
+                   observe::Departure departure = observe::Departure::None);
+  void hear_farewell(base::Time now, const wire::Envelope& envelope, std::uint64_t last_record);
+  void agree(base::Time now);
+  void send_terms(base::Time now);
+  bool send_greeting(base::Time now, wire::Envelope envelope, bool has_terms,
+                     std::optional<std::uint64_t> last_record = std::nullopt);
+  bool refuses_sessions(base::Time now) const;
+  const Config& config() const { return negotiation_ ? negotiation_->agreed() : shared_.config; }
+  OwnNode own_node() const {
+    return {config(), shared_.own_time, shared_.transport, shared_.stream};
+  }
+  /// The node's ping timer serves all links, so one with a longer timeout skips some of its ticks.
+  std::int64_t ticks_per_ping() const { return config().ping / shared_.config.ping; }
   bool acknowledge(base::Time now, const wire::Envelope& envelope);
   void receive(base::Time now, const wire::Envelope& envelope, const wire::Records& records,
                std::size_t bytes);
@@ -188,6 +221,7 @@ class Link {
   bool congested_ = false;      // counted in Shared::congested
   observe::LinkPhase told_ = observe::LinkPhase::Down;
   Shared& shared_;
+  std::unique_ptr<Negotiation> negotiation_;  // Null if the node has no terms.
   Traffic traffic_;  // of all sessions; messages of those before the present one
   Dialer dialer_;
   Detector detector_;
@@ -196,6 +230,8 @@ class Link {
 
   Rival rival_;
   Ledger ended_;  // of the sessions before the present one
+  observe::Departure departure_ = observe::Departure::None;
+  int skipped_ticks_ = 0;
 };
 
 }  // namespace ovid::link

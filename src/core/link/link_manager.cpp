@@ -144,6 +144,33 @@ void LinkManager::withhold_acknowledgements(bool withholds) {
   for (const base::NodeId peer : fan_out_.peers()) link(peer).withhold(withholds);
 }
 
+void LinkManager::disconnect(base::NodeId peer, base::Time until) {
+  shared_.paused_until[peer] = until;
+  link(peer).cancel_handshake();
+  to_disconnect_.insert(peer);
+}
+
+void LinkManager::close(base::Time now) {
+  shared_.is_closing = true;
+  for (const base::NodeId peer : peers_) link(peer).cancel_handshake();
+  for (const base::NodeId peer : fan_out_.peers()) link(peer).announce(now);
+}
+
+void LinkManager::say_farewell(base::NodeId peer) {
+  fan_out_.seal();
+  link(peer).say_farewell();
+}
+
+void LinkManager::reconfigure(base::Time now, const Config& config) {
+  base::check(config.self == config_.self && config.nodes == config_.nodes, "the grid is the same");
+  if (config.ping < config_.ping) {
+    ping_all_due_ = now;
+    shared_.timers.set(kPingTimer, now);
+  }
+  config_ = config;
+  for (const base::NodeId peer : fan_out_.peers()) link(peer).announce(now);
+}
+
 void LinkManager::start(base::Time now) {
   ping_all_due_ = next_ping(now, config_, peers_.size(), config_.ping);
   shared_.timers.set(kPingTimer, ping_all_due_);
@@ -177,6 +204,9 @@ std::uint64_t LinkManager::owed() const {
 }
 
 void LinkManager::settle(base::Time now) {
+  for (const base::NodeId peer : std::exchange(to_disconnect_, {}))
+    if (is_up(peer))
+      link(peer).leave_session(now, Cause::PeerLeft, observe::Departure::Disconnected);
   while (const auto due = shared_.timers.pop_due(now)) {
     if (*due == kPingTimer)
       ping(now);
@@ -259,21 +289,34 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   const auto& e = std::get<wire::Envelope>(decoded);
   if (e.to != config_.self)
     return shared_.drops.count(std::nullopt, DropReason::Stranger, "a message for another node");
-  if (e.greeting && !greets_this_grid(e, frames.body)) return;
+  std::optional<wire::Terms> terms;
+  if (e.greeting && !greets_this_grid(e, frames.body, terms)) return;
   if (e.from == config_.self || e.from.value >= links_.size())
     return shared_.drops.count(std::nullopt, DropReason::Stranger,
                                "a message from outside this grid");
+  if (e.greeting && gate_ && !passes_gate(e.from, terms)) return;
   // Nodes learn of a new or removed member at different times. Greetings are repeated.
   if (config_.dynamic && !peers_.contains(e.from)) return;
+  if (e.greeting && config_.terms) return link(e.from).negotiate(now, e, terms);
   link(e.from).frame(now, e, frames.body);
 }
 
+bool LinkManager::passes_gate(base::NodeId from, const std::optional<wire::Terms>& terms) {
+  const std::string conflict = conflict_between(*config_.terms, terms);
+  if (conflict.empty()) return gate_(from, *terms);
+  shared_.drops.count(from, DropReason::OtherGrid, "a greeting: " + conflict);
+  return false;
+}
+
 /// False for a greeting that is dropped: bad, or of another grid.
-bool LinkManager::greets_this_grid(const wire::Envelope& e, std::string_view body) {
+bool LinkManager::greets_this_grid(const wire::Envelope& e, std::string_view body,
+                                   std::optional<wire::Terms>& terms) {
   const auto content = shared_.reader.read(body, e.count, e.from);
   const auto* records = std::get_if<const wire::Records*>(&content);
-  const auto hello = records && e.count == 1 ? wire::read_hello((*records)->front().contents)
-                                             : std::optional<wire::Hello>();
+  if (records && e.count == 2) terms = wire::decode_terms((*records)->back().contents);
+  const auto hello = records && (e.count == 1 || terms)
+                         ? wire::read_hello((*records)->front().contents)
+                         : std::optional<wire::Hello>();
   if (!hello) {
     shared_.drops.count(std::nullopt, DropReason::Malformed,
                         "a greeting without a valid hello record");

@@ -10,8 +10,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/link/addressees.hpp"
@@ -72,6 +75,30 @@ class LinkManager final : private SessionKeeper {
   void send(base::NodeId to, std::string_view contents) { fan_out_.send(to, contents); }
   /// A message for every peer that is up.
   void broadcast(std::string_view contents) { fan_out_.broadcast(contents); }
+  /// A message, or a part of one (FanOut::send), for these peers. All of them must be up.
+  void send(const base::NodeSet& to, std::string_view contents, bool goes_on) {
+    fan_out_.send(to, contents, goes_on);
+  }
+
+  // The mesh library controls its links with these functions. They require Config::terms.
+
+  /// Returns the earlier parts (Assembly::take_head) of the message that the listener is being
+  /// given.
+  std::vector<std::string> take_head(base::NodeId from) { return link(from).take_head(); }
+  /// Lets all messages of a peer that is up be acknowledged, except the last `held`.
+  void confirm(base::NodeId peer, std::size_t held) { link(peer).confirm(held); }
+  /// Makes settle() end the session, and begins none with that peer before `until`.
+  void disconnect(base::NodeId peer, base::Time until);
+  /// Begins no more sessions, and tells the peers that this node is closing.
+  void close(base::Time now);
+  /// Tells a peer that is up, and reads terms, that no more messages follow. It ends the session.
+  void say_farewell(base::NodeId peer);
+  /// Replaces the timeouts and the terms, and announces them.
+  void reconfigure(base::Time now, const Config& config);
+  /// The gate sees each greeting whose terms fit, also a stranger's, and returns whether to read
+  /// it.
+  using Gate = std::function<bool(base::NodeId from, const wire::Terms& terms)>;
+  void set_gate(Gate gate) { gate_ = std::move(gate); }
 
   // Messages that must not be sent before something else is durable. The node keeps them meanwhile.
 
@@ -100,10 +127,12 @@ class LinkManager final : private SessionKeeper {
   void end_overfull(base::Time now);
   void ping(base::Time now);
   void name_unreached(base::Time now);
-  bool greets_this_grid(const wire::Envelope& envelope, std::string_view body);
+  bool greets_this_grid(const wire::Envelope& envelope, std::string_view body,
+                        std::optional<wire::Terms>& terms);
+  bool passes_gate(base::NodeId from, const std::optional<wire::Terms>& terms);
   void drop_envelope(wire::BadEnvelope why, std::string_view envelope);
 
-  const Config config_;
+  Config config_;
   Listener& listener_;
   Shared shared_;
   std::vector<Link> links_;     // by id; this node's own place is never used
@@ -117,6 +146,8 @@ class LinkManager final : private SessionKeeper {
   base::Time unreached_due_{};  // when peers that are not up are reported again at the latest
   base::Time ping_all_due_{};   // when every peer is pinged next
   std::vector<base::NodeId> flushing_;  // Shared::to_flush of the turn that ends
+  base::NodeSet to_disconnect_;
+  Gate gate_;
 };
 
 }  // namespace ovid::link

@@ -8,6 +8,7 @@ core_link_files = files(
   'handshake.cpp',
   'link.cpp',
   'link_manager.cpp',
+  'negotiation.cpp',
   'outbox.cpp',
   'path_history.cpp',
   'round_trip.cpp',

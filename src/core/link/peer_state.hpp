@@ -26,6 +26,8 @@ struct PeerState {
   Traffic traffic;
   base::Duration round_trip{};     ///< the least that was measured lately; 0: not known
   base::Duration silence_limit{};  ///< when a silence was judged last; 0: never
+  bool reads_terms = false;        ///< Whether the peer of this session would read a farewell.
+  observe::Departure departure = observe::Departure::None;  ///< How the last session has ended.
 };
 
 }  // namespace ovid::link

@@ -1,6 +1,9 @@
 #include "core/link/session.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "core/base/check.hpp"
 
 namespace ovid::link {
 namespace {
@@ -25,6 +28,14 @@ base::Time Session::acknowledge_at() const {
   return unsaid_bytes_ > 0 ? received_at_ + kAcknowledgeAfter : base::kNever;
 }
 
+bool Session::confirm(std::size_t held) {
+  base::check(held <= unconfirmed_.size(), "a confirmation is never taken back");
+  const bool releases = held < unconfirmed_.size();
+  if (held == 0) unconfirmed_.clear();
+  while (unconfirmed_.size() > held) unconfirmed_.pop_front();
+  return std::exchange(was_holding_, held > 0) && releases;
+}
+
 wire::Envelope Session::envelope(base::NodeId from, base::NodeId to, base::Incarnation self,
                                  std::uint64_t first, std::uint32_t count) const {
   wire::Envelope e;
@@ -35,7 +46,7 @@ wire::Envelope Session::envelope(base::NodeId from, base::NodeId to, base::Incar
   e.from_epoch = name_.mine;
   e.to_epoch = name_.peer;
   e.first = first;
-  e.ack = received_;
+  e.ack = unconfirmed_.empty() ? received_ : unconfirmed_.front() - 1;
   e.count = static_cast<std::uint16_t>(count);
   return e;
 }

@@ -6,8 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
+#include "core/base/fifo.hpp"
 #include "core/link/assembly.hpp"
 #include "core/link/config.hpp"
 #include "core/link/outbox.hpp"
@@ -32,7 +35,10 @@ class Session {
       : name_(name),
         peer_(peer),
         window_(config.learns() ? kForeignWaitMax : base::Duration::max(),
-                config.first_window_records) {}
+                config.first_window_records),
+        awaits_confirmation_(config.awaits_confirmation),
+        assembly_(std::max<std::size_t>(wire::kContentsBytesMax,
+                                        config.terms ? config.terms->message_bytes_max : 0)) {}
 
   const SessionName& name() const { return name_; }
   base::Incarnation peer() const { return peer_; }
@@ -70,8 +76,13 @@ class Session {
     ++received_;
     const auto message = assembly_.add(record);
     if (message) ++messages_;
+    if (message && awaits_confirmation_) unconfirmed_.push_back(received_);
     return message;
   }
+  std::vector<std::string> take_head() { return assembly_.take_head(); }
+  /// Confirms all messages but the last `held`. Returns whether that releases one that the previous
+  /// call has held, so that no arrival is about to cause its acknowledgement.
+  bool confirm(std::size_t held);
   /// Forgets the message that receive() returned last.
   void release_message() { assembly_.release(); }
   /// Whether the last record that arrived has ended a message that was too long for delivery.
@@ -105,6 +116,9 @@ class Session {
   Window window_;
   std::uint64_t messages_ = 0;
   std::uint64_t withheld_at_ = 0;
+  bool awaits_confirmation_;
+  bool was_holding_ = false;
+  base::Fifo<std::uint64_t> unconfirmed_;  // The last record of each such message.
   Assembly assembly_;
 };
 

@@ -1,7 +1,8 @@
 #pragma once
 
-// Notices a peer whose sessions keep timing out. The wire does not carry a node's failure timeout,
-// so a log can only suggest that the peer's is longer, which makes its heartbeats too rare.
+// Notices a peer whose sessions keep timing out. Only the mesh library announces its failure
+// timeout, so a log can only suggest that the peer's is longer, which makes its heartbeats too
+// rare.
 
 #include <map>
 #include <optional>

@@ -36,6 +36,13 @@ struct SessionBegan {
   bool operator==(const SessionBegan&) const = default;
 };
 
+/// The deliberate ends of a session. Their cause is EndCause::PeerLeft.
+enum class Departure : std::uint8_t {
+  None,
+  Farewell,      ///< The peer has closed its node, and all its records have arrived.
+  Disconnected,  ///< This node's program has ended the session.
+};
+
 /// A session has ended, with the evidence and with the account of its records.
 struct SessionEnded {
   static constexpr std::string_view kName = "session_ended";
@@ -53,6 +60,10 @@ struct SessionEnded {
   std::uint64_t acknowledged = 0;
   std::uint64_t fate_unknown = 0;  ///< offered and not acknowledged
   std::uint64_t received = 0;
+  Departure departure = Departure::None;  ///< It only refines the node's own log line.
+  base::Severity severity() const {
+    return departure == Departure::None ? kSeverity : base::Severity::Info;
+  }
   template <typename F>
   void fields(F&& f) const {
     f("peer", peer), f("incarnation", incarnation), f("mine", mine), f("theirs", theirs);
