@@ -56,7 +56,7 @@ Loop::Loop(zmq::context_t& context, const MeshConfig& mesh, const DoorConfig& do
       node_(links, std::move(agents),
             node::through(between, {mesh_, *this, random, stream, store})),
       figures_(stream, links.nodes),
-      relays_feed_(mesh.dynamic || mesh.key) {
+      relays_feed_((mesh.dynamic && !mesh.is_open) || mesh.key) {
   mesh_.name_peers_by([this, links](base::NodeId peer) { return present(node_, links, peer); });
   mesh_.listener().on_request(Topic::Identity, [this, links](const OperatorRequest& request) {
     if (request.role == Role::Box) return mesh_.listener().respond(request.reply_to, {});

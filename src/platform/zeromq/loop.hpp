@@ -53,10 +53,12 @@ class Loop final : private node::Outside, private node::Sources {
   ClientLimit client_limit() { return mesh_.listener().client_limit(); }
   Figures& figures() { return figures_; }
 
-  /// The handler gets requests of Topic::Command inside a turn, also under backpressure.
-  void on_request(RequestHandler handler) {
-    mesh_.listener().on_request(Topic::Command, std::move(handler));
+  /// The handler gets requests of the topic inside a turn, also under backpressure.
+  void on_request(RequestHandler handler, Topic topic = Topic::Command) {
+    mesh_.listener().on_request(topic, std::move(handler));
   }
+  /// The listening socket of the mesh port, which libzmq owns.
+  int port_descriptor() { return mesh_.inbound().get(zmq::sockopt::use_fd); }
   /// At most kOperatorBytesMax. The reply is dropped if its connection has closed.
   void respond(const ReplyTo& to, std::string_view body);
 

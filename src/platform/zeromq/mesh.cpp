@@ -139,8 +139,8 @@ void Mesh::dial(base::NodeId id) {
       !is_loopback_host(peer.address.host))
     warn(
         fmt::format("{} resolves to the loopback address {} here, so other hosts cannot connect; "
-                    "correct /etc/hosts, or use --bind",
-                    own, listener_.address().host));
+                    "correct /etc/hosts, or use {}",
+                    own, listener_.address().host, config_.bind_option));
 }
 
 void Mesh::read_resolver(link::Receiver& to) {
@@ -256,7 +256,8 @@ bool Mesh::send(base::NodeId id, const wire::Envelope& envelope, const base::Byt
 
 std::string Mesh::address(base::NodeId id) const {
   const PeerRoute& route = peers_[id.value].route;
-  return (config_.dynamic ? route.member().name + " at " : "") + text_of(route.member().address) +
+  const bool has_name = config_.dynamic && !config_.is_open;
+  return (has_name ? route.member().name + " at " : "") + text_of(route.member().address) +
          (route.has_address() ? "" : " unresolved,");
 }
 

@@ -42,6 +42,9 @@ struct MeshConfig {
   /// There are no peers until Loop::set_membership names them; `nodes` bounds their ids.
   bool dynamic = false;
   Membership membership{};  ///< otherwise: the names and keys of the nodes, if they have any
+  /// A dynamic mesh that admits whoever greets it. With a key, all its members share that one.
+  bool is_open = false;
+  std::string bind_option = "--bind";  ///< The name of `bind` in messages.
 };
 
 /// Where a node is, for the one with this configuration.

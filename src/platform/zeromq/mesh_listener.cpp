@@ -73,9 +73,12 @@ ResolvedAddress resolve_listen_address(const MeshConfig& config) {
           : fmt::format("{} resolves to {}, which is {}", wanted.host, hosts.front(),
                         is_loopback_host(hosts.front()) ? "a loopback address"
                                                         : "not an address of this machine");
-  if (!may_widen) throw UnusableHost(problem + "; use --bind to choose the address to listen on");
+  if (!may_widen)
+    throw UnusableHost(
+        fmt::format("{}; use {} to choose the address to listen on", problem, config.bind_option));
   return {{can_listen_on("::") ? "::" : "0.0.0.0", wanted.port},
-          problem + "; listening on all interfaces (use --bind to choose one)"};
+          fmt::format("{}; listening on all interfaces (use {} to choose one)", problem,
+                      config.bind_option)};
 }
 
 MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
@@ -86,6 +89,7 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
       authenticator_(context, config.key, stream),
       router_(context, zmq::socket_type::router),
       monitor_(context, router_, "mesh.router", teller.listens() ? ZMQ_EVENT_ALL : kEventsNeeded),
+      is_open_(config.is_open),
       client_limit_(config.nodes - 1) {
   const auto [address, warning] =
       config.resolved ? *config.resolved : resolve_listen_address(config);
@@ -164,6 +168,7 @@ void MeshListener::protect_peer_connection(zmq::message_t& envelope) {
 }
 
 bool MeshListener::is_authentic(zmq::message_t& envelope) {
+  if (is_open_) return authenticator_.admits(domain_, envelope);
   const auto decoded = wire::decode_envelope(view_of(envelope));
   const auto* valid = std::get_if<wire::Envelope>(&decoded);
   if (valid == nullptr) return true;  // the links drop it, and say why

@@ -87,6 +87,7 @@ class MeshListener {
   zmq::socket_t router_;
   Monitor monitor_;
   Membership membership_;
+  const bool is_open_;
   const ClientLimit client_limit_;
   OverflowConnections overflow_;
   std::map<Topic, RequestHandler> handlers_;

@@ -55,6 +55,7 @@ class OperatorClient::Channel {
   Channel(OperatorClient& client, Member box) : client_(client), box_(std::move(box)) {}
 
   const Member& box() const { return box_; }
+  bool is_idle() const { return requests_.empty(); }
 
   void add(const OperatorHeader& header, std::string body, base::Time deadline) {
     requests_[header.id] = {header, std::move(body), deadline};
@@ -314,6 +315,10 @@ std::vector<Response> OperatorClient::ask(const std::vector<Member>& boxes,
   }
   responses_.insert(responses_.begin(), earlier.begin(), earlier.end());
   return responses;
+}
+
+void OperatorClient::close_idle_connections() {
+  std::erase_if(channels_, [](const auto& channel) { return channel->is_idle(); });
 }
 
 base::Time OperatorClient::deadline() const {

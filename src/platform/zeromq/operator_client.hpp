@@ -67,6 +67,8 @@ class OperatorClient {
   /// Sends to all boxes, and waits for their responses, which are in the order of `boxes`.
   std::vector<Response> ask(const std::vector<Member>& boxes, const std::string& request,
                             base::Duration timeout, Topic topic = Topic::Command);
+  /// Closes the connections that have no open request.
+  void close_idle_connections();
 
   // For a Source: when either is due, call receive({}) until it returns nullopt.
   int descriptor() const { return epoll_.descriptor(); }

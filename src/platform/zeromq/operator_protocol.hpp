@@ -24,7 +24,7 @@ inline constexpr std::size_t kOperatorChunkBytes = std::size_t{64} << 10;
 /// With more requests open on one connection, replies may be dropped.
 inline constexpr int kOperatorWindow = 64;
 
-enum class Topic : std::uint8_t { Command, Identity, Feed };
+enum class Topic : std::uint8_t { Command, Identity, Feed, Members };
 
 struct OperatorHeader {
   std::uint8_t version = kOperatorVersion;
