@@ -89,13 +89,14 @@ _PURE: Dict[str, Set[str]] = {
                          "runtime/gateways/protocol"},
     "runtime/operator/salvage": {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA, _BOX, _KVS,
                                  "runtime/operator"},
-    "sdk/mesh/queues": {"core/agent", "core/node"},
+    "sdk/mesh/membership": {"core/wire"},
+    "sdk/mesh/queues": {*_NODE, "sdk/mesh/membership"},
 }
 _DRIVERS = {"platform/disk", "platform/zeromq"}
 _SIM = {"verify/sim", "verify/sim/network"}
 _EXPLORE = {"verify/explore", "verify/maelstrom"}
 _LEGACY = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
-_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY - {"sdk/mesh/queues"}
+_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY - {"sdk/mesh/membership", "sdk/mesh/queues"}
 _BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "platform/os", "runtime/gateways",
                  "runtime/workers"}
 _SERVER = dict.fromkeys(_within("runtime/server", "log", "terminal"), _BELOW_SERVER)
@@ -144,7 +145,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/launch": {*_BELOW_COMMANDS, "app/commands/chat", "app/commands/monitor"},
     "app": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, *_COMMANDS, "platform/web",
             "verify/explore/stepper", "app/launch"},
-    "sdk/mesh": {*_NODE, *_DRIVERS, "platform/os", "sdk/mesh/queues"},
+    "sdk/mesh": {*_NODE, *_DRIVERS, "platform/os", "sdk/mesh/membership", "sdk/mesh/queues"},
     "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim"},
     "bench": {*_BELOW_COMMANDS, "app", "sdk/mesh"},
 }

@@ -1,8 +1,8 @@
 #pragma once
 
 // What a node offers, beyond the contract, to an agent that hosts other agents or serves a program:
-// the time, a step at the end of each turn, independent streams in the store that hold back no
-// message, and control of the links' acknowledgements.
+// the time, a step at the end of each turn, and independent streams in the store that hold back no
+// message.
 
 #include <cstddef>
 #include <cstdint>
@@ -51,16 +51,6 @@ class Platform {
   /// Returns whether all that was discarded up to this mark has left the disk. The mark must be
   /// durable. The first call requests that, and the work begins with the next write.
   virtual bool purge(std::uint64_t /*mark*/) { return true; }
-
-  // A platform without links keeps these defaults.
-
-  /// Returns how many messages the peer has acknowledged, in all sessions together.
-  virtual std::uint64_t acknowledged(base::NodeId /*peer*/) const { return 0; }
-  /// While this is set, messages of later turns arrive but are not acknowledged, so their senders
-  /// stop at their own limits.
-  virtual void withhold_acknowledgements(bool /*withholds*/) {}
-  /// While this is set, peers are asked to acknowledge without their usual delay.
-  virtual void request_acknowledgements(bool /*requests*/) {}
 };
 
 }  // namespace ovid::agent

@@ -20,6 +20,7 @@ Node::Node(const link::Config& config, std::vector<Hosted> agents, const Service
       effects_(services, routes_, links_) {
   seats_.reserve(agents.size());
   for (Hosted& each : agents) {
+    if (each.attach_links) each.attach_links(links_);
     seats_.emplace_back(agent::AgentId{static_cast<std::uint16_t>(seats_.size())}, std::move(each),
                         config.nodes, effects_);
     if (seats_.back().needs_store() && !services_.store)

@@ -25,6 +25,8 @@ struct Hosted {
   std::unique_ptr<agent::Promises> promises{};
   /// Set for an agent that uses the platform, which it gets before its first step.
   std::function<void(agent::Platform&)> attach{};
+  /// Set for a node's only agent if that drives the links itself, as the mesh library's does.
+  std::function<void(link::LinkManager&)> attach_links{};
 };
 /// The agents of a node that hosts one.
 std::vector<Hosted> alone(std::string name, std::unique_ptr<agent::Agent> agent,

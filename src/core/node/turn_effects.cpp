@@ -69,10 +69,6 @@ void TurnEffects::stored(std::uint64_t sync) {
   });
 }
 
-std::uint64_t TurnEffects::acknowledged(base::NodeId peer) const {
-  return links_.state(peer).ledger.acknowledged;
-}
-
 void TurnEffects::note(const std::string& agent, base::Severity severity, std::string_view text) {
   if (services_.stream.wants<observe::AgentNote>())
     services_.stream.tell(observe::AgentNote{agent, severity, std::string(text)});
@@ -99,7 +95,7 @@ void TurnEffects::leave() {
   if (life_ == Life::Ended) return;
   routes_.turn_ends();
   if (std::exchange(unsynced_, false)) services_.store->sync(++syncs_);
-  links_.withhold_acknowledgements(withholds_ || holds_much());
+  links_.withhold_acknowledgements(holds_much());
   links_.flush(now_);
   services_.outside.send_replies();
   if (life_ == Life::Leaves && !waits()) end(Life::Ended);

@@ -87,9 +87,6 @@ class TurnEffects final : public agent::Platform {
   }
   std::uint64_t written() const override { return syncs_ + (unsynced_ ? 1 : 0); }
   std::uint64_t durable() const override { return synced_; }
-  std::uint64_t acknowledged(base::NodeId peer) const override;
-  void withhold_acknowledgements(bool withholds) override { withholds_ = withholds; }
-  void request_acknowledgements(bool requests) override { links_.hurry(requests); }
 
   void end(Life life);
   void keep(agent::AgentId from);
@@ -108,7 +105,6 @@ class TurnEffects final : public agent::Platform {
   std::uint64_t syncs_ = 0;   // begun so far
   std::uint64_t synced_ = 0;  // completed
   bool unsynced_ = false;     // something was appended since the last one
-  bool withholds_ = false;    // An agent has asked for backpressure.
 };
 
 }  // namespace ovid::node

@@ -4,8 +4,10 @@
 #include <cstring>
 #include <utility>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
@@ -22,7 +24,7 @@ disk::Descriptor make_eventfd() {
 }
 
 NodeThread::NodeThread(const Options& options, const Settings& settings,
-                       std::vector<node::Hosted> agents, OnFailure on_failure)
+                       const WithQueues& with_queues, OnFailure on_failure)
     : self_(settings.mesh.self),
       log_(options.log),
       on_failure_(std::move(on_failure)),
@@ -31,8 +33,12 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
   stream_.give(*this, observe::Kinds::at_least(base::Severity::Info));
   // The loop finds its I/O thread by name, and the number of a descriptor is unique in the process.
   context_.set(zmq::ctxopt::thread_name_prefix, wake_.number() + 1);
-  loop_.emplace(context_, settings.mesh, net::DoorConfig{}, settings.links, std::move(agents),
-                random_, stream_);
+  with_queues([&settings](Queues& queues) { queues.locate(settings.addresses); });
+  std::optional<OpenMesh> open;
+  if (settings.membership) open.emplace(discovery_.emplace(context_, settings).open_mesh());
+  loop_.emplace(context_, settings.mesh, net::DoorConfig{}, settings.links,
+                make_bridge(options, with_queues, open), random_, stream_);
+  if (discovery_) discovery_->attach(*loop_);
   const net::Address& address = settings.mesh.resolved->address;
   if (!settings.mesh.key && !net::is_loopback_host(address.host))
     warn(fmt::format("the mesh port on {} is neither authenticated nor encrypted", address.host));
@@ -72,8 +78,18 @@ void NodeThread::run() {
   } catch (const std::exception& error) {
     read(observe::NodeFailed{error.what()});
   }
+  close_sockets();
+}
+
+/// A forked child has a copy of the listening socket, which would keep the port taken. A shutdown
+/// ends the listening for all copies, but libzmq must have let go of the socket first.
+void NodeThread::close_sockets() {
+  const disk::Descriptor port(fcntl(loop_->port_descriptor(), F_DUPFD_CLOEXEC, 0));
   feed_.reset();
   loop_.reset();
+  discovery_.reset();
+  context_.close();
+  if (port) shutdown(port.number(), SHUT_RDWR);
 }
 
 void NodeThread::read(const observe::Event& event) {

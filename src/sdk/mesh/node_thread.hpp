@@ -8,13 +8,14 @@
 #include <optional>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "core/observe/chronicle.hpp"
 #include "core/observe/flap_watch.hpp"
 #include "core/observe/stream.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/zeromq/loop.hpp"
+#include "sdk/mesh/discovery.hpp"
+#include "sdk/mesh/queues/bridge.hpp"
 #include "sdk/mesh/settings.hpp"
 
 namespace ovid::mesh {
@@ -28,7 +29,7 @@ class NodeThread final : private observe::Reader {
   using OnFailure = std::function<void(const std::string& error)>;
 
   /// Binds the port and starts the thread, or throws CannotStart.
-  NodeThread(const Options& options, const Settings& settings, std::vector<node::Hosted> agents,
+  NodeThread(const Options& options, const Settings& settings, const WithQueues& with_queues,
              OnFailure on_failure);
   ~NodeThread() override { stop(); }
 
@@ -42,6 +43,7 @@ class NodeThread final : private observe::Reader {
  private:
   void open_feed(int port);
   void run();
+  void close_sockets();
   void read(const observe::Event& event) override;
   void write(const observe::Event& event) const;
 
@@ -55,6 +57,7 @@ class NodeThread final : private observe::Reader {
   observe::Stream stream_;
   observe::Chronicle chronicle_;
   zmq::context_t context_ = net::make_context();
+  std::optional<Discovery> discovery_;
   std::optional<net::Loop> loop_;
   std::optional<net::Feed> feed_;
   std::thread thread_;

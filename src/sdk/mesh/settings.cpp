@@ -1,8 +1,11 @@
 #include "sdk/mesh/settings.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 #include <stdexcept>
 #include <type_traits>
+#include <vector>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -16,7 +19,7 @@
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/mesh_listener.hpp"
 #include "platform/zeromq/resolver.hpp"
-#include "sdk/mesh/queues/batch.hpp"
+#include "sdk/mesh/queues/bridge.hpp"
 
 namespace ovid::mesh {
 namespace {
@@ -40,25 +43,43 @@ std::string unicast_host(std::string_view name, const std::string& text) {
   return *host;
 }
 
-void set_addresses(net::MeshConfig& mesh, const Options& options) {
-  require_range("base_port", options.base_port, 1, 65536 - options.nodes);
+net::Address unicast_address(const std::string& name, const std::string& text) {
+  const auto address = net::read_host_and_port(text);
+  if (!address) refuse(name, text, "HOST:PORT");
+  return {unicast_host(name, address->host), address->port};
+}
+
+/// Returns the addresses of the other nodes of a fixed mesh, or those of the seeds.
+std::vector<net::Address> set_addresses(Settings& settings, const Options& options) {
+  net::MeshConfig& mesh = settings.mesh;
+  const int ports =
+      mesh.is_open ? (options.peers.contains(options.id) ? 1 : options.id + 1) : options.nodes;
+  require_range("base_port", options.base_port, 1, 65536 - ports);
   mesh.base_port = options.base_port;
   mesh.host = unicast_host("host", options.host);
   for (const auto& [id, text] : options.peers) {
-    require_range("peers: id", id, 0, options.nodes - 1);
-    const std::string name = fmt::format("peers[{}]", id);
-    const auto address = net::read_host_and_port(text);
-    if (!address) refuse(name, text, "HOST:PORT");
-    mesh.elsewhere[{static_cast<std::uint16_t>(id)}] = {unicast_host(name, address->host),
-                                                        address->port};
+    require_range("peers: id", id, 0, mesh.nodes - 1);
+    mesh.elsewhere[{static_cast<std::uint16_t>(id)}] =
+        unicast_address(fmt::format("peers[{}]", id), text);
   }
-  std::map<std::string, int> owners;
+  std::vector<net::Address> others;
+  std::map<net::Address, int> owners;
   for (base::NodeId id{0}; id.value < mesh.nodes; ++id.value) {
-    const auto [owner, is_new] = owners.emplace(net::text_of(net::address_of(mesh, id)), id.value);
-    if (!is_new)
+    if (mesh.is_open && id != mesh.self) continue;
+    const net::Address address = net::address_of(mesh, id);
+    settings.addresses[id.value] = net::text_of(address);
+    if (id != mesh.self) others.push_back(address);
+    if (const auto [owner, is_new] = owners.emplace(address, id.value); !is_new)
       throw std::invalid_argument(fmt::format("nodes {} and {} have the same address {}",
-                                              owner->second, id.value, owner->first));
+                                              owner->second, id.value, net::text_of(address)));
   }
+  for (const std::string& seed : options.seeds)
+    others.push_back(unicast_address(fmt::format("seeds[{}]", others.size()), seed));
+  return others;
+}
+
+void set_bind(net::MeshConfig& mesh, const Options& options) {
+  mesh.bind_option = "the option `bind`";
   if (options.bind.empty()) return;
   const auto given = net::read_host_and_port(options.bind).value_or(net::Address{options.bind});
   if (!net::read_host(given.host))
@@ -72,6 +93,11 @@ void set_keys(net::MeshConfig& mesh, const Options& options) {
   if (options.secret_key.empty() && keys.empty()) return;
   mesh.key = net::key_pair_of(options.secret_key);
   if (!mesh.key) throw std::invalid_argument("secret_key is not 40 characters of Z85");
+  if (mesh.is_open) {
+    if (std::ranges::count(keys, mesh.key->public_key) == std::ssize(keys)) return;
+    throw std::invalid_argument(
+        "with seeds, all members share secret_key; leave public_keys empty");
+  }
   if (std::ssize(keys) != options.nodes)
     throw std::invalid_argument(
         fmt::format("public_keys has {} entries; expected one for each of {} nodes", keys.size(),
@@ -87,29 +113,83 @@ void set_keys(net::MeshConfig& mesh, const Options& options) {
         fmt::format("secret_key does not belong to public_keys[{}]", options.id));
 }
 
-link::Config links_of(const net::MeshConfig& mesh, const Options& options) {
-  constexpr int kSilenceMsMax = 60000;
-  link::Config links = link::Config::for_grid(mesh.self, mesh.nodes, mesh.nodes);
+/// Decides without a lookup, so another name of this machine counts as another machine.
+bool is_here(const std::string& host, const std::string& own_host) {
+  return host == own_host || net::is_loopback_host(host) ||
+         (net::is_numeric_host(host) && net::can_listen_on(host));
+}
+
+/// Returns an address that is not known to be on this machine, even after a lookup.
+std::optional<net::Address> find_remote(const std::vector<net::Address>& addresses,
+                                        const std::string& own_host) {
+  constexpr std::chrono::seconds kLookupTimeout{5};
+  std::set<std::string> seen;
+  for (const net::Address& address : addresses) {
+    if (!seen.insert(address.host).second || is_here(address.host, own_host)) continue;
+    if (std::ranges::none_of(net::resolve(address.host, kLookupTimeout).addresses,
+                             net::can_listen_on))
+      return address;
+  }
+  return std::nullopt;
+}
+
+/// A node that other hosts cannot reach would wait for them for ever.
+void require_reachable(const net::MeshConfig& mesh, const std::vector<net::Address>& others) {
+  const std::string own = net::address_of(mesh, mesh.self).host;
+  if (mesh.is_open && (own == "0.0.0.0" || own == "::"))
+    refuse("host", own,
+           "the address at which other members reach this node; use `bind` for the wildcard");
+  const bool is_loopback = net::is_loopback_host(own);
+  const std::string& listens_on = mesh.resolved.value().address.host;
+  // A fixed mesh on loopback may reach other hosts through tunnels.
+  if (is_loopback ? !mesh.is_open : mesh.bind || !net::is_loopback_host(listens_on)) return;
+  const std::optional<net::Address> remote = find_remote(others, own);
+  if (!remote) return;
+  if (is_loopback)
+    throw std::invalid_argument(fmt::format(
+        "the seed {} is on another host, which cannot reach this node at the loopback address {}; "
+        "set `host` to an address of this machine on that network",
+        net::text_of(*remote), own));
+  throw base::CannotStart(fmt::format(
+      "{} resolves to the loopback address {} here, so {} cannot connect; set the option `bind` to "
+      "\"0.0.0.0\" or to an address of this machine, or correct /etc/hosts",
+      own, listens_on, remote->host));
+}
+
+link::Config checked_links(const Settings& settings, const Options& options, int nodes_here) {
+  const net::MeshConfig& mesh = settings.mesh;
+  const auto silence_ms_max = wire::kAnnouncedSilenceMax.count();
   if (!wire::is_grid_name(options.grid))
     refuse("grid", options.grid, "up to 64 characters from A-Z a-z 0-9 . _ -");
-  links.grid = options.grid;
-  if (options.silence.count() != 0) {
-    require_range("silence (ms)", options.silence.count(), 20, kSilenceMsMax);
-    links.silence = options.silence;
-    links.ping = links.silence / 2;
-  }
-  if (options.silence_max.count() != 0) {
+  if (options.silence.count() != 0)
+    require_range("silence (ms)", options.silence.count(), 20, silence_ms_max);
+  link::Config links = links_of(options, nodes_here, settings.addresses.at(options.id));
+  const bool is_loopback = mesh.is_open
+                               ? net::is_loopback_host(net::address_of(mesh, mesh.self).host)
+                               : net::is_loopback_host(mesh.host) && mesh.elsewhere.empty();
+  if (options.silence_max.count() != 0)
     require_range("silence_max (ms)", options.silence_max.count(),
-                  links.silence / std::chrono::milliseconds(1), kSilenceMsMax);
-    links.silence_max = options.silence_max;
-  } else if (net::is_loopback_host(mesh.host) && mesh.elsewhere.empty()) {
+                  links.silence / std::chrono::milliseconds(1), silence_ms_max);
+  else if (is_loopback)
     links.first_window_records = link::kLoopbackWindowRecords;
-  } else {
+  else
     links.silence_max = link::kSilenceMax;
-  }
-  // The queues stop a sender first, so the links never end a session for their own limit.
-  links.unacked_bytes_max = options.outbox_bytes_max + 2 * cost_of(kMessageBytesMax);
   return links;
+}
+
+Membership::Config membership_of(const Settings& settings, const Options& options,
+                                 const std::vector<net::Address>& seeds) {
+  Membership::Config config{.self = {.id = options.id,
+                                     .address = settings.addresses.at(options.id),
+                                     .grid = options.grid,
+                                     .message_bytes_max = options.message_bytes_max}};
+  for (const net::Address& seed : seeds) config.seeds.push_back(net::text_of(seed));
+  config.is_here =
+      [own = net::address_of(settings.mesh, settings.mesh.self).host](const std::string& text) {
+        const std::optional<net::Address> address = net::read_host_and_port(text);
+        return address && is_here(address->host, own);
+      };
+  return config;
 }
 
 /// libzmq aborts the process if it runs out of descriptors while it starts.
@@ -126,22 +206,33 @@ void require_descriptors(int nodes) {
 
 Settings settings_of(const Options& options) {
   constexpr std::uint64_t kQueueBytesMax = std::uint64_t{64} << 30;
-  require_range("nodes", options.nodes, 1, base::kNodesMax);
-  require_range("id", options.id, 0, options.nodes - 1);
+  constexpr std::size_t kMessageBytesLimit = std::size_t{1} << 30;
+  require_range("nodes", ids_of(options), 1, base::kNodesMax);
+  require_range("id", options.id, 0, ids_of(options) - 1);
+  require_range("message_bytes_max", options.message_bytes_max, 1, kMessageBytesLimit);
   require_range("linger (ms)", options.linger.count(), 0, std::chrono::milliseconds::max().count());
   require_range<std::uint64_t>("outbox_bytes_max", options.outbox_bytes_max, kMessageBytesMax,
                                kQueueBytesMax);
   require_range<std::uint64_t>("inbox_bytes_max", options.inbox_bytes_max, kMessageBytesMax,
                                kQueueBytesMax);
-  net::MeshConfig mesh;
+  Settings settings;
+  net::MeshConfig& mesh = settings.mesh;
   mesh.self = {static_cast<std::uint16_t>(options.id)};
-  mesh.nodes = options.nodes;
-  set_addresses(mesh, options);
+  mesh.nodes = ids_of(options);
+  mesh.dynamic = mesh.is_open = !options.seeds.empty();
+  const std::vector<net::Address> others = set_addresses(settings, options);
+  set_bind(mesh, options);
   set_keys(mesh, options);
-  const link::Config links = links_of(mesh, options);
-  require_descriptors(options.nodes);
+  const auto is_neighbour = [own = net::address_of(mesh, mesh.self).host](const auto& other) {
+    return is_here(other.host, own);
+  };
+  const auto neighbours = mesh.is_open ? 0 : std::ranges::count_if(others, is_neighbour);
+  settings.links = checked_links(settings, options, 1 + static_cast<int>(neighbours));
+  if (mesh.is_open) settings.membership = membership_of(settings, options, others);
+  require_descriptors(1 + static_cast<int>(others.size()));
   mesh.resolved = net::resolve_listen_address(mesh);
-  return {mesh, links};
+  require_reachable(mesh, others);
+  return settings;
 }
 
 }  // namespace ovid::mesh

@@ -48,7 +48,7 @@ const char* monitor_word(Report report) {
 /// Stands between node and agent. Shows each step to the observer and to the agent's promises.
 class Host::Observed final : public agent::Observed {
  public:
-  Observed(Host& host, agent::AgentId id, node::Hosted hosted)
+  Observed(Host& host, agent::AgentId id, node::Hosted& hosted)
       : agent::Observed(std::move(hosted.agent)),
         host_(host),
         id_(id),
@@ -132,9 +132,7 @@ void Host::start() {
                               [](const node::Hosted& each) { return each.agent->needs_store(); });
   for (std::size_t i = 0; i < agents.size(); ++i) {
     const agent::AgentId agent{static_cast<std::uint16_t>(i)};
-    auto attach = agents[i].attach;
-    agents[i] = {agents[i].name, std::make_unique<Observed>(*this, agent, std::move(agents[i])),
-                 nullptr, std::move(attach)};
+    agents[i].agent = std::make_unique<Observed>(*this, agent, agents[i]);
   }
   // Built here, because only this class can convert itself to its private bases.
   const node::Services services{*this, *this, random_, stream_, this};

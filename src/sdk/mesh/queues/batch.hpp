@@ -5,10 +5,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "core/wire/body.hpp"
+#include "ovid/base/bytes.hpp"
 
 namespace ovid::mesh {
 
@@ -17,42 +21,90 @@ constexpr std::size_t cost_of(std::size_t bytes) {
   return bytes + bytes / 64 + 96;
 }
 
-/// A batch is a queue of messages in one buffer. A long message has a batch to itself.
+/// A batch is a queue of messages in one buffer. A long message has a batch to itself, and all but
+/// its last part of about 1 MiB lie in a head. So only the program's threads ever copy it whole.
 class Batch {
  public:
+  /// A part fills its records, so that the links can take one part at a time.
+  static constexpr std::size_t kPartBytes = 518 * wire::kPieceBytesMax;
+  static_assert(kPartBytes <= wire::kContentsBytesMax);
+
+  static Batch of(std::string_view message) {
+    base::Rope head;
+    for (; message.size() > kPartBytes; message.remove_prefix(kPartBytes))
+      head.push_back(base::Bytes::of(std::string(message.substr(0, kPartBytes))));
+    return of(std::move(head), message);
+  }
+  static Batch of(base::Rope head, std::string_view rest) {
+    Batch batch;
+    batch.bytes_ = rest;
+    batch.count(base::size_of(head) + rest.size());
+    batch.head_ = std::move(head);
+    return batch;
+  }
+
   bool has_room(std::size_t bytes) const { return cost_ + cost_of(bytes) <= kCostMax; }
   void push(std::string_view message) {
     bytes_ += message;
-    sizes_.push_back(static_cast<std::uint32_t>(message.size()));
-    cost_ += cost_of(message.size());
+    count(message.size());
   }
 
   std::size_t size() const { return sizes_.size() - popped_; }
+  /// Returns the sizes of the messages that are left.
+  std::span<const std::uint32_t> sizes() const { return std::span(sizes_).subspan(popped_); }
   /// Returns the cost of all messages that were pushed.
   std::size_t cost() const { return cost_; }
-  std::string pop() {
+  /// Returns the next message without its head, which goes to `head`.
+  std::string pop(base::Rope& head) {
     const std::size_t size = sizes_[popped_++];
-    if (sizes_.size() == 1) return std::move(bytes_);
-    return bytes_.substr(std::exchange(offset_, offset_ + size), size);
+    if (sizes_.size() > 1) return bytes_.substr(std::exchange(offset_, offset_ + size), size);
+    head = std::move(head_);
+    return std::move(bytes_);
   }
-  /// No message may have been popped.
+
+  bool has_head() const { return !head_.empty(); }
+  /// Moves the first part of the head to a batch that has no messages.
+  Batch split() {
+    Batch part;
+    part.head_ = {head_.front()};
+    head_.erase(head_.begin());
+    return part;
+  }
+  /// Calls visit(bytes, goes_on) for each part and message. No message may have been popped.
   template <typename Visit>
   void for_each(const Visit& visit) const {
+    for (const base::Bytes& part : head_) visit(part.view(), true);
     std::string_view rest = bytes_;
     for (const std::size_t size : sizes_) {
-      visit(rest.substr(0, size));
-      rest.remove_prefix(size);
+      const std::string_view message = rest.substr(0, size);
+      visit(message, false);
+      rest.remove_prefix(message.size());
     }
   }
 
  private:
   static constexpr std::size_t kCostMax = std::size_t{32} << 10;
 
+  void count(std::size_t bytes) {
+    sizes_.push_back(static_cast<std::uint32_t>(bytes));
+    cost_ += cost_of(bytes);
+  }
+
+  base::Rope head_;
   std::string bytes_;
   std::vector<std::uint32_t> sizes_;
   std::size_t cost_ = 0;
   std::size_t popped_ = 0;
   std::size_t offset_ = 0;  // The next message begins here.
 };
+
+/// Returns the whole message, and frees each part of its head as soon as that is copied.
+inline std::string joined(base::Rope head, std::string_view rest) {
+  std::string message;
+  message.reserve(base::size_of(head) + rest.size());
+  for (base::Bytes& part : head) message += std::exchange(part, {}).view();
+  message += rest;
+  return message;
+}
 
 }  // namespace ovid::mesh

@@ -1,37 +1,59 @@
 #include "sdk/mesh/queues/bridge.hpp"
 
+#include <chrono>
+#include <map>
 #include <memory>
+#include <stdexcept>
 #include <utility>
 
 #include "core/agent/platform.hpp"
 #include "core/base/match.hpp"
+#include "core/link/link_manager.hpp"
 
 namespace ovid::mesh {
 namespace {
+
+constexpr agent::TimerId kDeadline{0};
+/// Node::status() lags behind the links by this time, or until their next turn.
+constexpr base::Duration kDescribePause = std::chrono::milliseconds(100);
+
+static_assert(kMessageBytesMax == wire::kUnannouncedMessageBytesMax);
+static_assert(kMessageBytesMax <= Batch::kPartBytes);
 
 base::NodeId node_id(int id) {
   return {static_cast<std::uint16_t>(id)};
 }
 
+/// `silence` is the program's choice, or zero.
+void scale(link::Config& links, int nodes_here, base::Duration silence) {
+  links.scale(nodes_here);
+  if (silence == base::Duration{}) return;
+  links.silence = silence;
+  links.ping = silence / 2;
+}
+
 class Bridge final : public agent::Agent {
  public:
-  explicit Bridge(WithQueues with_queues) : with_queues_(std::move(with_queues)) {}
+  Bridge(base::Duration silence, WithQueues with_queues, std::optional<OpenMesh> open)
+      : silence_(silence), with_queues_(std::move(with_queues)), open_(std::move(open)) {}
+
   void attach(agent::Platform& platform) { platform_ = &platform; }
+  void attach(link::LinkManager& links) {
+    links_ = &links;
+    if (!open_) return;
+    links.set_gate([this](base::NodeId from, const wire::Terms& terms) {
+      return open_->membership.greeted(platform_->now(), from.value, terms);
+    });
+  }
 
   void step(const agent::Event& event, agent::Effects& effects) override {
     std::visit(base::Match{
                    [this](const agent::Message& message) { collect(message); },
-                   [this](const agent::PeerUp& up) {
-                     ++peers_up_;
-                     update([&](Queues& queues) { queues.peer_up(up.peer.value); });
+                   [this](const agent::PeerUp& up) { peer_up(up.peer); },
+                   [this](const agent::PeerDown& down) { peer_down(down); },
+                   [&](const agent::Timer& timer) {
+                     if (timer.id == agent::kTurnEnd) end_turn(effects);
                    },
-                   [this](const agent::PeerDown& down) {
-                     --peers_up_;
-                     update([&](Queues& queues) {
-                       queues.peer_down(down.peer.value, base::text_of(down.cause));
-                     });
-                   },
-                   [&](const agent::Timer& /*turn_end*/) { end_turn(effects); },
                    [](const auto&) {},
                },
                event);
@@ -40,10 +62,38 @@ class Bridge final : public agent::Agent {
  private:
   void collect(const agent::Message& message) {
     const int from = message.from.node.value;
+    if (std::vector<std::string> parts = links_->take_head(message.from.node); !parts.empty()) {
+      base::Rope head;
+      for (std::string& part : parts) head.push_back(base::Bytes::of(std::move(part)));
+      return arrived_.push_back({from, Batch::of(std::move(head), message.contents)});
+    }
     if (arrived_.empty() || arrived_.back().from != from ||
         !arrived_.back().batch.has_room(message.contents.size()))
       arrived_.push_back({from});
     arrived_.back().batch.push(message.contents);
+  }
+
+  void peer_up(base::NodeId peer) {
+    if (open_) open_->membership.peer_up(peer.value);
+    acknowledged_before_[peer.value] = links_->state(peer).ledger.acknowledged;
+    update([&](Queues& queues) {
+      queues.peer_up(peer.value);
+      describe(queues, peer);
+    });
+  }
+
+  void peer_down(const agent::PeerDown& down) {
+    if (open_) open_->membership.peer_down(platform_->now(), down.peer.value);
+    const bool is_clean = links_->state(down.peer).departure == observe::Departure::Farewell;
+    update([&](Queues& queues) {
+      queues.peer_down(down.peer.value, is_clean ? kClosed : base::text_of(down.cause));
+    });
+  }
+
+  void describe(Queues& queues, base::NodeId peer) const {
+    const link::PeerState state = links_->state(peer);
+    queues.describe(peer.value, {state.round_trip, state.reads_terms,
+                                 state.session ? "" : links_->failure(peer)});
   }
 
   /// Gives the queues all messages and confirmations so far, and then applies the change.
@@ -52,41 +102,97 @@ class Bridge final : public agent::Agent {
     with_queues_([this, &change](Queues& queues) {
       for (Incoming& each : arrived_) queues.deliver(std::move(each));
       for (const int id : queues.alive())
-        if (queues.unconfirmed(id) > 0) queues.confirm(id, platform_->acknowledged(node_id(id)));
+        if (queues.unconfirmed(id) > 0)
+          queues.confirm(
+              id, links_->state(node_id(id)).ledger.acknowledged - acknowledged_before_.at(id));
       change(queues);
     });
     arrived_.clear();
   }
 
   void end_turn(agent::Effects& effects) {
+    const base::Time now = platform_->now();
+    Membership::Turn members = open_ ? open_->membership.end_turn(now) : Membership::Turn{};
+    if (open_) carry_out(now, members);
     Queues::Turn turn;
-    update([&turn](Queues& queues) { turn = queues.exchange(); });
-    platform_->withhold_acknowledgements(turn.withholds);
-    platform_->request_acknowledgements(turn.hurries);
-    for (Outgoing& each : turn.outgoing) {
-      const Batch batch = std::move(each.batch);  // The links can reuse its memory for the next.
-      if (each.to.size() == peers_up_) {
-        batch.for_each([&](std::string_view bytes) { effects.broadcast(bytes); });
-        continue;
-      }
-      for (const int id : each.to)
-        batch.for_each([&](std::string_view bytes) { effects.send(node_id(id), bytes); });
-    }
+    update([&](Queues& queues) {
+      turn = queues.exchange(now);
+      if (members.members) queues.locate(std::move(*members.members));
+      if (now < describe_at_) return;
+      describe_at_ = now + kDescribePause;
+      for (const base::NodeId peer : links_->peers()) describe(queues, peer);
+    });
+    carry_out(now, turn);
+    const base::Time deadline = std::min(turn.deadline, members.deadline);
+    if (std::exchange(deadline_, deadline) != deadline && deadline != base::kNever)
+      effects.timer(kDeadline, deadline - now, deadline - now);
   }
 
+  void carry_out(base::Time now, const Membership::Turn& turn) {
+    if (!turn.failure.empty()) throw std::runtime_error(turn.failure);
+    open_->carry_out(turn);
+    if (!turn.announcement) return;
+    link::Config config = links_->config();
+    config.terms->up = turn.announcement->up;
+    scale(config, turn.announcement->nodes_here, silence_);
+    links_->reconfigure(now, config);
+  }
+
+  void carry_out(base::Time now, Queues::Turn& turn) {
+    for (const auto& [id, held] : turn.confirmations) links_->confirm(node_id(id), held);
+    for (Outgoing& each : turn.outgoing) {
+      const Batch batch = std::move(each.batch);  // The links can reuse its memory for the next.
+      receivers_.clear();
+      for (const int id : each.to) receivers_.insert(node_id(id));
+      batch.for_each([this](std::string_view bytes, bool goes_on) {
+        links_->send(receivers_, bytes, goes_on);
+      });
+    }
+    links_->hurry(turn.hurries);
+    if (turn.closes) links_->close(now);
+    if (turn.closes && open_) open_->membership.close();
+    for (const int id : turn.farewells) links_->say_farewell(node_id(id));
+    for (const auto& [id, pause] : turn.disconnects) links_->disconnect(node_id(id), now + pause);
+  }
+
+  const base::Duration silence_;
   const WithQueues with_queues_;
+  const std::optional<OpenMesh> open_;
   agent::Platform* platform_ = nullptr;
+  link::LinkManager* links_ = nullptr;
   std::vector<Incoming> arrived_;
-  std::size_t peers_up_ = 0;
+  std::map<int, std::uint64_t> acknowledged_before_;  // Each ledger's count as its session began.
+  base::NodeSet receivers_;                           // A buffer for the receivers of one batch.
+  base::Time describe_at_{};
+  base::Time deadline_ = base::kNever;
 };
 
 }  // namespace
 
-std::vector<node::Hosted> make_bridge(WithQueues with_queues) {
-  auto bridge = std::make_unique<Bridge>(std::move(with_queues));
-  auto attach = [agent = bridge.get()](agent::Platform& platform) { agent->attach(platform); };
-  std::vector<node::Hosted> hosted = node::alone("mesh", std::move(bridge));
+link::Config links_of(const Options& options, int nodes_here, const std::string& address) {
+  const bool is_open = !options.seeds.empty();
+  link::Config links{.self = node_id(options.id), .nodes = ids_of(options), .grid = options.grid};
+  // A peer without terms scales its timeouts by the size of the grid.
+  scale(links, is_open ? 1 : links.nodes, options.silence);
+  links.unannounced_silence = links.silence;
+  scale(links, nodes_here, options.silence);
+  links.silence_max = options.silence_max;
+  // The queues stop a sender first, so the links never end a session for their own limit.
+  links.unacked_bytes_max =
+      options.outbox_bytes_max + 2 * cost_of(std::max(options.message_bytes_max, kMessageBytesMax));
+  links.dynamic = is_open;
+  links.terms = {.message_bytes_max = options.message_bytes_max, .address = is_open ? address : ""};
+  links.awaits_confirmation = true;
+  return links;
+}
+
+std::vector<node::Hosted> make_bridge(const Options& options, WithQueues with_queues,
+                                      std::optional<OpenMesh> open) {
+  auto made = std::make_unique<Bridge>(options.silence, std::move(with_queues), std::move(open));
+  const auto attach = [bridge = made.get()](auto& part) { bridge->attach(part); };
+  std::vector<node::Hosted> hosted = node::alone("mesh", std::move(made));
   hosted.front().attach = attach;
+  hosted.front().attach_links = attach;
   return hosted;
 }
 

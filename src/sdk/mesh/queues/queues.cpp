@@ -1,6 +1,8 @@
 #include "sdk/mesh/queues/queues.hpp"
 
 #include <algorithm>
+#include <numeric>
+#include <set>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -8,90 +10,149 @@
 namespace ovid::mesh {
 namespace {
 
-/// PeerUp and PeerDown count towards the inbox too, so that a flapping peer cannot grow it for
-/// ever.
-constexpr std::size_t kNoticeCost = cost_of(0);
 /// A turn hands over about this much, so that copying it does not delay the heartbeats.
 constexpr std::size_t kTurnCostMax = std::size_t{2} << 20;
+
+bool is_broadcast(Destination to) {
+  return to.size() == 1 && to.front() == kAllPeers;
+}
 
 }  // namespace
 
 Queues::Queues(const Options& options)
-    : outbox_bytes_max_(options.outbox_bytes_max),
-      inbox_bytes_max_(options.inbox_bytes_max),
-      peers_(static_cast<std::size_t>(options.nodes)) {}
+    : self_(options.id),
+      outbox_cost_max_(options.outbox_bytes_max),
+      inbox_(static_cast<std::size_t>(ids_of(options)), options.inbox_bytes_max),
+      peers_(static_cast<std::size_t>(ids_of(options))) {}
 
-std::span<const int> Queues::receivers(int to) const {
-  if (to == kAllPeers) return open_;
-  const auto [first, last] = std::equal_range(open_.begin(), open_.end(), to);
-  return {first, last};
+Destination Queues::candidates(Destination to) const {
+  return is_broadcast(to) ? up_ : to;
 }
 
-bool Queues::has_room(std::span<const int> receivers) const {
-  return std::ranges::all_of(receivers,
-                             [this](int id) { return peer(id).outbox_bytes < outbox_bytes_max_; });
+bool Queues::is_blocked(int id) const {
+  return (id == self_ ? inbox_.cost_from(id) : peer(id).outbox.cost) >= outbox_cost_max_;
 }
 
-Sent Queues::admits(int to) const {
-  const std::span<const int> ids = receivers(to);
-  if (ids.empty()) return Sent::PeerDown;
-  return has_room(ids) ? Sent::Queued : Sent::WouldBlock;
-}
-
-Sent Queues::send(int to, std::string_view bytes) {
-  const Sent result = admits(to);
-  if (result == Sent::WouldBlock)
-    blocked_[to] = false;
-  else if (!blocked_.empty())
-    blocked_.erase(to);
-  if (result != Sent::Queued) return result;
-  const std::span<const int> ids = receivers(to);
-  batch_for(ids, bytes.size()).push(bytes);
-  if (to == kAllPeers) ++broadcasts_;
-  for (const int id : ids) {
-    ++peer(id).queued;
-    peer(id).outbox_bytes += cost_of(bytes.size());
+Sent Queues::admits(Destination to) const {
+  Sent result = Sent::PeerDown;
+  for (const int id : candidates(to)) {
+    if (is_blocked(id)) return Sent::WouldBlock;
+    if (id == self_ || peer(id).is_open()) result = Sent::Queued;
   }
   return result;
 }
 
+std::optional<std::uint64_t> Queues::progress(Destination to) const {
+  bool causes_waits = inbox_.is_full();
+  std::uint64_t progress = events_read_;
+  for (const int id : candidates(to)) {
+    if (!is_blocked(id)) continue;
+    causes_waits = causes_waits || id == self_;
+    progress += peer(id).outbox.confirmed;
+  }
+  return causes_waits ? std::optional(progress) : std::nullopt;
+}
+
+/// Calls push(batch) for the batch of the peers, and for this node's own if it is a receiver.
+template <typename Push>
+Sent Queues::send_with(Destination to, std::size_t bytes, const Push& push) {
+  base::check(phase_ == Phase::Open, "a closed node sends nothing");
+  const Sent result = admits(to);
+  if (result == Sent::WouldBlock)
+    blocked_[{to.begin(), to.end()}] = false;
+  else if (const auto blocked = blocked_.find(to); blocked != blocked_.end())
+    blocked_.erase(blocked);
+  if (result != Sent::Queued) return result;
+  receivers_.clear();
+  for (const int id : candidates(to))
+    if (peer(id).is_open()) receivers_.push_back(id);
+  if (!receivers_.empty()) push(batch_for(bytes));
+  for (const int id : receivers_) {
+    Peer& receiver = peer(id);
+    ++receiver.queued;
+    receiver.outbox.bytes += bytes;
+    receiver.outbox.cost += cost_of(bytes);
+  }
+  for (const int id : skipped_)
+    if (is_broadcast(to) || std::ranges::binary_search(to, id)) ++peer(id).skipped;
+  if (std::ranges::binary_search(to, self_)) {
+    Batch own;
+    push(own);
+    inbox_.add_own(self_, std::move(own));
+    ++peer(self_).received;
+  }
+  return result;
+}
+
+Sent Queues::send(Destination to, std::string_view bytes) {
+  return send_with(to, bytes.size(), [bytes](Batch& batch) { batch.push(bytes); });
+}
+
+Sent Queues::send_copy(Destination to, const Batch& message) {
+  base::check(message.has_head(), "only a long message is copied in advance");
+  return send_with(to, message.sizes().front(), [&message](Batch& batch) { batch = message; });
+}
+
 /// A message may join a batch that has the same receivers and is the last one of each. So a program
 /// that sends to its peers in turn still fills batches.
-Batch& Queues::batch_for(std::span<const int> receivers, std::size_t bytes) {
-  Outgoing* const last = peer(receivers.front()).last_batch;
-  if (last != nullptr && last->to.size() == receivers.size() && last->batch.has_room(bytes) &&
-      std::ranges::all_of(receivers, [&](int id) { return peer(id).last_batch == last; }))
+Batch& Queues::batch_for(std::size_t bytes) {
+  Outgoing* const last = peer(receivers_.front()).outbox.last_batch;
+  if (last != nullptr && last->to.size() == receivers_.size() && last->batch.has_room(bytes) &&
+      std::ranges::all_of(receivers_, [&](int id) { return peer(id).outbox.last_batch == last; }))
     return last->batch;
-  outgoing_.push_back({{receivers.begin(), receivers.end()}});
-  for (const int id : receivers) peer(id).last_batch = &outgoing_.back();
+  outgoing_.push_back({receivers_});
+  for (const int id : receivers_) peer(id).outbox.last_batch = &outgoing_.back();
   return outgoing_.back().batch;
 }
 
-std::optional<Event> Queues::receive() {
+std::optional<Event> Queues::receive(base::Rope& head) {
   std::erase_if(blocked_, [](const auto& each) { return each.second; });
-  if (inbox_.empty()) return std::nullopt;
+  const bool was_blocked = is_blocked(self_);
+  std::optional<Event> event = inbox_.take(head);
+  if (!event) return event;
   ++events_read_;
-  if (auto* incoming = std::get_if<Incoming>(&inbox_.front())) {
-    Message message{incoming->from, incoming->batch.pop()};
-    inbox_bytes_ -= cost_of(message.bytes.size());
-    --unread_;
-    if (incoming->batch.size() == 0) inbox_.pop_front();
-    return message;
+  if (was_blocked) notice_room();
+  if (auto* const down = std::get_if<PeerDown>(&*event)) {
+    Peer& gone = peer(down->peer);
+    if (--gone.unread_downs == 0) std::erase(skipped_, down->peer);
+    down->skipped = std::exchange(gone.skipped, 0);
+    lost_received_ += down->unconfirmed;
   }
-  Entry notice = std::move(inbox_.front());
-  inbox_.pop_front();
-  inbox_bytes_ -= kNoticeCost;
-  if (const auto* up = std::get_if<PeerUp>(&notice)) return *up;
-  auto& down = std::get<PeerDown>(notice);
-  --peer(down.peer).unread_downs;
-  down.skipped = broadcasts_ - std::exchange(peer(down.peer).skipped_since, broadcasts_);
-  lost_received_ += down.unconfirmed;
-  update_open();
-  return std::move(down);
+  return event;
 }
 
 bool Queues::is_readable() const {
-  return has_event() || std::ranges::any_of(blocked_, [](const auto& each) { return each.second; });
+  return has_event() || phase_ != Phase::Open ||
+         std::ranges::any_of(blocked_, [](const auto& each) { return each.second; });
+}
+
+PeerStatus Queues::status(int id) const {
+  const Peer& of = peer(id);
+  const auto address = addresses_.find(id);
+  const bool is_member = address != addresses_.end();
+  PeerStatus status{.up = id == self_ ? phase_ == Phase::Open : of.is_up,
+                    .address = is_member ? address->second : "",
+                    .unconfirmed = unconfirmed(id) + of.left,
+                    .unconfirmed_bytes = of.outbox.bytes + of.left_bytes,
+                    .sent = id == self_ ? of.received : of.queued,
+                    .received = of.received};
+  if (status.up)
+    status.round_trip = of.link.round_trip;
+  else if (!of.reason.empty())
+    status.reason = of.reason;
+  else if (phase_ != Phase::Open)
+    status.reason = "this node has closed";
+  else if (!is_member)
+    status.reason = "not a member";
+  else
+    status.reason = of.link.failure.empty() ? "connecting" : of.link.failure;
+  return status;
+}
+
+void Queues::disconnect(int id, base::Duration pause) {
+  if (phase_ != Phase::Open) return;
+  disconnects_[id] = pause;
+  peer_down(id, "disconnected");
 }
 
 Queues::Flush Queues::begin_flush() {
@@ -114,105 +175,155 @@ bool Queues::end_flush(const Flush& flush) {
   return lost_ == flush.lost;
 }
 
-void Queues::update_open() {
-  open_ = up_;
-  std::erase_if(open_, [this](int id) { return peer(id).unread_downs > 0; });
+void Queues::enter(Phase phase) {
+  base::check(phase > phase_, "a node does not reopen");
+  if (std::exchange(phase_, phase) == Phase::Open) inbox_.close();
+  if (phase != Phase::Stopped) return;
+  while (!up_.empty()) peer_down(up_.back(), "");
+  outgoing_.clear();
+}
+
+bool Queues::awaits_departure() const {
+  return std::ranges::any_of(up_, [this](int id) { return peer(id).link.reads_farewell; });
+}
+
+bool Queues::needs_turn() const {
+  return phase_ != Phase::Stopped &&
+         (!outgoing_.empty() || inbox_.needs_turn() || hurries_ != (flushes_ > 0) ||
+          !disconnects_.empty() || told_phase_ != phase_);
 }
 
 void Queues::notice_room() {
-  for (auto& [to, room] : blocked_) room = room || has_room(receivers(to));
+  for (auto& [to, room] : blocked_) room = room || admits(to) != Sent::WouldBlock;
 }
 
 void Queues::peer_up(int id) {
-  base::check(!std::ranges::binary_search(up_, id) && unconfirmed(id) == 0,
+  if (disconnects_.contains(id)) return;
+  base::check(!peer(id).is_up && unconfirmed(id) == 0,
               "a session begins after the last one has settled");
+  peer(id).is_up = true;
+  peer(id).reason.clear();
   up_.insert(std::ranges::upper_bound(up_, id), id);
-  update_open();
-  peer(id).was_always_withheld = withholds_;
-  inbox_.emplace_back(PeerUp{id});
-  inbox_bytes_ += kNoticeCost;
+  inbox_.begin_session(id);
 }
 
 void Queues::deliver(Incoming incoming) {
-  base::check(std::ranges::binary_search(up_, incoming.from), "messages lie within a session");
-  unread_ += incoming.batch.size();
-  if (is_closed_) return;
-  inbox_bytes_ += incoming.batch.cost();
-  inbox_.emplace_back(std::move(incoming));
+  Peer& from = peer(incoming.from);
+  base::check(from.is_up || disconnects_.contains(incoming.from), "messages lie within a session");
+  if (!from.is_up) return;
+  from.received += incoming.batch.size();
+  inbox_.add(incoming.from, std::move(incoming.batch));
+}
+
+/// Each confirmed message makes room at once, so that a slow reader keeps a whole pipeline moving.
+void Queues::Outbox::release(std::uint64_t messages) {
+  while (messages > 0) {
+    const Charge& charge = *charges.front();
+    if (released == 0 && messages >= charge.sizes.size()) {
+      released = charge.sizes.size();
+      messages -= released;
+      bytes -= charge.bytes;
+      cost -= charge.cost;
+    } else {
+      const std::size_t size = charge.sizes[released++];
+      --messages;
+      bytes -= size;
+      cost -= cost_of(size);
+    }
+    if (released < charge.sizes.size()) continue;
+    released = 0;
+    charges.pop_front();
+  }
 }
 
 void Queues::confirm(int id, std::uint64_t total) {
   Peer& to = peer(id);
-  if (total == to.confirmed) return;
-  to.settled += total - std::exchange(to.confirmed, total);
+  if (!to.is_up || total == to.outbox.confirmed) return;
+  const std::uint64_t count = total - std::exchange(to.outbox.confirmed, total);
+  to.settled += count;
   base::check(to.settled <= to.handed_over, "a peer confirms only what was sent");
-  while (!to.charges.empty() && to.charges.front().end <= to.settled)
-    to.outbox_bytes -= to.charges.pop_front().cost;
+  to.outbox.release(count);
   notice_room();
 }
 
 void Queues::peer_down(int id, std::string reason) {
   Peer& gone = peer(id);
+  if (!std::exchange(gone.is_up, false)) return;
   const std::uint64_t lost = unconfirmed(id);
-  if (gone.was_always_withheld && gone.unread_downs > 0) {
-    base::check(lost == 0, "nothing is queued while a PeerDown is unread");
-    erase_last_session(id);
-  } else {
-    inbox_.emplace_back(PeerDown{id, std::move(reason), lost});
-    inbox_bytes_ += kNoticeCost;
-    if (gone.unread_downs++ == 0) gone.skipped_since = broadcasts_;
+  base::check(lost == 0 || gone.unread_downs == 0, "nothing is queued while a PeerDown is unread");
+  if (inbox_.end_session({id, reason, lost}, gone.unread_downs > 0) && gone.unread_downs++ == 0)
+    skipped_.push_back(id);
+  if (phase_ != Phase::Open) {
+    gone.left += lost;
+    gone.left_bytes += gone.outbox.bytes;
   }
   lost_ += lost;
   ++gone.ended;
+  gone.reason = std::move(reason);
   gone.settled = gone.handed_over = gone.queued;
-  gone.outbox_bytes = 0;
-  gone.charges = {};
-  gone.last_batch = nullptr;
+  gone.outbox = {};
   for (Outgoing& each : outgoing_) std::erase(each.to, id);
   std::erase(up_, id);
-  update_open();
   notice_room();
 }
 
-/// Each session may overfill the inbox by one window, so a peer that keeps restarting would exceed
-/// any bound. The program has seen nothing of this session, and the peer has had no confirmation.
-void Queues::erase_last_session(int id) {
-  const auto is_its_start = [id](const Entry& entry) {
-    const auto* up = std::get_if<PeerUp>(&entry);
-    return up != nullptr && up->peer == id;
-  };
-  const auto start = std::find_if(inbox_.rbegin(), inbox_.rend(), is_its_start);
-  base::check(start != inbox_.rend(), "a PeerUp behind an unread PeerDown is unread");
-  inbox_bytes_ -= kNoticeCost;
-  const auto rest = inbox_.erase(std::prev(start.base()));
-  const auto end = std::remove_if(rest, inbox_.end(), [&](const Entry& entry) {
-    const auto* incoming = std::get_if<Incoming>(&entry);
-    if (incoming == nullptr || incoming->from != id) return false;
-    inbox_bytes_ -= incoming->batch.cost();
-    unread_ -= incoming->batch.size();
-    return true;
-  });
-  inbox_.erase(end, inbox_.end());
+void Queues::hand_over(Outgoing& outgoing) {
+  const std::span<const std::uint32_t> sizes = outgoing.batch.sizes();
+  const auto charge = std::make_shared<const Charge>(
+      Charge{{sizes.begin(), sizes.end()},
+             std::accumulate(sizes.begin(), sizes.end(), std::uint64_t{0}),
+             outgoing.batch.cost()});
+  for (const int id : outgoing.to) {
+    Peer& to = peer(id);
+    to.handed_over += sizes.size();
+    to.outbox.charges.push_back(charge);
+    if (to.outbox.last_batch == &outgoing) to.outbox.last_batch = nullptr;
+  }
 }
 
-Queues::Turn Queues::exchange() {
-  base::check(inbox_.empty() == (inbox_bytes_ == 0), "the inbox costs what it holds");
+/// A turn takes one part of one long message. Messages for other peers may overtake the rest of it.
+std::vector<Outgoing> Queues::take_outgoing() {
   std::vector<Outgoing> taken;
-  for (std::size_t cost = 0; !outgoing_.empty() && cost < kTurnCostMax; outgoing_.pop_front()) {
-    Outgoing& each = outgoing_.front();
-    for (const int id : each.to) {
-      Peer& to = peer(id);
-      to.handed_over += each.batch.size();
-      to.charges.push_back({to.handed_over, each.batch.cost()});
-      if (to.last_batch == &each) to.last_batch = nullptr;
-      cost += each.batch.cost();
+  std::set<int> waiting;  // The peers with a batch that stays for a later turn.
+  std::size_t cost = 0;
+  for (auto each = outgoing_.begin(); each != outgoing_.end() && cost < kTurnCostMax;) {
+    const bool waits = std::ranges::any_of(each->to, [&](int id) { return waiting.contains(id); });
+    if (!each->to.empty() && (waits || each->batch.has_head())) {
+      if (waiting.empty()) {
+        taken.push_back({each->to, each->batch.split()});
+        cost += Batch::kPartBytes;
+      }
+      waiting.insert(each->to.begin(), each->to.end());
+      ++each;
+      continue;
     }
-    taken.push_back(std::move(each));
+    hand_over(*each);
+    cost += std::min(each->batch.cost(), Batch::kPartBytes) * each->to.size();
+    if (!each->to.empty()) taken.push_back(std::move(*each));
+    each = outgoing_.erase(each);
   }
-  if (std::exchange(withholds_, is_full()) && !withholds_)
-    for (const int id : up_) peer(id).was_always_withheld = false;
+  return taken;
+}
+
+std::vector<int> Queues::take_farewells() {
+  std::vector<int> ids;
+  for (const int id : phase_ == Phase::Open ? Destination() : up_) {
+    Peer& to = peer(id);
+    const bool is_done = to.queued == (phase_ == Phase::Leaving ? to.handed_over : to.settled);
+    if (is_done && !std::exchange(to.outbox.has_farewell, true)) ids.push_back(id);
+  }
+  return ids;
+}
+
+Queues::Turn Queues::exchange(base::Time now) {
   hurries_ = flushes_ > 0;
-  return {std::move(taken), withholds_, hurries_};
+  return {.confirmations = inbox_.confirmations(now),
+          .outgoing = take_outgoing(),
+          .hurries = hurries_,
+          .closes = std::exchange(told_phase_, phase_) == Phase::Open && phase_ != Phase::Open,
+          .farewells = take_farewells(),
+          .disconnects = std::exchange(disconnects_, {}),
+          .deadline = inbox_.deadline()};
 }
 
 }  // namespace ovid::mesh

@@ -1,28 +1,40 @@
 #pragma once
 
-// The inbox and the outboxes between a program and its node. This pure state machine makes all
-// decisions of the library: what is admitted, which session a message belongs to, and when the
-// senders must wait. Its owner provides the lock.
+// The inbox and the outboxes between a program and its node. This pure state machine decides what
+// is admitted, which session a message belongs to, when the senders must wait, and when a closing
+// node says farewell. Its owner provides the lock.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
+#include <utility>
 #include <vector>
 
 #include "core/base/fifo.hpp"
+#include "ovid/base/bytes.hpp"
+#include "ovid/base/ids.hpp"
+#include "ovid/base/time.hpp"
 #include "ovid/mesh.hpp"
 #include "sdk/mesh/queues/batch.hpp"
+#include "sdk/mesh/queues/inbox.hpp"
 
 namespace ovid::mesh {
 
-/// As a destination, this stands for a broadcast.
+/// The ids of the receivers, ascending and without repetitions, or kAllPeers alone.
+using Destination = std::span<const int>;
 inline constexpr int kAllPeers = -1;
+
+/// Returns how many ids the mesh has.
+inline int ids_of(const Options& options) {
+  return options.seeds.empty() ? options.nodes : base::kNodesMax;
+}
 
 struct Incoming {
   int from = 0;
@@ -40,22 +52,29 @@ class Queues {
 
   // The program calls these functions.
 
-  /// Returns what send() would return now.
-  Sent admits(int to) const;
-  Sent send(int to, std::string_view bytes);
-  /// A send that has waited must not proceed if this number has changed meanwhile.
-  std::uint64_t sessions_ended(int to) const { return to == kAllPeers ? 0 : peer(to).ended; }
-  std::optional<Event> receive();
-  std::uint64_t events_read() const { return events_read_; }
-  bool has_event() const { return !inbox_.empty(); }
+  /// Returns what a send would return now.
+  Sent admits(Destination to) const;
+  /// A message above Batch::kPartBytes must go to send_copy() if it is admitted.
+  Sent send(Destination to, std::string_view bytes);
+  /// Takes a message that the caller has copied with Batch::of(), so that it need not hold the
+  /// lock.
+  Sent send_copy(Destination to, const Batch& message);
+  /// Grows while a send that waits for room is not deadlocked: with each read and with each
+  /// confirmation of a peer that it waits for. It is empty while this node causes no peer to wait.
+  std::optional<std::uint64_t> progress(Destination to) const;
+  /// A send to one peer that has waited must not proceed if this number has changed meanwhile.
+  std::uint64_t sessions_ended(Destination to) const {
+    return to.size() == 1 && to.front() != kAllPeers ? peer(to.front()).ended : 0;
+  }
+  /// The head of a long message goes to `head`, and the caller joins the two without the lock.
+  std::optional<Event> receive(base::Rope& head);
+  bool has_event() const { return inbox_.has_event(); }
   /// This is the level of Node::descriptor().
   bool is_readable() const;
-  bool is_full() const { return !is_closed_ && inbox_bytes_ >= inbox_bytes_max_; }
   const std::vector<int>& alive() const { return up_; }
   std::uint64_t unconfirmed(int id) const { return peer(id).queued - peer(id).settled; }
-  /// The program receives nothing more. From now on, all messages are confirmed and only counted.
-  void close() { is_closed_ = true; }
-  std::uint64_t unread() const { return unread_; }
+  PeerStatus status(int id) const;
+  void disconnect(int id, base::Duration pause);
 
   struct Flush {
     std::map<int, std::uint64_t> queued{};  ///< It waits until each peer has settled so many.
@@ -65,77 +84,133 @@ class Queues {
   bool is_settled(const Flush& flush) const;
   /// Returns the result of Node::flush().
   bool end_flush(const Flush& flush);
+  void cancel_flush() { --flushes_; }
+
+  enum class Phase : std::uint8_t {
+    Open,
+    /// All arrivals are confirmed and discarded. A peer that has confirmed all gets the farewell.
+    Lingering,
+    /// The other peers get it too, as soon as the links have all their messages.
+    Leaving,
+    /// The node is gone, and so are its sessions.
+    Stopped,
+  };
+  Phase phase() const { return phase_; }
+  /// The phases follow each other in their order.
+  void enter(Phase phase);
+  /// Returns whether a peer that reads farewells has yet to answer one by ending its session.
+  bool awaits_departure() const;
+  std::uint64_t unread() const { return inbox_.unread(); }
 
   /// Returns whether the node has something to do, which exchange() will hand over.
-  bool needs_turn() const {
-    return !outgoing_.empty() || withholds_ != is_full() || hurries_ != (flushes_ > 0);
-  }
+  bool needs_turn() const;
 
-  // The node calls these functions.
+  // The node calls these functions. They ignore a session that disconnect() has ended.
 
   void peer_up(int id);
   void deliver(Incoming incoming);
-  /// `total` counts the messages that the peer has confirmed in all its sessions.
+  /// `total` counts the messages that the peer has confirmed in this session.
   void confirm(int id, std::uint64_t total);
   void peer_down(int id, std::string reason);
 
-  struct Turn {
-    std::vector<Outgoing> outgoing;  ///< These must reach the links before any session ends.
-    bool withholds = false;
-    bool hurries = false;
+  /// What the links know about a peer.
+  struct Link {
+    base::Duration round_trip{};
+    bool reads_farewell = false;
+    std::string failure{};  ///< Why no session begins.
   };
-  Turn exchange();
+  void describe(int id, Link link) { peer(id).link = std::move(link); }
+  /// Replaces the addresses of all members.
+  void locate(std::map<int, std::string> addresses) { addresses_ = std::move(addresses); }
+
+  /// The node must carry this out in the order of the fields, before any session ends.
+  struct Turn {
+    std::vector<Confirmation> confirmations{};
+    std::vector<Outgoing> outgoing{};
+    bool hurries = false;
+    bool closes = false;  ///< It is set in one turn only.
+    std::vector<int> farewells{};
+    std::map<int, base::Duration> disconnects{};  ///< The pause for each peer.
+    base::Time deadline = base::kNever;           ///< The latest time of the next turn.
+  };
+  Turn exchange(base::Time now);
 
  private:
-  /// The outbox has room for `cost` more once the peer has settled `end` messages.
+  /// The messages of a batch that the links have. Its receivers share it.
   struct Charge {
-    std::uint64_t end = 0;
+    std::vector<std::uint32_t> sizes;
+    std::uint64_t bytes = 0;
     std::size_t cost = 0;
   };
-  struct Peer {
-    // These count the messages of all sessions: confirmed <= settled <= handed_over <= queued.
+  struct Outbox {
     std::uint64_t confirmed = 0;
+    std::uint64_t bytes = 0;
+    std::size_t cost = 0;
+    base::Fifo<std::shared_ptr<const Charge>> charges{};
+    std::size_t released = 0;        // The confirmed messages of the first charge.
+    Outgoing* last_batch = nullptr;  // This is its last one in `outgoing_`, if it has any.
+    bool has_farewell = false;
+
+    void release(std::uint64_t messages);
+  };
+  struct Peer {
+    // These count the messages of all sessions: settled <= handed_over <= queued.
     std::uint64_t settled = 0;  // A settled message is confirmed, or its session has ended.
     std::uint64_t handed_over = 0;
     std::uint64_t queued = 0;
-    std::size_t outbox_bytes = 0;
-    base::Fifo<Charge> charges{};    // Each stands for a batch that the links have.
-    Outgoing* last_batch = nullptr;  // This is its last one in `outgoing_`, if it has any.
+    std::uint64_t received = 0;
+    Outbox outbox{};  // It belongs to the present session.
+    bool is_up = false;
     std::uint64_t ended = 0;
-    std::uint64_t skipped_since = 0;  // This is `broadcasts_` when its next PeerDown took effect.
+    std::string reason{};  // Why the last session has ended.
     int unread_downs = 0;
-    bool was_always_withheld = false;  // This node has confirmed nothing in the present session.
+    std::uint64_t skipped =
+        0;                   // The sends that have skipped it since its next PeerDown took effect.
+    std::uint64_t left = 0;  // The messages that were unconfirmed when this node closed.
+    std::uint64_t left_bytes = 0;
+    Link link{};
+
+    bool is_open() const { return is_up && unread_downs == 0; }
   };
-  using Entry = std::variant<Incoming, PeerUp, PeerDown>;
+  struct Ascending {
+    using is_transparent = void;
+    bool operator()(Destination a, Destination b) const {
+      return std::ranges::lexicographical_compare(a, b);
+    }
+  };
 
   Peer& peer(int id) { return peers_[static_cast<std::size_t>(id)]; }
   const Peer& peer(int id) const { return peers_[static_cast<std::size_t>(id)]; }
-  std::span<const int> receivers(int to) const;
-  bool has_room(std::span<const int> receivers) const;
-  Batch& batch_for(std::span<const int> receivers, std::size_t bytes);
-  void update_open();
+  Destination candidates(Destination to) const;
+  bool is_blocked(int id) const;
+  template <typename Push>
+  Sent send_with(Destination to, std::size_t bytes, const Push& push);
+  Batch& batch_for(std::size_t bytes);
   void notice_room();
-  void erase_last_session(int id);
+  std::vector<Outgoing> take_outgoing();
+  void hand_over(Outgoing& outgoing);
+  std::vector<int> take_farewells();
 
-  const std::size_t outbox_bytes_max_;
-  const std::size_t inbox_bytes_max_;
+  const int self_;
+  const std::size_t outbox_cost_max_;
+  Inbox inbox_;
   std::vector<Peer> peers_;
-  std::vector<int> up_;    // The ids ascend.
-  std::vector<int> open_;  // These are the peers of `up_` that have no unread PeerDown.
-  std::deque<Outgoing> outgoing_;
-  std::map<int, bool> blocked_;  // A destination that would have blocked maps to "has room now".
-  std::deque<Entry> inbox_;
-  std::size_t inbox_bytes_ = 0;
+  std::map<int, std::string> addresses_;
+  std::vector<int> up_;         // The ids ascend.
+  std::vector<int> skipped_;    // The peers with an unread PeerDown.
+  std::vector<int> receivers_;  // The peers that get the message that is being sent.
+  std::list<Outgoing> outgoing_;
+  // A destination that would have blocked maps to "has room now".
+  std::map<std::vector<int>, bool, Ascending> blocked_;
+  std::map<int, base::Duration> disconnects_;
   std::uint64_t events_read_ = 0;
-  std::uint64_t unread_ = 0;
-  std::uint64_t broadcasts_ = 0;
   std::uint64_t lost_ = 0;
   std::uint64_t lost_received_ = 0;  // The program has read the PeerDown of so many.
   std::uint64_t lost_reported_ = 0;
   int flushes_ = 0;
-  bool withholds_ = false;  // The node was last told this, and `hurries_`.
+  Phase phase_ = Phase::Open;
+  Phase told_phase_ = Phase::Open;  // The node was last told this, and `hurries_`.
   bool hurries_ = false;
-  bool is_closed_ = false;
 };
 
 }  // namespace ovid::mesh

@@ -250,7 +250,7 @@ TEST_F(MeshNode, ErrorsNameTheValue) {
   Node node(options(0, 2));
   expect_error<std::runtime_error>(std::to_string(ports_.mesh()),
                                    [&] { return Node(options(0, 2)); });
-  for (const int peer : {-1, 0, 2})
+  for (const int peer : {-1, 2})
     expect_error<std::invalid_argument>(std::to_string(peer), [&] { node.send(peer, ""); });
   expect_error<std::invalid_argument>("1048577",
                                       [&] { node.broadcast(numbered(1, kMessageBytesMax)); });

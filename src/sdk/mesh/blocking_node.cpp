@@ -1,0 +1,331 @@
+#include "sdk/mesh/blocking_node.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <stdexcept>
+#include <utility>
+
+#include <fmt/format.h>
+#include <sys/eventfd.h>
+
+#include "core/base/counted.hpp"
+#include "sdk/mesh/settings.hpp"
+
+namespace ovid::mesh {
+namespace {
+
+using namespace std::chrono_literals;
+using Phase = Queues::Phase;
+
+/// A longer timeout could overflow the clock.
+constexpr Timeout kForever = std::chrono::years(100);
+constexpr Timeout kInterruptCheckInterval = 50ms;
+constexpr std::chrono::seconds kDeadlockAfter = 10s;
+constexpr Timeout kDeadlockCheckInterval = 250ms;
+/// Nothing acknowledges an acknowledgement, so a closing node gives its last ones this long to be
+/// read, before peers that read no farewell notice the closed port.
+constexpr Timeout kCloseGrace = 100ms;
+
+base::Duration bounded(Timeout timeout) {
+  return std::chrono::ceil<base::Duration>(timeout > 0s ? std::min(timeout, kForever) : 0s);
+}
+
+}  // namespace
+
+/// Holds the lock for a call that may wait, and makes the destructor wait for that call.
+class BlockingNode::Call {
+ public:
+  explicit Call(BlockingNode& node) : node_(node), lock_(node.mutex_) { ++node_.calls_; }
+  ~Call() {
+    if (!lock_) lock_.lock();
+    if (--node_.calls_ == 0 && node_.queues_.phase() == Phase::Stopped) node_.settled_.notify_all();
+  }
+  Lock& lock() { return lock_; }
+
+ private:
+  BlockingNode& node_;
+  Lock lock_;
+};
+
+BlockingNode::BlockingNode(const Options& options, InterruptCheck check)
+    : BlockingNode(options, settings_of(options), std::move(check)) {}
+
+BlockingNode::BlockingNode(const Options& options, const Settings& settings, InterruptCheck check)
+    : id_(options.id),
+      nodes_(ids_of(options)),
+      message_bytes_max_(options.message_bytes_max),
+      linger_(options.linger),
+      check_(std::move(check)),
+      queues_(options),
+      thread_(
+          options, settings, [this](const auto& change) { update(change); },
+          [this](const std::string& error) {
+            update([&](Queues& queues) {
+              failure_ = error;
+              for (const int peer : std::vector(queues.alive()))
+                queues.peer_down(peer, "this node has failed");
+            });
+          }) {}
+
+BlockingNode::~BlockingNode() {
+  try {
+    close();
+  } catch (...) {  // The interrupt check has cut the linger short.
+  }
+  Lock lock(mutex_);
+  settled_.wait(lock, [this] { return calls_ == 0 && queues_.phase() == Phase::Stopped; });
+}
+
+/// Waits until `ready` or a failure, and deducts the time from the timeout. Returns false after the
+/// timeout.
+template <typename Ready>
+bool BlockingNode::wait(Lock& lock, std::condition_variable& changed,
+                        std::optional<Timeout>& timeout, const Ready& ready) {
+  const auto is_over = [&] { return ready() || failure_; };
+  while (!is_over()) {
+    const base::Duration left = bounded(timeout.value_or(kForever));
+    if (left == 0s) return false;
+    const Clock::time_point began = Clock::now();
+    const bool was_woken = changed.wait_for(
+        lock, check_ ? std::min(left, bounded(kInterruptCheckInterval)) : left, is_over);
+    if (check_ && !was_woken) {
+      lock.unlock();
+      check_();
+      lock.lock();
+    }
+    if (timeout) *timeout -= Clock::now() - began;
+  }
+  return true;
+}
+
+void BlockingNode::close() {
+  if (is_inherited()) return;
+  Call call(*this);
+  if (queues_.phase() != Phase::Open) {
+    // A signal handler that the interrupt check runs must not wait for its own thread.
+    if (closer_ == std::this_thread::get_id()) return;
+    return settled_.wait(call.lock(), [this] { return queues_.phase() == Phase::Stopped; });
+  }
+  closer_ = std::this_thread::get_id();
+  std::exception_ptr interruption;
+  try {
+    linger(call.lock());
+  } catch (...) {
+    interruption = std::current_exception();
+  }
+  stop(call.lock());
+  if (interruption) std::rethrow_exception(interruption);
+}
+
+void BlockingNode::linger(Lock& lock) {
+  queues_.enter(Phase::Lingering);
+  const Queues::Flush all = queues_.begin_flush();
+  publish();
+  arrived_.notify_all();
+  settled_.notify_all();
+  std::optional<Timeout> left = linger_;
+  std::optional<Timeout> grace = kCloseGrace;
+  wait(lock, settled_, left, [&] { return queues_.is_settled(all); });
+  queues_.enter(Phase::Leaving);
+  publish();
+  wait(lock, settled_, grace, [this] { return queues_.alive().empty(); });
+  wait(lock, settled_, left, [this] { return !queues_.awaits_departure(); });
+}
+
+void BlockingNode::stop(Lock& lock) {
+  if (lock) lock.unlock();
+  thread_.stop();
+  // The logger may not call the node, but it may wait for a thread that does.
+  std::vector<std::string> remains;
+  lock.lock();
+  for (int peer = 0; peer < nodes_; ++peer)
+    if (const std::uint64_t count = queues_.status(peer).unconfirmed; count > 0)
+      remains.push_back(
+          fmt::format("{} for peer {}", base::counted(count, "unconfirmed message"), peer));
+  if (const std::uint64_t unread = queues_.unread(); unread > 0)
+    remains.push_back(base::counted(unread, "unread message"));
+  lock.unlock();
+  for (const std::string& each : remains) thread_.warn("closed with " + each);
+  lock.lock();
+  queues_.enter(Phase::Stopped);
+  settled_.notify_all();
+}
+
+/// The node's thread changes the queues through this function.
+void BlockingNode::update(const std::function<void(Queues&)>& change) {
+  Lock lock(mutex_);
+  change(queues_);
+  const bool has_event = queues_.has_event() || failure_;
+  is_woken_ = false;
+  publish();
+  lock.unlock();
+  if (has_event) arrived_.notify_all();
+  settled_.notify_all();
+}
+
+/// Every change of the queues ends with this function.
+void BlockingNode::publish() {
+  if (!is_woken_ && queues_.needs_turn()) {
+    is_woken_ = true;
+    thread_.wake();
+  }
+  if (!is_polled_ || is_readable_ == (queues_.is_readable() || failure_)) return;
+  is_readable_ = !is_readable_;
+  eventfd_t count = 1;
+  is_readable_ ? eventfd_write(readable_.number(), count)
+               : eventfd_read(readable_.number(), &count);
+}
+
+void BlockingNode::throw_if_failed() const {
+  if (failure_) throw std::runtime_error("the node has failed: " + *failure_);
+}
+
+void BlockingNode::throw_if_ended() const {
+  if (queues_.phase() != Phase::Open) throw Closed(fmt::format("node {} is closed", id_));
+  throw_if_failed();
+}
+
+int BlockingNode::checked(int peer) const {
+  if (peer < 0 || peer >= nodes_)
+    throw std::invalid_argument(fmt::format("unknown peer {}; expected 0..{}", peer, nodes_ - 1));
+  return peer;
+}
+
+Sent BlockingNode::send(int peer, std::string_view bytes, std::optional<Timeout> timeout) {
+  checked(peer);
+  return send_to({&peer, 1}, bytes, timeout);
+}
+
+Sent BlockingNode::multicast(std::vector<int> peers, std::string_view bytes,
+                             std::optional<Timeout> timeout) {
+  for (const int peer : peers) checked(peer);
+  std::ranges::sort(peers);
+  peers.erase(std::ranges::unique(peers).begin(), peers.end());
+  return send_to(peers, bytes, timeout);
+}
+
+Sent BlockingNode::broadcast(std::string_view bytes, std::optional<Timeout> timeout) {
+  return send_to({&kAllPeers, 1}, bytes, timeout);
+}
+
+Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional<Timeout> timeout) {
+  if (bytes.size() > message_bytes_max_)
+    throw std::invalid_argument(
+        fmt::format("a message of {} bytes exceeds the limit of {}; raise message_bytes_max",
+                    bytes.size(), message_bytes_max_));
+  std::optional<Batch> copy;
+  Call call(*this);
+  const std::uint64_t session = queues_.sessions_ended(to);
+  // Another thread may read the PeerDown while this one waits or copies.
+  if (!wait_for_room(call.lock(), to, session, timeout)) return Sent::PeerDown;
+  if (bytes.size() > Batch::kPartBytes && queues_.admits(to) == Sent::Queued) {
+    call.lock().unlock();
+    copy = Batch::of(bytes);
+    call.lock().lock();
+    if (!wait_for_room(call.lock(), to, session, timeout)) return Sent::PeerDown;
+  }
+  const Sent result = copy ? queues_.send_copy(to, *copy) : queues_.send(to, bytes);
+  if (std::ranges::binary_search(to, id_)) arrived_.notify_all();
+  publish();
+  return result;
+}
+
+/// Returns false if the session has ended, and true if there is room or the timeout has passed.
+bool BlockingNode::wait_for_room(Lock& lock, Destination to, std::uint64_t session,
+                                 std::optional<Timeout>& timeout) {
+  const auto ready = [&] {
+    return queues_.admits(to) != Sent::WouldBlock || queues_.sessions_ended(to) != session ||
+           queues_.phase() != Phase::Open;
+  };
+  if (timeout) wait(lock, settled_, timeout, ready);
+  std::optional<std::uint64_t> progress;
+  for (Timeout stalled{}; !timeout && !ready();) {
+    progress = queues_.progress(to);
+    if (std::optional pause = kDeadlockCheckInterval; wait(lock, settled_, pause, ready)) break;
+    stalled = progress && progress == queues_.progress(to) ? stalled + kDeadlockCheckInterval : 0s;
+    if (stalled > kDeadlockAfter)
+      throw Deadlock(fmt::format(
+          "node {} has waited to send for {} s while its own inbox is full and unread; call "
+          "receive(), from another thread or between sends with a timeout",
+          id_, kDeadlockAfter.count()));
+  }
+  throw_if_ended();
+  return queues_.sessions_ended(to) == session;
+}
+
+std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
+  base::Rope head;
+  std::optional<Event> event;
+  {
+    Call call(*this);
+    wait(call.lock(), arrived_, timeout,
+         [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
+    event = queues_.receive(head);
+    if (!event) throw_if_ended();
+    const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;
+    if (message != nullptr && message->from == id_) settled_.notify_all();
+    publish();
+  }
+  if (!head.empty()) {
+    std::string& bytes = std::get<Message>(event.value()).bytes;
+    bytes = joined(std::move(head), bytes);
+  }
+  return event;
+}
+
+bool BlockingNode::flush(std::optional<Timeout> timeout) {
+  Call call(*this);
+  const Queues::Flush all = queues_.begin_flush();
+  if (bounded(timeout.value_or(kForever)) > 0s && !queues_.is_settled(all)) publish();
+  try {
+    wait(call.lock(), settled_, timeout, [&] { return queues_.is_settled(all); });
+  } catch (...) {
+    call.lock().lock();
+    queues_.cancel_flush();
+    throw;
+  }
+  const bool confirmed = queues_.end_flush(all);
+  throw_if_failed();
+  publish();
+  return confirmed;
+}
+
+bool BlockingNode::wait_for_peers(std::size_t count, std::optional<Timeout> timeout) {
+  Call call(*this);
+  const auto is_open = [this] { return queues_.phase() == Phase::Open; };
+  const bool is_over = wait(call.lock(), settled_, timeout,
+                            [&] { return queues_.alive().size() >= count || !is_open(); });
+  throw_if_failed();
+  return is_over && is_open();
+}
+
+std::vector<int> BlockingNode::alive() {
+  const Lock lock(mutex_);
+  throw_if_failed();
+  return queues_.alive();
+}
+
+PeerStatus BlockingNode::status(int peer) {
+  const Lock lock(mutex_);
+  return queues_.status(checked(peer));
+}
+
+void BlockingNode::disconnect(int peer, Timeout pause) {
+  if (checked(peer) == id_)
+    throw std::invalid_argument(fmt::format("node {} cannot disconnect itself", id_));
+  const Lock lock(mutex_);
+  throw_if_failed();
+  queues_.disconnect(peer, bounded(pause));
+  publish();
+  arrived_.notify_all();
+  settled_.notify_all();
+}
+
+int BlockingNode::descriptor() {
+  const Lock lock(mutex_);
+  is_polled_ = true;
+  publish();
+  return readable_.number();
+}
+
+}  // namespace ovid::mesh

@@ -1,0 +1,252 @@
+#include "sdk/mesh/membership/membership.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/base/check.hpp"
+
+namespace ovid::mesh {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr base::Duration kForgetDown = 1min;
+/// The links need a moment to answer a farewell, and other nodes to stop listing its sender.
+constexpr base::Duration kForgetClosed = 1s;
+/// A member's address stays for this long, so that two claims cannot undo each other's handshakes.
+constexpr base::Duration kAddressTenure = 2s;
+constexpr base::Duration kAskSeedsAlone = 1s;
+constexpr base::Duration kAskPeerPause = 250ms;
+
+/// These pauses grow with the mesh, because every member sends an amount that grows with it too.
+base::Duration seed_pause(std::size_t members) {
+  return std::max<base::Duration>(5s, 50ms * members);
+}
+base::Duration announcement_pause(std::size_t members) {
+  return std::max<base::Duration>(100ms, 10ms * members);
+}
+
+/// Pads each number with zeros, so that "10.0.0.9:3000" is lower than "10.0.0.10:3000".
+std::pair<std::string, std::string> sort_key(const std::string& address) {
+  constexpr std::size_t kDigits = 5;
+  std::string padded;
+  std::size_t digits = 0;
+  for (const char c : address + ' ') {
+    const bool is_digit = std::isdigit(static_cast<unsigned char>(c)) != 0;
+    if (!is_digit && digits > 0 && digits < kDigits)
+      padded.insert(padded.size() - digits, kDigits - digits, '0');
+    digits = is_digit ? digits + 1 : 0;
+    padded += c;
+  }
+  return {padded, address};
+}
+
+/// Returns why two nodes cannot be in one mesh, or an empty string if they can.
+std::string conflict_between(const View& own, const View& other) {
+  if (other.grid != own.grid)
+    return fmt::format("its grid is \"{}\", but this node's is \"{}\"", other.grid, own.grid);
+  if (other.message_bytes_max != own.message_bytes_max)
+    return fmt::format("its message_bytes_max is {}, but this node's is {}",
+                       other.message_bytes_max, own.message_bytes_max);
+  return {};
+}
+
+}  // namespace
+
+Membership::Membership(Config config) : config_(std::move(config)) {
+  if (std::ranges::count(config_.seeds, config_.self.address) > 0) standing_ = Standing::Seed;
+}
+
+View Membership::view() const {
+  View own = config_.self;
+  own.standing = standing_;
+  for (const auto& [id, member] : members_)
+    if (member.is_up() && !member.is_closing) own.up[id] = member.address;
+  return own;
+}
+
+void Membership::schedule_forgetting(Member& member, base::Time at) {
+  member.forget_at = at;
+  forget_at_ = std::min(forget_at_, at);
+}
+
+/// A member that is up keeps its address, and so does this node.
+void Membership::learn(base::Time now, int id, const std::string& address) {
+  const auto known = members_.find(id);
+  if (known != members_.end() && (known->second.address == address || known->second.is_up() ||
+                                  now < known->second.located_at + kAddressTenure))
+    return;
+  if (is_closed_ || address == config_.self.address) return;
+  // A node with another id may have had this address before.
+  std::erase_if(members_, [&](const auto& each) {
+    const Member& member = each.second;
+    return member.address == address && !member.is_up() &&
+           now >= member.located_at + kAddressTenure;
+  });
+  Member& member = members_[id] = {address, now, {}, config_.is_here(address)};
+  schedule_forgetting(member, now + kForgetDown);
+  have_members_changed_ = may_have_news_ = true;
+}
+
+bool Membership::greeted(base::Time now, int id, const wire::Terms& terms) {
+  if (!terms.is_closing && is_plausible_address(terms.address)) learn(now, id, terms.address);
+  const auto known = members_.find(id);
+  if (known == members_.end() || known->second.address != terms.address) return false;
+  Member& member = known->second;
+  if (std::exchange(member.is_closing, terms.is_closing) != terms.is_closing && !member.is_up())
+    schedule_forgetting(member, now + (terms.is_closing ? kForgetClosed : kForgetDown));
+  member.up = terms.up;
+  may_be_behind_ = true;
+  return true;
+}
+
+void Membership::peer_up(int id) {
+  standing_ = Standing::Member;
+  up_.set(static_cast<std::size_t>(id));
+  may_have_news_ = may_be_behind_ = true;
+  // A member that was dropped in this turn loses its link, and so this session, in the next.
+  if (const auto known = members_.find(id); known != members_.end())
+    known->second.forget_at = base::kNever;
+}
+
+void Membership::peer_down(base::Time now, int id) {
+  base::check(up_.test(static_cast<std::size_t>(id)), "only a session that has begun can end");
+  up_.reset(static_cast<std::size_t>(id));
+  may_have_news_ = true;
+  if (const auto known = members_.find(id); known != members_.end()) {
+    Member& member = known->second;
+    schedule_forgetting(member, now + (member.is_closing ? kForgetClosed : kForgetDown));
+  }
+}
+
+std::string Membership::asked(base::Time now, std::string_view question) {
+  const std::optional<View> other = decode_view(question);
+  if (!other || is_closed_) return {};
+  merge(now, *other);
+  return turn_.failure.empty() ? encode(view()) : "";
+}
+
+void Membership::answered(base::Time now, const std::string& address, std::string_view answer) {
+  const std::optional<View> other = decode_view(answer);
+  if (!other) return unanswered(address, "it is closing, or its answer is malformed");
+  asked_.erase(address);
+  if (!is_closed_) merge(now, *other);
+}
+
+void Membership::unanswered(const std::string& address, std::string_view error) {
+  asked_.erase(address);
+  if (std::ranges::count(config_.seeds, address) > 0)
+    turn_.warnings.push_back(fmt::format("seed {}: {}", address, error));
+}
+
+void Membership::merge(base::Time now, const View& other) {
+  const View& self = config_.self;
+  if (const std::string conflict = conflict_between(self, other); !conflict.empty())
+    return turn_.warnings.push_back(
+        fmt::format("node {} at {} is no member: {}", other.id, other.address, conflict));
+  if (other.id == self.id) return contest(other);
+  const auto rival = other.up.find(self.id);
+  if (rival != other.up.end() && rival->second != self.address) {
+    ask(rival->second);
+    if (standing_ != Standing::Member) return;
+  }
+  learn(now, other.id, other.address);
+  for (const auto& [id, address] : other.up) {
+    if (id == self.id) continue;
+    learn(now, id, address);
+    // The question shows the node at that address its rival, which is up here.
+    if (up_.test(static_cast<std::size_t>(id)) && members_.contains(id) &&
+        members_.at(id).address != address)
+      ask(address);
+  }
+}
+
+/// A standing only rises, so two rivals never both fail, however old their views of each other are.
+void Membership::contest(const View& rival) {
+  const View& self = config_.self;
+  if (rival.address == self.address) {
+    standing_ = std::max(standing_, Standing::Seed);
+    return;
+  }
+  const bool is_outranked = rival.standing != standing_
+                                ? rival.standing > standing_
+                                : sort_key(rival.address) < sort_key(self.address);
+  if (is_outranked)
+    turn_.failure = fmt::format("the id {} belongs to a live member at {}{}; choose another id",
+                                self.id, rival.address,
+                                rival.standing == standing_ ? ", and the lower address stays" : "");
+}
+
+void Membership::ask(const std::string& address) {
+  if (address != config_.self.address && asked_.insert(address).second)
+    turn_.to_ask.push_back(address);
+}
+
+void Membership::forget(base::Time now) {
+  if (now >= forget_at_) {
+    if (std::erase_if(members_, [now](const auto& each) { return each.second.forget_at <= now; }) >
+        0)
+      have_members_changed_ = may_have_news_ = may_be_behind_ = true;
+    forget_at_ = base::kNever;
+    for (const auto& [id, member] : members_) forget_at_ = std::min(forget_at_, member.forget_at);
+  }
+  turn_.deadline = std::min(turn_.deadline, forget_at_);
+}
+
+void Membership::ask_seeds(base::Time now) {
+  const base::Duration pause = up_.none() ? kAskSeedsAlone : seed_pause(members_.size());
+  if (!seeds_asked_at_ || now >= *seeds_asked_at_ + pause) {
+    seeds_asked_at_ = now;
+    for (const std::string& seed : config_.seeds) ask(seed);
+  }
+  turn_.deadline = std::min(turn_.deadline, *seeds_asked_at_ + pause);
+}
+
+void Membership::ask_better_informed_peer(base::Time now) {
+  if (may_be_behind_ && now >= may_ask_peer_at_) {
+    may_ask_peer_at_ = now + kAskPeerPause;
+    Ids unknown = ~Ids().set(static_cast<std::size_t>(config_.self.id));
+    for (const auto& [id, member] : members_) unknown.reset(static_cast<std::size_t>(id));
+    const auto informed = std::ranges::find_if(members_, [&](const auto& each) {
+      return each.second.is_up() && (each.second.up & unknown).any();
+    });
+    may_be_behind_ = informed != members_.end();
+    if (may_be_behind_) {
+      informed->second.up.reset();
+      ask(informed->second.address);
+    }
+  }
+  if (may_be_behind_) turn_.deadline = std::min(turn_.deadline, may_ask_peer_at_);
+}
+
+void Membership::announce(base::Time now) {
+  if (may_have_news_ && now >= may_announce_at_) {
+    may_have_news_ = false;
+    may_announce_at_ = now + announcement_pause(members_.size());
+    const auto here =
+        std::ranges::count_if(members_, [](auto& each) { return each.second.is_here; });
+    const Announcement news{up_, 1 + static_cast<int>(here)};
+    if (std::exchange(announced_, news) != news) turn_.announcement = news;
+  }
+  if (may_have_news_) turn_.deadline = std::min(turn_.deadline, may_announce_at_);
+}
+
+Membership::Turn Membership::end_turn(base::Time now) {
+  if (is_closed_) return {};
+  forget(now);
+  ask_seeds(now);
+  ask_better_informed_peer(now);
+  announce(now);
+  if (!turn_.to_ask.empty()) turn_.question = encode(view());
+  if (std::exchange(have_members_changed_, false)) {
+    turn_.members.emplace().emplace(config_.self.id, config_.self.address);
+    for (const auto& [id, member] : members_) turn_.members->emplace(id, member.address);
+  }
+  return std::exchange(turn_, {});
+}
+
+}  // namespace ovid::mesh
