@@ -166,8 +166,9 @@ void Link::hear_farewell(base::Time now, const wire::Envelope& envelope,
                          std::uint64_t last_record) {
   if (!acknowledge(now, envelope))
     return drop(DropReason::Malformed, "an acknowledgement of records that were never sent");
-  if (last_record != session_->received()) return leave_session(now, Cause::Gap);
-  leave_session(now, Cause::PeerLeft, observe::Departure::Farewell);
+  const bool is_whole = last_record == session_->received();
+  leave_session(now, Cause::PeerLeft,
+                is_whole ? observe::Departure::Farewell : observe::Departure::None);
 }
 
 /// Meanwhile its greetings echo only the session that has ended, so that the peer leaves it too.

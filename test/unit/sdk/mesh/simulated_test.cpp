@@ -1,161 +1,133 @@
-// Programs use the library's queues on simulated nodes, through resets, partitions and kills.
+// Programs use the library on simulated nodes. With OVID_LONG=1, the random runs try 30 times as
+// many seeds.
 
-#include <array>
-#include <deque>
-#include <map>
+#include <cstdlib>
 
-#include "../../verify/sim/small_world.hpp"
+#include "programs.hpp"
+#include "scenarios.hpp"
 #include <gtest/gtest.h>
-
-#include "sdk/mesh/queues/bridge.hpp"
 
 namespace ovid::mesh {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint16_t kNodes = 3;
-constexpr std::size_t kLimit = 20'000;
-constexpr std::size_t kPadding = 5000;
-
-/// This is one direction of a session, as its sender sees it.
-struct Channel {
-  std::vector<std::string> sent;
-  std::size_t received = 0;
-  std::size_t unconfirmed = 0;
-};
-
-struct Program {
-  Queues queues{{.nodes = kNodes, .outbox_bytes_max = kLimit, .inbox_bytes_max = kLimit}};
-  std::map<int, Channel*> to;
-  std::map<int, Channel*> from;  // A peer has an entry between its PeerUp and its PeerDown.
-  bool reads = true;
-};
-
-class MeshWorld : sim::SmallWorld {
- public:
-  explicit MeshWorld(std::uint64_t seed) : SmallWorld(kNodes), dice_(seed) {
-    for (std::uint16_t id = 0; id < kNodes; ++id)
-      add(link::Config::for_grid({id}, kNodes, kNodes), [this, id](const sim::Birth&) {
-        programs_[id].emplace();
-        return make_bridge([this, id](const auto& change) { change(programs_[id]->queues); });
-      });
-    for (const auto& each : hosts_) each->start();
-  }
-
-  void run(bool ends_sessions) {
-    for (int step = 0; step < 1500 && !testing::Test::HasFailure(); ++step) {
-      const auto id = static_cast<std::uint16_t>(below(kNodes));
-      const auto other = static_cast<std::uint16_t>((id + 1 + below(kNodes - 1)) % kNodes);
-      for (auto count = below(5); count > 0; --count) send(id, below(3) == 0 ? kAllPeers : other);
-      if (programs_[id]->reads) receive(id, below(20));
-      if (below(80) == 0) programs_[id]->reads = !programs_[id]->reads;
-      if (below(100) == 0) network_.cut({id}, {other});
-      if (ends_sessions && below(60) == 0) end_session({id}, {other});
-      pass(std::chrono::milliseconds(below(20)));
+template <typename Run>
+Counts total_of(std::uint64_t seeds, const Run& run) {
+  Counts total;
+  if (std::getenv("OVID_LONG") != nullptr) seeds *= 30;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) try {
+      const Counts counts = run(seed);
+      total.downs += counts.downs;
+      total.clean_exits += counts.clean_exits;
+      total.blocked_sends += counts.blocked_sends;
+    } catch (const std::exception& error) {
+      ADD_FAILURE() << "seed " << seed << ": " << error.what();
     }
-    for (int round = 0; round < 20; ++round) {
-      pass(500ms);
-      for (std::uint16_t id = 0; id < kNodes; ++id) receive(id);
-    }
-    for (const Channel& channel : channels_)
-      EXPECT_GE(channel.received + channel.unconfirmed, channel.sent.size());
-  }
-
-  int downs = 0;
-  int blocked = 0;
-
- private:
-  std::uint64_t below(std::uint64_t count) { return dice_.next() % count; }
-
-  void pass(base::Duration duration) {
-    for (std::uint16_t id = 0; id < kNodes; ++id)
-      if (programs_[id]->queues.needs_turn()) host({id}).wake(agenda_.now());
-    run_until(now_ += duration);
-  }
-
-  void end_session(base::NodeId id, base::NodeId other) {
-    if (below(2) == 0) {
-      network_.block(id, other);
-      pass(2s);
-      return network_.unblock(id, other);
-    }
-    receive(id.value);  // The inbox has all that the node has confirmed.
-    Program& program = *programs_[id.value];
-    for (const auto& [peer, channel] : program.to)
-      channel->unconfirmed = program.queues.unconfirmed(peer);
-    host(id).kill();
-    host(id).start();
-  }
-
-  void send(std::uint16_t id, int to) {
-    Program& program = *programs_[id];
-    const std::string bytes = std::to_string(++serial_) + std::string(below(kPadding), ' ');
-    const Sent result = program.queues.send(to, bytes);
-    if (result == Sent::WouldBlock) ++blocked;
-    for (int peer = 0; peer < kNodes && result == Sent::Queued; ++peer) {
-      if (to == kAllPeers ? program.queues.admits(peer) == Sent::PeerDown : peer != to) continue;
-      Channel*& channel = program.to[peer];
-      if (channel == nullptr) channel = &channels_.emplace_back();
-      channel->sent.push_back(bytes);
-      channel_of_[{serial_, peer}] = channel;
-    }
-  }
-
-  void receive(std::uint16_t id, std::uint64_t count = UINT64_MAX) {
-    Program& program = *programs_[id];
-    std::size_t bytes = 0;
-    for (; count > 0 && program.queues.has_event(); --count) {
-      const Event event = program.queues.receive().value();
-      if (const auto* up = std::get_if<PeerUp>(&event)) {
-        EXPECT_TRUE(program.from.emplace(up->peer, nullptr).second);
-      } else if (const auto* down = std::get_if<PeerDown>(&event)) {
-        ++downs;
-        EXPECT_EQ(program.from.erase(down->peer), 1);
-        const auto ended = program.to.extract(down->peer);
-        EXPECT_LE(down->unconfirmed, ended ? ended.mapped()->sent.size() : 0);
-        if (ended) ended.mapped()->unconfirmed = down->unconfirmed;
-      } else {
-        check(id, std::get<Message>(event));
-        bytes += std::get<Message>(event).bytes.size();
-      }
-    }
-    // Each peer has a window for the turn that fills the inbox, and for two sessions afterwards.
-    EXPECT_LE(bytes, kLimit + (kLimit + kPadding) * 3 * (kNodes - 1));
-  }
-
-  void check(std::uint16_t id, const Message& message) {
-    Channel* const channel = channel_of_.at({std::stoi(message.bytes), id});
-    Channel* const previous = std::exchange(programs_[id]->from.at(message.from), channel);
-    EXPECT_EQ(previous, channel->received == 0 ? nullptr : channel) << "sessions are mixed";
-    EXPECT_TRUE(message.bytes == channel->sent.at(channel->received++)) << "out of order";
-  }
-
-  sim::SeededRandom dice_;
-  base::Time now_{};
-  std::array<std::optional<Program>, kNodes> programs_;
-  std::deque<Channel> channels_;
-  std::map<std::pair<int, int>, Channel*> channel_of_;  // The key is a serial and its receiver.
-  int serial_ = 0;
-};
+  return total;
+}
 
 TEST(SimulatedMesh, ResetsAndFullInboxesEndNoSessionAndLoseNothing) {
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    SCOPED_TRACE(seed);
-    MeshWorld world(seed);
-    world.run(false);
-    EXPECT_EQ(world.downs, 0);
-    EXPECT_GT(world.blocked, 0);
-  }
+  const Counts total = total_of(10, [](std::uint64_t seed) { return run_fixed_mesh(seed, false); });
+  EXPECT_EQ(total.downs, 0);
+  EXPECT_GT(total.blocked_sends, 0);
 }
 
 TEST(SimulatedMesh, EveryMessageArrivesInItsSessionOrIsCountedAsUnconfirmed) {
-  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
-    SCOPED_TRACE(seed);
-    MeshWorld world(seed);
-    world.run(true);
-    EXPECT_GT(world.downs, 0);
+  const Counts total = total_of(30, [](std::uint64_t seed) { return run_fixed_mesh(seed, true); });
+  EXPECT_GT(total.clean_exits, 0);
+  EXPECT_GT(total.downs, total.clean_exits);
+}
+
+TEST(SimulatedMesh, AnOpenMeshHealsAfterPartitionsRestartsAndMoves) {
+  EXPECT_GT(total_of(10, run_open_mesh).clean_exits, 0);
+}
+
+TEST(SimulatedMesh, EachReadOfAFullInboxLetsItsSenderQueueOneMoreMessage) {
+  World world(2, 1);
+  Programs programs(world, {.nodes = 2, .outbox_bytes_max = 100'000, .inbox_bytes_max = 200'000});
+  for (const int id : {0, 1}) programs.start(id, id);
+  for (int round = 0; round < 10; ++round) {
+    world.pass(1s);
+    while (programs.send(0, {1}, 100) == Sent::Queued) {
+    }
   }
+  programs.receive(1, 2);  // The PeerUp costs less than a message.
+  world.pass(50ms);
+  while (programs.send(0, {1}, 100) == Sent::Queued) {
+  }
+  for (int read = 0; read < 2000; ++read) {
+    ASSERT_EQ(programs.send(0, {1}, 100), Sent::WouldBlock) << read;
+    programs.receive(1, 1);
+    world.pass(50ms);
+    ASSERT_EQ(programs.send(0, {1}, 100), Sent::Queued) << read;
+  }
+}
+
+/// Node 0 is alone on its machine, and node 1 shares one with 99 others, which are absent.
+class SimulatedTimeouts : public testing::Test {
+ protected:
+  static constexpr int kNodes = 101;
+  static constexpr base::Duration kCrowdedSilence = 1400ms;
+
+  /// Returns how long node 0 takes to notice a partition, after a minute without a PeerDown.
+  base::Duration time_to_detect(int peer) {
+    Queues& queues = world_.at(0)->queues;
+    world_.pass(1min);
+    EXPECT_EQ(queues.sessions_ended({&peer, 1}), 0);
+    EXPECT_TRUE(queues.status(peer).up);
+    world_.separate(0, peer, true);
+    const base::Time began = world_.now();
+    while (queues.status(peer).up) world_.pass(10ms);
+    return world_.now() - began;
+  }
+
+  World world_{kNodes, 1};
+};
+
+TEST_F(SimulatedTimeouts, ALinkUsesTheLongerTimeoutAndNoOtherLinkDoes) {
+  world_.start(0, {.id = 0, .nodes = kNodes});
+  world_.start(1, {.id = 1, .nodes = kNodes}, 100);
+  world_.start(2, {.id = 2, .nodes = kNodes});
+  EXPECT_GE(time_to_detect(1), kCrowdedSilence / 2);
+  EXPECT_LE(time_to_detect(2), 610ms);
+}
+
+TEST_F(SimulatedTimeouts, APeerWithoutTermsGetsTheTimeoutOfTheWholeGrid) {
+  world_.start(0, {.id = 0, .nodes = kNodes});
+  world_.start(1, {.id = 1, .nodes = kNodes}, kNodes, [](link::Config& old) { old.terms.reset(); });
+  EXPECT_GE(time_to_detect(1), kCrowdedSilence / 2);
+}
+
+TEST_F(SimulatedTimeouts, ALongerTimeoutSavesHeartbeatsOnBothSides) {
+  const World::Process& hasty = world_.start(0, {.id = 0, .nodes = 2});
+  world_.start(1, {.id = 1, .nodes = 2, .silence = 6s});
+  EXPECT_GE(time_to_detect(1), 3s);
+  EXPECT_LT(hasty.frames_sent, 35);
+}
+
+TEST(SimulatedMesh, NodesWithDifferentMessageLimitsDoNotConnectAndBothSayWhy) {
+  World world(2, 1);
+  const World::Process& small = world.start(0, {.id = 0, .nodes = 2});
+  const World::Process& large = world.start(1, {.id = 1, .nodes = 2, .message_bytes_max = 5 << 20});
+  world.pass(10s);
+  EXPECT_FALSE(small.queues.has_event() || large.queues.has_event());
+  EXPECT_EQ(small.queues.status(1).reason,
+            "its message_bytes_max is 5242880, but this node's is 1048576");
+  EXPECT_EQ(large.queues.status(0).reason,
+            "its message_bytes_max is 1048576, but this node's is 5242880");
+}
+
+TEST(SimulatedMesh, ALongMessageOnASlowPathHoldsUpNoHeartbeat) {
+  World world(2, 1);
+  Programs programs(world, {.nodes = 2, .message_bytes_max = 5 << 20});
+  world.network().quality({0}, {1}, {.rate_bits_per_s = 400'000});
+  for (const int id : {0, 1}) programs.start(id, id);
+  world.pass(1s);
+  ASSERT_EQ(programs.send(0, {1}, 5 << 20), Sent::Queued);
+  world.pass(3min);
+  EXPECT_EQ(programs.receive(1), cost_of(5 << 20));
+  EXPECT_EQ(programs.downs, 0);
 }
 
 }  // namespace
