@@ -3,10 +3,10 @@
 # The shared libraries, with their files for pkg-config and CMake. A library with sanitizers would
 # force them on all its users, so such a build has none.
 install_headers('../include/ovid/mesh.hpp', subdir: 'ovid')
-published = {'ovid-mesh': {'parts': mesh_libraries, 'target': 'ovid::mesh',
-  'description': 'Reliable, ordered messages among a fixed set of nodes, over ZeroMQ'}}
+published = {'ovid-mesh': {'parts': mesh_libraries, 'target': 'ovid::mesh', 'standard': 17,
+  'description': 'Reliable, ordered messages among up to 1000 nodes, over ZeroMQ'}}
 if not mesh_only
-  published += {'ovid': {'parts': libraries, 'target': 'ovid::ovid',
+  published += {'ovid': {'parts': libraries, 'target': 'ovid::ovid', 'standard': 20,
     'description': 'Agents for distributed systems, on ZeroMQ or simulated'}}
 endif
 
@@ -21,12 +21,14 @@ foreach name, each : get_option('b_sanitize') == 'none' ? published : {}
     link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug'],
     link_depends: symbols, version: meson.project_version(), soversion: soversion, install: true))
   # The flags are plain text, so that programs do not need the libraries' own dependencies.
-  import('pkgconfig').generate(name: name, description: each['description'],
+  import('pkgconfig').generate(name: name,
+    description: '@0@ (C++@1@)'.format(each['description'], each['standard']),
     libraries: ['-L${libdir}', '-l' + name])
   foreach file : ['config', 'config-version']
     configure_file(input: file + '.cmake.in', output: name + '-' + file + '.cmake',
       configuration: {'name': name, 'target': each['target'], 'version': meson.project_version(),
-        'soversion': soversion, 'libdir': get_option('prefix') / get_option('libdir'),
+        'soversion': soversion, 'standard': each['standard'],
+        'libdir': get_option('prefix') / get_option('libdir'),
         'includedir': get_option('prefix') / get_option('includedir')},
       install_dir: get_option('libdir') / 'cmake' / name)
   endforeach

@@ -13,6 +13,20 @@ from support.processes import Process
 BUILD = pathlib.Path(os.environ["OVID_BUILD"])
 HELLO = re.search(r"(?s)```cpp\n(.*?)```", (ROOT / "docs/reference/mesh.md").read_text())[1]
 SMALLEST_AGENT_PROGRAM = ROOT / "examples/election/main.cpp"
+CPP_17_PROGRAM = """#include <ovid/mesh.hpp>
+int main() {
+  ovid::mesh::Node node(ovid::mesh::Options{});
+  node.send(0, "to itself");
+  if (std::get<ovid::mesh::Message>(node.receive()).bytes != "to itself") return 1;
+  node.close();
+  try {
+    node.receive(std::chrono::seconds(1));
+  } catch (const ovid::mesh::Closed&) {
+    return 0;
+  }
+  return 2;
+}
+"""
 
 
 class MeshCase(Case):
@@ -59,6 +73,42 @@ class ExamplesTest(MeshCase):
         self.assertIn("the sum of the squares is 338350", ventilator.output())
 
 
+@unittest.skipUnless(shutil.which("cmake"), "needs cmake")
+class PackageTest(MeshCase):
+    def configure(self, *lines):
+        """Returns the messages of a CMake project that sees only the packages of this build."""
+        (self.directory / "CMakeLists.txt").write_text("\n".join(
+            ["cmake_minimum_required(VERSION 3.19)", "project(user NONE)", *lines, ""]))
+        return re.findall(r"-- says (.*)", self.shell("rm -rf out; cmake -S . -B out"))
+
+    @staticmethod
+    def find(package, versions):
+        return f'find_package({package} {versions} QUIET NO_DEFAULT_PATH PATHS "{BUILD}/share")'
+
+    def test_both_ends_of_a_version_range_count(self):
+        [now] = self.configure(self.find("ovid-mesh", ""),
+                               'message(STATUS "says ${ovid-mesh_VERSION}")')
+        expected = {"0.8": 1, now: 1, f"{now} EXACT": 1, "0.8 EXACT": 0, "99": 0,
+                    "0.5...<0.8": 0, "0.5...0.8": 0, f"0.5...<{now}": 0, f"0.5...{now}": 1,
+                    f"{now}...<99": 1, f"{now}...{now}": 1, "98...99": 0}
+        for package in ("ovid-mesh", "ovid"):
+            with self.subTest(package):
+                found = self.configure(*(
+                    f'{self.find(package, versions)}\nmessage(STATUS "says ${{{package}_FOUND}}")'
+                    for versions in expected))
+                self.assertEqual(dict(zip(expected, map(int, found))), expected)
+
+    def test_the_mesh_asks_for_cpp_17_except_in_a_project_of_release_0_8(self):
+        for package, versions, target, standard in (
+                ("ovid-mesh", "", "mesh", 17), ("ovid-mesh", "0.9", "mesh", 17),
+                ("ovid-mesh", "0.8", "mesh", 20), ("ovid", "", "ovid", 20)):
+            with self.subTest(package=package, versions=versions):
+                self.assertEqual(self.configure(
+                    self.find(package, versions),
+                    f"get_target_property(features ovid::{target} INTERFACE_COMPILE_FEATURES)",
+                    'message(STATUS "says ${features}")'), [f"cxx_std_{standard}"])
+
+
 class InstalledTest(MeshCase):
     def setUp(self):
         self.shell('meson install -C "$OVID_BUILD" --no-rebuild --quiet --destdir "$PWD/root"')
@@ -74,6 +124,13 @@ class InstalledTest(MeshCase):
                  for id in (0, 1)]
         self.await_output(nodes[0], "1: hello\n")
         self.assertNotRegex(self.shell(f"readelf -d {self.lib}/libovid-mesh.so"), "lua|curses|ssl")
+
+    def test_a_program_needs_only_cpp_17(self):
+        (self.directory / "old.cpp").write_text(CPP_17_PROGRAM)
+        for compiler in filter(shutil.which, ("c++", "clang++")):
+            self.shell(f"{compiler} -std=c++17 -Wall -Wextra -pedantic -Werror old.cpp -o old "
+                       f"-I{self.prefix}/include -L{self.lib} -lovid-mesh; ./old",
+                       LD_LIBRARY_PATH=self.lib)
 
     @unittest.skipUnless(shutil.which("cmake"), "needs cmake")
     def test_cmake_finds_both_libraries(self):
