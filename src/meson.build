@@ -50,8 +50,14 @@ sdk_mesh = static_library('ovid_sdk_mesh', sdk_mesh_files,
   dependencies: [core_mesh_dep, threads, zmq],
   override_options: split.get('sdk_mesh', unity), build_by_default: false)
 mesh_libraries = [sdk_mesh, core_mesh, platform_mesh, analysis_mesh]
-mesh_dep = declare_dependency(link_with: mesh_libraries, include_directories: public_includes,
-  dependencies: threads)
+# A plugin must not export the libraries' symbols. Some are STB_GNU_UNIQUE, and dlclose() never
+# unloads a module that has provided one.
+mesh_link_args = []
+foreach each : mesh_libraries
+  mesh_link_args += '-Wl,--exclude-libs=lib@0@.a'.format(each.name())
+endforeach
+mesh_dep = declare_dependency(link_with: mesh_libraries, link_args: mesh_link_args,
+  include_directories: public_includes, dependencies: threads)
 if mesh_only
   subdir_done()
 endif
