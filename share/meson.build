@@ -16,9 +16,10 @@ soversion = '.'.join(version[0], version[1])
 foreach name, each : get_option('b_sanitize') == 'none' ? published : {}
   symbols = meson.current_source_dir() / 'lib' + name + '.map'
   # Debuggers get the names of functions but not their lines, which would make linking much slower.
+  # The resolver's detached threads may outlive a plugin, so dlclose() must leave their code mapped.
   set_variable('lib' + name.underscorify(), shared_library(name,
     link_whole: each['parts'],
-    link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug'],
+    link_args: ['-Xlinker', '--version-script=' + symbols, '-Wl,--strip-debug,-z,nodelete'],
     link_depends: symbols, version: meson.project_version(), soversion: soversion, install: true))
   # The flags are plain text, so that programs do not need the libraries' own dependencies.
   import('pkgconfig').generate(name: name,

@@ -10,4 +10,19 @@ if get_option('b_sanitize') == 'none'
       depends: [ovid_labs, mesh_chat, mesh_ventilator, name == 'installed' ? installable : []],
       suite: name == 'from source' ? long_nightly : regular_system)
   endforeach
+
+  with_libovid_mesh = {'include_directories': public_includes, 'link_with': libovid_mesh}
+  mesh_member = executable('mesh_member', 'member.cpp', kwargs: with_libovid_mesh,
+    override_options: test_options)
+  member_env = {'MESH_MEMBER': mesh_member.full_path()}
+
+  plugin_host = executable('plugin_host', 'plugin_host.cpp', dependencies: dependency('dl'),
+    override_options: test_options)
+  plugin_shared = shared_module('plugin_shared', 'plugin.cpp', kwargs: with_libovid_mesh)
+  plugin_static = shared_module('plugin_static', 'plugin.cpp', dependencies: mesh_dep)
+  test('library/plugin', python, args: ['-B', files('plugin_test.py')],
+    env: member_env + {'PLUGIN_HOST': plugin_host.full_path(),
+      'PLUGIN_SHARED': plugin_shared.full_path(), 'PLUGIN_STATIC': plugin_static.full_path()},
+    depends: [mesh_member, plugin_host, plugin_shared, plugin_static], suite: regular_system,
+    timeout: 300)
 endif
