@@ -73,6 +73,41 @@ class ExamplesTest(MeshCase):
         self.assertIn("the sum of the squares is 338350", ventilator.output())
 
 
+class VentilatorTest(MeshCase):
+    def node(self, *arguments):
+        return self.start(BUILD / "mesh-ventilator", *arguments)
+
+    def assert_done(self, ventilator):
+        self.assertEqual((ventilator.wait(TIMEOUT), ventilator.error_output()), (0, ""))
+        done = re.findall(r"has done job (\d+)", ventilator.output())
+        self.assertEqual(sorted(map(int, done)), list(range(1, 101)))
+        self.assertIn("the sum of the squares is 338350", ventilator.output())
+
+    def test_workers_join_leave_and_die_and_the_rest_exit_with_the_ventilator(self):
+        early, ventilator = self.node(999), self.node(0)
+        self.await_output(ventilator, "worker 999 has done")
+        early.terminate()
+        self.await_output(ventilator, "worker 999 has left")
+        self.assertEqual(early.wait(TIMEOUT), 0)
+        doomed = self.node(17)
+        self.await_output(ventilator, "worker 17 has done")
+        doomed.kill()
+        self.await_output(ventilator, "worker 17 has died")
+        workers = [self.node(id) for id in (17, 999, *range(1, 7))]
+        self.assert_done(ventilator)
+        for worker in workers:
+            if f"worker {worker.args[1]} has joined" in ventilator.output().split("has died")[1]:
+                self.assertEqual((worker.wait(TIMEOUT), worker.error_output()), (0, ""))
+
+    def test_the_workers_of_a_dead_ventilator_wait_for_the_next(self):
+        worker, doomed = self.node(1), self.node(0)
+        self.await_output(doomed, "worker 1 has done")
+        doomed.kill()
+        doomed.wait()
+        self.await_output(self.node(0), "worker 1 has done")
+        self.assertTrue(worker.running())
+
+
 @unittest.skipUnless(shutil.which("cmake"), "needs cmake")
 class PackageTest(MeshCase):
     def configure(self, *lines):

@@ -4,7 +4,7 @@ if get_option('b_sanitize') == 'none'
     env: {'OVID_BUILD': meson.project_build_root()}, depends: installable,
     suite: nightly_system, timeout: 300)
   foreach name, case : {'examples': 'ExamplesTest', 'installed': 'InstalledTest',
-      'packages': 'PackageTest', 'from source': 'FromSourceTest'}
+      'packages': 'PackageTest', 'ventilator': 'VentilatorTest', 'from source': 'FromSourceTest'}
     test('library/mesh ' + name, python, args: ['-B', files('mesh_test.py'), case],
       env: {'OVID_BUILD': meson.project_build_root()}, timeout: 900,
       depends: [ovid_labs, mesh_chat, mesh_ventilator, name == 'installed' ? installable : []],
