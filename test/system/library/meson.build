@@ -25,4 +25,10 @@ if get_option('b_sanitize') == 'none'
       'PLUGIN_SHARED': plugin_shared.full_path(), 'PLUGIN_STATIC': plugin_static.full_path()},
     depends: [mesh_member, plugin_host, plugin_shared, plugin_static], suite: regular_system,
     timeout: 300)
+
+  mesh_process = executable('mesh_process', 'process.cpp', kwargs: with_libovid_mesh,
+    dependencies: threads, override_options: test_options)
+  test('library/process', python, args: ['-B', files('process_test.py')],
+    env: member_env + {'MESH_PROCESS': mesh_process.full_path()},
+    depends: [mesh_member, mesh_process], suite: regular_system, timeout: 300)
 endif
