@@ -1,7 +1,8 @@
-"""A node fits into its process.
+"""A node fits into its process, and says what is wrong with a port.
 
 $MESH_PROCESS names the built process.cpp."""
 import os
+import socket
 import unittest
 
 from support import PATIENCE, eventually, isolate
@@ -35,6 +36,30 @@ class StaticNodeTest(Case):
 
     def test_main_returns_while_a_thread_waits_in_receive(self):
         self.check("receive", SESSION)
+
+
+class TakenPortTest(Case):
+    def error(self, **options):
+        return self.own(Member(0, base_port=4000, **options)).error()
+
+    def test_the_error_names_the_node_whose_feed_may_hold_it(self):
+        for holder, newcomer in (("127.0.0.1", "127.0.0.1"), ("127.0.0.2", "0.0.0.0")):
+            with self.subTest(holder=holder, newcomer=newcomer):
+                node = self.own(Member(0, host=holder))
+                node.expect_line("started")
+                self.assertEqual(self.error(bind=newcomer),
+                                 "possible conflict with the feed of a node at port 3000: "
+                                 f"mesh port 4000 on {newcomer} is taken")
+                node.leave()
+
+    def test_no_feed_is_suspected_without_a_listener_1000_ports_below(self):
+        self.own(socket.create_server(("127.0.0.1", 4000)))
+        self.assertEqual(self.error(), "mesh port 4000 on 127.0.0.1 is taken")
+
+    def test_no_feed_is_suspected_on_an_address_that_feeds_do_not_use(self):
+        self.own(Member(0)).expect_line("started")
+        self.own(socket.create_server(("127.0.0.2", 4000)))
+        self.assertEqual(self.error(host="127.0.0.2"), "mesh port 4000 on 127.0.0.2 is taken")
 
 
 if __name__ == "__main__":
