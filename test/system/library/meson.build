@@ -31,4 +31,9 @@ if get_option('b_sanitize') == 'none'
   test('library/process', python, args: ['-B', files('process_test.py')],
     env: member_env + {'MESH_PROCESS': mesh_process.full_path()},
     depends: [mesh_member, mesh_process], suite: regular_system, timeout: 300)
+
+  test('library/hosts', python, args: ['-B', files('hosts_test.py')], env: member_env,
+    depends: mesh_member, suite: regular_system, timeout: 300)
+  test('library/hosts long', python, args: ['-B', files('hosts_test.py'), 'PartitionTest'],
+    depends: mesh_member, is_parallel: false, kwargs: long_test + {'env': member_env + long_env})
 endif
