@@ -32,6 +32,13 @@ if get_option('long_tests')
   endif
 endif
 
+if get_option('b_sanitize') == 'none'  # otherwise there is no library
+  # Its first run builds the mesh of the previous release.
+  test('upgrade/previous_mesh', python, args: ['-B', files('previous_mesh_test.py')],
+    env: ovid_env + member_env, depends: mesh_member, suite: ['long', 'upgrade'],
+    is_parallel: false, timeout: 900)
+endif
+
 # The build directory holds the headers of the next release, which this program must not see.
 formats = executable('formats', 'formats.cpp', override_options: test_options,
   implicit_include_directories: false,
