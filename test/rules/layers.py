@@ -146,7 +146,8 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, *_COMMANDS, "platform/web",
             "verify/explore/stepper", "app/launch"},
     "sdk/mesh": {*_NODE, *_DRIVERS, "platform/os", "sdk/mesh/membership", "sdk/mesh/queues"},
-    "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim"},
+    "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim",
+                   "sdk/mesh"},
     "bench": {*_BELOW_COMMANDS, "app", "sdk/mesh"},
 }
 
@@ -194,7 +195,7 @@ _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
-         "src/sdk/python/module.cpp")
+         "src/sdk/python/mesh_module.cpp", "src/sdk/python/module.cpp")
 # These implement the seam, an installed header, the families of the store's commands, or half a
 # class.
 _NO_HEADER = re.compile(r"src/agents/legacy_json/\w+\.cpp|src/agents/kinds/agent_kinds\.cpp"

@@ -38,7 +38,7 @@ def _not_runnable(name: str, source: bytes, executable: bool) -> Iterator[Findin
 def _wrong_python(name: str, source: bytes) -> Iterator[Finding]:
     try:
         compile(source, name, "exec", dont_inherit=True)
-        uses_package = re.search(rb"^import ovid$", source, re.MULTILINE)
+        uses_package = re.search(rb"^(import ovid$|from ovid import )", source, re.MULTILINE)
         ast.parse(source, name, feature_version=PACKAGE_LEAST if uses_package else PYTHON_LEAST)
     except (SyntaxError, ValueError) as error:
         yield Finding(name, getattr(error, "lineno", None) or 1, f"is not Python: {error}")

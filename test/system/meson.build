@@ -97,6 +97,7 @@ if python_package.length() > 0
       quick],
     ['sdk/python', ['boxes', 'durable', 'entity_client', 'loading', 'named_modules', 'peers', 'time',
       'values', 'workflow_api']],
+    ['sdk/python', ['mesh'], {'depends': [python_package, mesh_chat]}],
     ['sdk/go', ['go', 'go_module', 'go_page']],
     ['sdk/examples', ['assistant', 'chat_room', 'operator_decisions', 'readme', 'shops', 'trips']],
     ['sdk/examples', ['tutorial'], {'timeout': 600}],
@@ -121,7 +122,7 @@ if python_package.length() > 0
     endforeach
   endforeach
   test('sdk/newest_runtimes', python, args: newest_runner,
-    depends: [python_package, ovid], suite: 'long', timeout: 3600)
+    depends: [python_package, ovid, mesh_chat], suite: 'long', timeout: 3600)
 
   package_long = package + long + {'env': package_env + long_env}
   installing = package_long + {'depends': installable, 'timeout': 3600}

@@ -29,5 +29,6 @@ python_files = files(
   'simulation.cpp',
   'watchdog.cpp',
 )
+python_mesh_files = files('mesh_module.cpp')
 subdir('ovid')
 python_package += python_link

@@ -57,11 +57,24 @@ class Commands(unittest.TestCase):
 
     def test_the_wheel_has_its_libraries_and_their_licenses(self):
         files = importlib.metadata.files("ovid-agents")
-        [module] = [each.locate() for each in files if each.match("ovid/_native*.so")]
-        for line in subprocess.check_output(["ldd", module], text=True).splitlines():
-            self.assertTrue(GLIBC.search(line) or "/ovid_agents.libs/" in line, line)
+        for name in ("_mesh", "_native"):
+            [module] = [each.locate() for each in files if each.match(f"ovid/{name}*.so")]
+            for line in subprocess.check_output(["ldd", module], text=True).splitlines():
+                self.assertTrue(GLIBC.search(line) or "/ovid_agents.libs/" in line, line)
         licensed = {each.parent.name for each in files if each.match("third-party/*/*")}
         self.assertLessEqual({"libsodium", "libstdcxx", "lua-cjson", "lua5.1", "zeromq3"}, licensed)
+
+    def test_two_nodes_of_the_mesh_exchange_an_encrypted_message(self):
+        from ovid import mesh
+        pairs = [mesh.generate_key_pair() for _ in range(2)]
+        first, second = (
+            self.enterContext(mesh.Node(id, 2, secret_key=pair.secret_key,
+                                        public_keys=[each.public_key for each in pairs]))
+            for id, pair in enumerate(pairs))
+        self.assertEqual([first.receive(TIMEOUT), second.receive(TIMEOUT)],
+                         [mesh.PeerUp(1), mesh.PeerUp(0)])
+        first.send(1, b"hello")
+        self.assertEqual(second.receive(TIMEOUT), mesh.Message(0, b"hello"))
 
     def test_openssl_looks_for_its_files_where_none_can_exist(self):
         [library] = [each for each in importlib.metadata.files("ovid-agents")

@@ -3,7 +3,7 @@
 usage: newest_runtimes.py BUILD_DIRECTORY [ARGUMENT OF PYTEST...]
 
 The default is the tests of the Python package.
-Only the extension module is compiled again; it is linked with the libraries of the build."""
+Only the extension modules are compiled again; they are linked with the libraries of the build."""
 import os
 import pathlib
 import shlex
@@ -32,9 +32,14 @@ def package_tests():
 
 
 def build_package(build, python, package):
+    built = (build / "src/python/ovid").resolve()
+    shutil.copytree(built, package, ignore=shutil.ignore_patterns("*.so", "*.so.p"))
+    for module in built.glob("*.so"):
+        build_module(build, python, module, package)
+
+
+def build_module(build, python, module, package):
     """Repeats ninja's last two commands for the module, with other headers and other outputs."""
-    [module] = (build / "src/python/ovid").resolve().glob("_native.*.so")
-    shutil.copytree(module.parent, package, ignore=shutil.ignore_patterns("_native.*.so*"))
     commands = [shlex.split(line) for line in lines_of(
         "ninja", "-C", build, "-t", "commands", module.relative_to(build))]
     link = commands[-1]
@@ -45,7 +50,7 @@ def build_package(build, python, package):
     first_flag = next(index for index, word in enumerate(compiler) if word.startswith("-"))
     compiler[first_flag:first_flag] = [f"-isystem{each}" for each in headers]
     outputs = {unit: package / "unit.o", unit + ".d": package / "unit.d",
-               str(module.relative_to(build)): package / "_native.so"}
+               str(module.relative_to(build)): package / f"{module.name.partition('.')[0]}.so"}
     for words in (compiler + ["-O0", "-Wno-error"], link):
         subprocess.run([outputs.get(word, word) for word in words], cwd=build, check=True)
 

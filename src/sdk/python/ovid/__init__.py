@@ -6,14 +6,20 @@ For an application, subclass `Entity` in a module, and name that in a service fi
 
 For a protocol, subclass `Agent`, name the class as ``type = "python:module.Class"``, test it with
 `simulate`, start it with ``ovid grid FILE``, and call it with `Client`.
+
+For messages between processes of your own, without agents, see `ovid.mesh`.
 """
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from . import mesh as mesh  # noqa: F401
     from ._api import *  # noqa: F401, F403
     from ._api import __version__ as __version__  # noqa: F401
 else:
     def __getattr__(name: str) -> object:
         """Loads all public names at once. The command restarts before it needs any of them."""
+        if name == "mesh":  # It needs none of them.
+            from importlib import import_module
+            return import_module("ovid.mesh")
         if not name.startswith("_") or name in ("__all__", "__version__"):
             __dir__()
         if name not in globals():

@@ -21,8 +21,8 @@ subpackages = {
   '_command': ['command', 'journal_stream', 'needs', 'runtime'],
 }
 package_files = {
-  'ovid': ['__init__.py', '__main__.py', '_api.py', '_native.pyi', '_public_modules.py',
-    '_pytest.py', 'py.typed'],
+  'ovid': ['__init__.py', '__main__.py', '_api.py', '_mesh.pyi', '_native.pyi',
+    '_public_modules.py', '_pytest.py', 'mesh.py', 'py.typed'],
 }
 foreach subpackage, modules : subpackages
   names = []
@@ -34,13 +34,19 @@ endforeach
 
 # src/app/python_handover.cpp and _testing/launch.py know this path.
 private_dir = 'lib/ovid/python'
+# meson-python ignores the option `strip`.
+module_link_args = ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []]
+module_place = get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir / 'ovid'}
 python_package += package_python.extension_module('_native', python_files,
-  link_whole: libraries,
-  # meson-python ignores the option `strip`.
-  link_args: ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []],
+  link_whole: libraries, link_args: module_link_args,
   dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],
-  install: true,
-  kwargs: get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir / 'ovid'})
+  install: true, kwargs: module_place)
+# It is never unloaded, because the lookup of a host name may outlive its node.
+python_package += package_python.extension_module('_mesh', python_mesh_files,
+  link_with: mesh_libraries, link_args: [module_link_args, '-Wl,-z,nodelete'],
+  gnu_symbol_visibility: 'inlineshidden',
+  dependencies: [core_mesh_dep, threads, zmq, python_headers.as_system(), pybind11],
+  install: true, kwargs: module_place)
 package_sources = []
 foreach directory, names : package_files
   package_sources += names

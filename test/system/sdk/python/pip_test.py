@@ -37,7 +37,9 @@ def test_pip_installs_the_module_and_the_command(tmp_path, monkeypatch, install)
                     "ovid new shop --python; cd shop; ovid test")
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid/py.typed"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/ovid_agents-*.dist-info"))
-    assert ".symtab" not in shell(tmp_path, "readelf -S venv/lib/*/site-packages/ovid/_native*.so")
+    assert ".symtab" not in shell(tmp_path, "readelf -S venv/lib/*/site-packages/ovid/*.so")
+    assert shell(tmp_path, "venv/bin/python -c 'import ovid.mesh; node = ovid.mesh.Node(); "
+                           "node.send(0, bytes(1)); print(node.receive().from_)'") == "0\n"
     with Service((ROOT / "examples/store.toml").read_text()) as store:
         store.spawn("grid", "grid", store.file)
         store.wait_healthy()
