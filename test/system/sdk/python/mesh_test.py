@@ -8,6 +8,7 @@ import gc
 import inspect
 import math
 import os
+import pathlib
 import pickle
 import queue
 import re
@@ -28,6 +29,7 @@ from support.hosts import ETC, with_mounts
 from support.processes import Process
 
 MIB = 1 << 20
+CHAT = ROOT / "examples/mesh/chat.py"
 PRELUDE = """\
 import os, signal, sys, threading
 from ovid import mesh
@@ -511,3 +513,35 @@ def test_the_log_may_raise_exceptions_and_close_the_node(make, monkeypatch):
     make(1, 2)
     wait_until(lambda: "peer 1" in str(errors) and "1 unread message" in str(errors), "the errors")
     assert list(node) == []
+
+
+@pytest.fixture
+def chat(own):
+    def start(*command, stdin=subprocess.PIPE):
+        return own(Process(command, stdin=stdin, bufsize=0))
+
+    return start
+
+
+def test_the_example_chats_with_that_in_cpp(chat):
+    ours = chat(sys.executable, CHAT, 0, 2)
+    ours.stdin.write(b"first\nfrom Python\n")
+    theirs = chat(pathlib.Path(os.environ["OVID_BUILD"], "mesh-chat"), 1, 2)
+    wait_until(lambda: "0: first\n0: from Python\n" in theirs.output(), "the lines of Python")
+    theirs.stdin.write(b"from C++\n")
+    wait_until(lambda: "1: from C++\n" in ours.output(), "the line of C++")
+    ours.stdin.close()
+    assert result_of(ours) == (0, "1 has joined\n1: from C++\n", "")
+    wait_until(lambda: "0 has left (closed)" in theirs.output(), "the clean exit")
+
+
+def test_the_example_sends_a_file_and_ends_cleanly_at_ctrl_c(chat, tmp_path):
+    (tmp_path / "lines").write_text("".join(f"{number}\n" for number in range(1000)))
+    listener = chat(sys.executable, CHAT, 0, 2)
+    with (tmp_path / "lines").open() as lines:
+        assert chat(sys.executable, CHAT, 1, 2, stdin=lines).wait(TIMEOUT) == 0
+    wait_until(lambda: "1 has left (closed)" in listener.output(), "the clean exit")
+    listener.send_signal(signal.SIGINT)
+    status, output, errors = result_of(listener)
+    assert (status, errors) == (130, "")
+    assert output.splitlines()[1:-1] == [f"1: {number}" for number in range(1000)]
