@@ -198,7 +198,8 @@ class Node {
   PeerStatus status(int peer) const;
 
   /// Ends the session at once, with a PeerDown on both sides, and begins none with that peer during
-  /// the pause. Throws std::invalid_argument if the id is not that of another node.
+  /// the pause. Throws std::invalid_argument if the id is not that of another node. It has no
+  /// effect once close() has been called.
   void disconnect(int peer, Timeout pause = std::chrono::seconds(10));
   /// Ends every wait, confirms what has arrived, flushes for at most Options::linger, tells the
   /// peers, logs what remains and frees the port. Unread events are discarded. It may be called

@@ -280,6 +280,8 @@ void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
 }
 
 void Link::end_session(base::Time now, Cause cause, observe::Departure departure) {
+  if (shared_.is_closing && cause == Cause::PeerLeft && departure == observe::Departure::None)
+    departure = observe::Departure::Closing;
   departure_ = departure;
   const Evidence evidence = detector_.evidence(now, cause, own_node());
   const std::uint64_t held = shared_.keeper.peer_ends(peer_);

@@ -41,6 +41,7 @@ enum class Departure : std::uint8_t {
   None,
   Farewell,      ///< The peer has closed its node, and all its records have arrived.
   Disconnected,  ///< This node's program has ended the session.
+  Closing,       ///< This node is closing, and the peer has answered its farewell.
 };
 
 /// A session has ended, with the evidence and with the account of its records.

@@ -25,6 +25,7 @@ std::string limit(const SessionEnded& e) {
 std::string evidence(const SessionEnded& e) {
   if (e.departure == Departure::Farewell) return "the peer has closed its node";
   if (e.departure == Departure::Disconnected) return "this node has disconnected it";
+  if (e.departure == Departure::Closing) return "this node is closing";
   const double silent_ms = base::in_ms(e.silent);
   switch (e.cause) {
     case base::EndCause::Refused:

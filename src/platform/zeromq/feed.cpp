@@ -91,7 +91,7 @@ std::string why_not(const std::string& endpoint, int error) {
 }  // namespace
 
 Feed::Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoint,
-           observe::Chronicle& chronicle)
+           observe::Chronicle& chronicle, disk::Descriptor listener)
     : self_(self),
       endpoint_(endpoint),
       chronicle_(chronicle),
@@ -101,8 +101,10 @@ Feed::Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoi
   socket_.set(zmq::sockopt::sndhwm, kEventsMax);
   socket_.set(zmq::sockopt::maxmsgsize, kSubscriptionMax);
   socket_.set(zmq::sockopt::xpub_verboser, true);
+  if (listener) socket_.set(zmq::sockopt::use_fd, listener.number());
   if (!endpoint.empty() && !try_bind(socket_, endpoint))
     throw base::CannotStart(why_not(endpoint, zmq_errno()));
+  listener.release();  // libzmq now owns it.
 }
 
 Feed::~Feed() {

@@ -27,9 +27,10 @@ namespace ovid::net {
 class Feed final : private observe::Sink {
  public:
   /// Binds the endpoint, or throws CannotStart. Listeners are not authenticated, so it must be one
-  /// of this machine. If it is empty, only poll() delivers events.
+  /// of this machine. If it is empty, only poll() delivers events. A `listener` is a socket that
+  /// listens at the endpoint already.
   Feed(zmq::context_t& context, base::NodeId self, const std::string& endpoint,
-       observe::Chronicle& chronicle);
+       observe::Chronicle& chronicle, disk::Descriptor listener = {});
   ~Feed();
   Feed(const Feed&) = delete;
   Feed& operator=(const Feed&) = delete;

@@ -34,8 +34,6 @@ constexpr std::size_t kBytesPerTurn = 30'000;
 /// For the lookup of a node's own name, if the node can start without it, and if it cannot.
 constexpr std::chrono::seconds kOwnNameTimeout{2};
 constexpr std::chrono::seconds kRequiredNameTimeout{30};
-/// Debian's installer maps the machine's own name to this address in /etc/hosts.
-constexpr std::string_view kDebianOwnAddress = "127.0.1.1";
 
 bool lists_key(const std::vector<std::string>& keys, std::string_view key) {
   return std::find(keys.begin(), keys.end(), key) != keys.end();

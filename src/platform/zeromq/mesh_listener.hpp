@@ -23,6 +23,9 @@
 
 namespace ovid::net {
 
+/// Debian's installer maps the machine's own name to this address in /etc/hosts.
+inline constexpr std::string_view kDebianOwnAddress = "127.0.1.1";
+
 /// The node's own host name leads to no address that it can listen on.
 struct UnusableHost : base::CannotStart {
   using CannotStart::CannotStart;

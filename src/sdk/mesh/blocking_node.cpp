@@ -76,12 +76,10 @@ BlockingNode::~BlockingNode() {
   settled_.wait(lock, [this] { return calls_ == 0 && queues_.phase() == Phase::Stopped; });
 }
 
-/// Waits until `ready` or a failure, and deducts the time from the timeout. Returns false after the
-/// timeout.
+/// Deducts its time from the timeout, and returns false once that has passed.
 template <typename Ready>
-bool BlockingNode::wait(Lock& lock, std::condition_variable& changed,
-                        std::optional<Timeout>& timeout, const Ready& ready) {
-  const auto is_over = [&] { return ready() || failure_; };
+bool BlockingNode::wait_until(Lock& lock, std::condition_variable& changed,
+                              std::optional<Timeout>& timeout, const Ready& is_over) {
   while (!is_over()) {
     const base::Duration left = bounded(timeout.value_or(kForever));
     if (left == 0s) return false;
@@ -98,13 +96,23 @@ bool BlockingNode::wait(Lock& lock, std::condition_variable& changed,
   return true;
 }
 
+/// A failure of the node ends this wait too.
+template <typename Ready>
+bool BlockingNode::wait(Lock& lock, std::condition_variable& changed,
+                        std::optional<Timeout>& timeout, const Ready& ready) {
+  return wait_until(lock, changed, timeout, [&] { return ready() || failure_; });
+}
+
 void BlockingNode::close() {
   if (is_inherited()) return;
   Call call(*this);
   if (queues_.phase() != Phase::Open) {
     // A signal handler that the interrupt check runs must not wait for its own thread.
     if (closer_ == std::this_thread::get_id()) return;
-    return settled_.wait(call.lock(), [this] { return queues_.phase() == Phase::Stopped; });
+    std::optional<Timeout> forever;
+    wait_until(call.lock(), settled_, forever,
+               [this] { return queues_.phase() == Phase::Stopped; });
+    return;
   }
   closer_ = std::this_thread::get_id();
   std::exception_ptr interruption;

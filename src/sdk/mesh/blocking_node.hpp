@@ -63,6 +63,9 @@ class BlockingNode {
   template <typename Ready>
   bool wait(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
             const Ready& ready);
+  template <typename Ready>
+  bool wait_until(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
+                  const Ready& is_over);
   void linger(Lock& lock);
   void stop(Lock& lock);
   void update(const std::function<void(Queues&)>& change);

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 #include <utility>
+#include <vector>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -48,9 +49,13 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
 
 void NodeThread::open_feed(int port) {
   if (port > 65535) return warn(fmt::format("no feed: there is no port {}", port));
+  constexpr int kBacklog = 100;
   try {
-    loop_->serve(
-        feed_.emplace(context_, self_, fmt::format("tcp://127.0.0.1:{}", port), chronicle_));
+    disk::Descriptor listener(net::listen_at({"127.0.0.1", port}, kBacklog, 0));
+    const int number = listener.number();
+    loop_->serve(feed_.emplace(context_, self_, fmt::format("tcp://127.0.0.1:{}", port), chronicle_,
+                               std::move(listener)));
+    feed_port_ = number;
   } catch (const base::CannotStart& error) {
     warn(fmt::format("no feed: {}", error.what()));
   }
@@ -81,15 +86,18 @@ void NodeThread::run() {
   close_sockets();
 }
 
-/// A forked child has a copy of the listening socket, which would keep the port taken. A shutdown
+/// A forked child has copies of the listening sockets, which would keep the ports taken. A shutdown
 /// ends the listening for all copies, but libzmq must have let go of the socket first.
 void NodeThread::close_sockets() {
-  const disk::Descriptor port(fcntl(loop_->port_descriptor(), F_DUPFD_CLOEXEC, 0));
+  std::vector<disk::Descriptor> ports;
+  for (const int port : {loop_->port_descriptor(), feed_port_})
+    ports.emplace_back(fcntl(port, F_DUPFD_CLOEXEC, 0));
   feed_.reset();
   loop_.reset();
   discovery_.reset();
   context_.close();
-  if (port) shutdown(port.number(), SHUT_RDWR);
+  for (const disk::Descriptor& port : ports)
+    if (port) shutdown(port.number(), SHUT_RDWR);
 }
 
 void NodeThread::read(const observe::Event& event) {

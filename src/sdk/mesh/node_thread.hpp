@@ -60,6 +60,7 @@ class NodeThread final : private observe::Reader {
   std::optional<Discovery> discovery_;
   std::optional<net::Loop> loop_;
   std::optional<net::Feed> feed_;
+  int feed_port_ = -1;  // The listening socket of the feed, which libzmq owns.
   std::thread thread_;
 };
 

@@ -144,16 +144,18 @@ void require_reachable(const net::MeshConfig& mesh, const std::vector<net::Addre
   // A fixed mesh on loopback may reach other hosts through tunnels.
   if (is_loopback ? !mesh.is_open : mesh.bind || !net::is_loopback_host(listens_on)) return;
   const std::optional<net::Address> remote = find_remote(others, own);
-  if (!remote) return;
-  if (is_loopback)
+  if (is_loopback && remote)
     throw std::invalid_argument(fmt::format(
         "the seed {} is on another host, which cannot reach this node at the loopback address {}; "
         "set `host` to an address of this machine on that network",
         net::text_of(*remote), own));
-  throw base::CannotStart(fmt::format(
-      "{} resolves to the loopback address {} here, so {} cannot connect; set the option `bind` to "
-      "\"0.0.0.0\" or to an address of this machine, or correct /etc/hosts",
-      own, listens_on, remote->host));
+  // The first seed of an open mesh knows no other host yet.
+  if (remote || (!is_loopback && mesh.is_open && listens_on == net::kDebianOwnAddress))
+    throw base::CannotStart(
+        fmt::format("{} resolves to the loopback address {} here, so other hosts cannot connect; "
+                    "set the option "
+                    "`bind` to \"0.0.0.0\" or to an address of this machine, or correct /etc/hosts",
+                    own, listens_on));
 }
 
 link::Config checked_links(const Settings& settings, const Options& options, int nodes_here) {

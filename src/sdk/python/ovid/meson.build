@@ -34,16 +34,17 @@ endforeach
 
 # src/app/python_handover.cpp and _testing/launch.py know this path.
 private_dir = 'lib/ovid/python'
-# meson-python ignores the option `strip`.
-module_link_args = ['-Wl,--exclude-libs,ALL', get_option('wheel') ? '-Wl,--strip-all' : []]
+# meson-python ignores the option `strip`. A lookup of a host name may outlive its node, so the
+# modules are never unloaded.
+module_link_args = ['-Wl,--exclude-libs,ALL,-z,nodelete',
+  get_option('wheel') ? '-Wl,--strip-all' : []]
 module_place = get_option('wheel') ? {'subdir': 'ovid'} : {'install_dir': private_dir / 'ovid'}
 python_package += package_python.extension_module('_native', python_files,
   link_whole: libraries, link_args: module_link_args,
   dependencies: [app_dep, nlohmann_json, python_headers.as_system(), pybind11],
   install: true, kwargs: module_place)
-# It is never unloaded, because the lookup of a host name may outlive its node.
 python_package += package_python.extension_module('_mesh', python_mesh_files,
-  link_with: mesh_libraries, link_args: [module_link_args, '-Wl,-z,nodelete'],
+  link_with: mesh_libraries, link_args: module_link_args,
   gnu_symbol_visibility: 'inlineshidden',
   dependencies: [core_mesh_dep, threads, zmq, python_headers.as_system(), pybind11],
   install: true, kwargs: module_place)

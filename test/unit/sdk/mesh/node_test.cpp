@@ -83,6 +83,15 @@ class MeshNode : public testing::Test {
     return nodes;
   }
 
+  /// A member of an open mesh, on the port with that number. The one on port 0 is the seed.
+  Options member(int id, int port) const {
+    Options open = options(id, 1);
+    open.peers = {{id, address(port)}};
+    open.seeds = {address(0)};
+    return open;
+  }
+  std::string address(int port) const { return "127.0.0.1:" + std::to_string(ports_.mesh(port)); }
+
   net_test::Ports ports_;
 };
 
@@ -180,7 +189,9 @@ TEST_F(MeshNode, AKillEndsAWaitingSendAndCountsTheUnconfirmedMessages) {
   waitpid(worker, nullptr, 0);
   EXPECT_EQ(waiting.get(), Sent::PeerDown);
   EXPECT_FALSE(node.flush(kLong));
-  EXPECT_EQ(next<PeerDown>(node).unconfirmed, queued);
+  const PeerDown down = next<PeerDown>(node);
+  EXPECT_EQ(down.unconfirmed, queued);
+  EXPECT_FALSE(down.clean());
 }
 
 TEST_F(MeshNode, TheDestructorDeliversWhatIsQueued) {
@@ -188,7 +199,7 @@ TEST_F(MeshNode, TheDestructorDeliversWhatIsQueued) {
   for (int i = 0; i < 50; ++i) nodes[1].send(0, numbered(i));
   nodes.pop_back();
   for (int i = 0; i < 50; ++i) ASSERT_TRUE(next<Message>(nodes[0]).bytes == numbered(i));
-  EXPECT_EQ(next<PeerDown>(nodes[0]).peer, 1);
+  EXPECT_TRUE(next<PeerDown>(nodes[0]).clean());
   EXPECT_EQ(nodes[0].broadcast("nobody"), Sent::PeerDown);
 }
 
@@ -205,6 +216,145 @@ TEST_F(MeshNode, TheDestructorConfirmsWhatHasArrivedAndLogsWhatRemains) {
   EXPECT_TRUE(nodes[0].flush(kLong));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "unconfirmed messages for peer 0", log);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "unread messages", log);
+}
+
+TEST_F(MeshNode, CloseEndsEveryWaitAndLeavesTheCounts) {
+  auto nodes = connect(2);
+  Node& node = nodes[0];
+  const int count = fill(node, 1);
+  std::vector<std::jthread> waits;
+  waits.emplace_back([&] { EXPECT_THROW(node.receive(), Closed); });
+  waits.emplace_back([&] { EXPECT_THROW(node.send(1, "waits"), Closed); });
+  waits.emplace_back([&] { EXPECT_THROW((void)node.broadcast("waits", kLong), Closed); });
+  waits.emplace_back([&] { EXPECT_FALSE(node.wait_for_peers(2, kLong)); });
+  waits.emplace_back([&] { EXPECT_FALSE(node.flush(kLong)); });
+  waits.emplace_back([&] { EXPECT_TRUE(is_readable(node, kLong)), node.close(); });
+  node.close();
+  waits.clear();
+  EXPECT_THROW(node.receive(0s), Closed);
+  EXPECT_FALSE(node.flush(kLong));
+  EXPECT_TRUE(node.alive().empty());
+  const PeerStatus status = node.status(1);
+  EXPECT_EQ(status.sent, count);
+  EXPECT_GT(status.unconfirmed_bytes, kMessageBytesMax / 2);
+  EXPECT_NO_THROW(Node(options(0, 2))) << "the port is still taken";
+}
+
+TEST_F(MeshNode, AnExitIsCleanExactlyIfEverythingHasArrived) {
+  for (const bool has_backlog : {false, true}) {
+    auto nodes = connect(2, [](Options& each) { each.outbox_bytes_max = 64 << 20; });
+    const int count = has_backlog ? 5000 : 50;
+    for (int i = 0; i < count; ++i) nodes[1].send(0, numbered(i));
+    ASSERT_TRUE(has_backlog || nodes[1].flush(kLong));
+    nodes[1].close();
+    int received = 0;
+    Event event = nodes[0].receive();
+    for (; std::holds_alternative<Message>(event); event = nodes[0].receive()) ++received;
+    EXPECT_EQ(std::get<PeerDown>(event).clean(), received == count);
+    EXPECT_EQ(nodes[1].flush(0s), !has_backlog);
+  }
+}
+
+TEST_F(MeshNode, OneThreadWakesAnotherWithAMulticastThatIncludesItsOwnNode) {
+  auto nodes = connect(3);
+  auto woken = std::async(std::launch::async, [&] { return next<Message>(nodes[0]); });
+  EXPECT_EQ(nodes[0].multicast({2, 0, 2}, "wake"), Sent::Queued);
+  EXPECT_EQ(woken.get().from, 0);
+  EXPECT_EQ(next<Message>(nodes[2]).bytes, "wake");
+  EXPECT_TRUE(nodes[0].flush(kLong));
+  EXPECT_EQ(nodes[1].status(0).received, 0);
+  const PeerStatus status = nodes[2].status(0);
+  EXPECT_TRUE(status.up && status.reason.empty() && status.round_trip > 0s);
+  EXPECT_EQ(status.received, 1);
+  EXPECT_EQ(status.address, address(0));
+}
+
+TEST_F(MeshNode, ADisconnectionFreesABroadcastFromAHungReaderUntilThePauseEnds) {
+  auto nodes = connect(3);
+  fill(nodes[0], 2);
+  auto waiting = std::async(std::launch::async, [&] { return nodes[0].broadcast("goes on"); });
+  nodes[0].disconnect(2, 1h);
+  EXPECT_EQ(waiting.get(), Sent::Queued);
+  EXPECT_EQ(next<Message>(nodes[1]).bytes, "goes on");
+  EXPECT_GT(next<PeerDown>(nodes[0]).unconfirmed, 0);
+  Event event = nodes[2].receive();
+  while (std::holds_alternative<Message>(event)) event = nodes[2].receive();
+  EXPECT_FALSE(std::get<PeerDown>(event).clean());
+  EXPECT_FALSE(nodes[0].wait_for_peers(2, 500ms));
+  nodes[0].disconnect(2, 0s);
+  EXPECT_TRUE(nodes[0].wait_for_peers(2, kLong));
+}
+
+TEST_F(MeshNode, LongMessagesArriveWholeAndInOrderThroughResets) {
+  constexpr std::size_t kLongest = 24 << 20;
+  auto nodes = connect(2, [](Options& each) { each.message_bytes_max = kLongest; });
+  // The sizes lie around the ends of the parts in which a sender and a receiver keep a message.
+  const std::vector<std::size_t> sizes{kLongest,  1'052'576, 1'052'577, 0,       1'056'768,
+                                       1'056'769, 2'105'152, 7,         kLongest};
+  std::string pattern(kLongest, '\0');
+  for (std::size_t at = 0; at < kLongest; ++at) pattern[at] = static_cast<char>(at % 251);
+  const std::jthread sender([&] {
+    for (const std::size_t size : sizes)
+      ASSERT_EQ(nodes[0].multicast({0, 1}, {pattern.data(), size}, kLong), Sent::Queued);
+  });
+  for (const std::size_t size : sizes) {
+    const std::string_view expected(pattern.data(), size);
+    ASSERT_TRUE(next<Message>(nodes[0]).bytes == expected) << size;
+    net_test::cut_connections_to(ports_.mesh(1));
+    ASSERT_TRUE(next<Message>(nodes[1]).bytes == expected) << size;
+  }
+}
+
+TEST_F(MeshNode, MembersFindEachOtherThroughASeedAndMayReturnAtAnotherAddress) {
+  Node early(member(999, 1));
+  Node seed(member(5, 0));
+  std::optional<Node> mover(member(17, 2));
+  for (Node* const node : {&early, &seed, &*mover}) ASSERT_TRUE(node->wait_for_peers(2, kLong));
+  EXPECT_EQ(early.alive(), (std::vector{5, 17}));
+  EXPECT_EQ(early.send(3, "unknown"), Sent::PeerDown);
+  EXPECT_EQ(early.status(3).reason, "not a member");
+
+  Node rival(member(17, 3));
+  expect_error<std::runtime_error>("live member at " + address(2), [&] { rival.receive(kLong); });
+  rival.close();
+  EXPECT_EQ(early.status(17).address, address(2));
+
+  mover.emplace(member(17, 3));
+  ASSERT_TRUE(mover->wait_for_peers(2, kLong));
+  EXPECT_EQ(mover->send(999, "moved"), Sent::Queued);
+  for (int ups = 0; ups < 2; ++ups) next<PeerUp>(early);
+  EXPECT_TRUE(next<PeerDown>(early).clean());
+  EXPECT_EQ(next<PeerUp>(early).peer, 17);
+  EXPECT_EQ(next<Message>(early).bytes, "moved");
+  EXPECT_EQ(early.status(17).address, address(3));
+}
+
+TEST_F(MeshNode, OnlyANodeWithTheSharedKeyJoinsAndAFixedMeshAdmitsNobody) {
+  const auto expect_refusal = [this](const std::string& key, const std::string& why) {
+    std::promise<std::string> warning;
+    Options wrong = member(2, 2);
+    wrong.secret_key = key;
+    wrong.log = [&warning, is_first = true](std::string_view line) mutable {
+      if (line.find("seed ") != std::string_view::npos && std::exchange(is_first, false))
+        warning.set_value(std::string(line));
+    };
+    const Node stranger(wrong);
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, why, warning.get_future().get());
+    EXPECT_EQ(stranger.status(0).address, "");
+  };
+  {
+    const Node fixed(options(0, 3));
+    expect_refusal("", "admits nobody");
+  }
+  Options first = member(0, 0);
+  Options second = member(1, 1);
+  first.secret_key = second.secret_key = generate_key_pair().secret_key;
+  Node seed(first);
+  Node joiner(second);
+  ASSERT_TRUE(seed.wait_for_peers(1, kLong));
+  expect_refusal("", "only one side uses keys");
+  expect_refusal(generate_key_pair().secret_key, "another secret_key");
+  EXPECT_EQ(seed.status(2).address, "");
 }
 
 TEST_F(MeshNode, KeysAdmitOnlyTheirOwners) {
@@ -244,14 +394,25 @@ TEST_F(MeshNode, ErrorsNameTheValue) {
       {"my grid", {.grid = "my grid"}},
       {"(ms) 5", {.silence = 5ms}},
       {"inbox_bytes_max 9", {.inbox_bytes_max = 9}},
-      {"secret_key", {.secret_key = "short"}}};
+      {"secret_key", {.secret_key = "short"}},
+      {"message_bytes_max 1073741825", {.message_bytes_max = (1 << 30) + 1}},
+      {"id 1000", {.id = 1000, .seeds = {"localhost:1"}}},
+      {"seeds[1] \"beta\"", {.seeds = {"localhost:1", "beta"}}},
+      {"seed 192.0.2.1:3000", {.seeds = {"192.0.2.1:3000"}}},
+      {"\"0.0.0.0\"", {.host = "0.0.0.0", .seeds = {"localhost:1"}}}};
   for (const auto& each : bad)
     expect_error<std::invalid_argument>(each.first, [&each] { return Node(each.second); });
   Node node(options(0, 2));
   expect_error<std::runtime_error>(std::to_string(ports_.mesh()),
                                    [&] { return Node(options(0, 2)); });
-  for (const int peer : {-1, 2})
-    expect_error<std::invalid_argument>(std::to_string(peer), [&] { node.send(peer, ""); });
+  for (const int peer : {-1, 2}) {
+    const std::string value = std::to_string(peer);
+    expect_error<std::invalid_argument>(value, [&] { node.send(peer, ""); });
+    expect_error<std::invalid_argument>(value, [&] { node.multicast({1, peer}, ""); });
+    expect_error<std::invalid_argument>(value, [&] { node.status(peer); });
+    expect_error<std::invalid_argument>(value, [&] { node.disconnect(peer); });
+  }
+  expect_error<std::invalid_argument>("itself", [&] { node.disconnect(0); });
   expect_error<std::invalid_argument>("1048577",
                                       [&] { node.broadcast(numbered(1, kMessageBytesMax)); });
 }
