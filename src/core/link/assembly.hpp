@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "core/wire/body.hpp"
@@ -25,8 +24,9 @@ class Assembly {
     return add_piece(record);
   }
   /// A message above wire::kContentsBytesMax is kept in parts of about that size, so that no record
-  /// causes a longer copy. add() returns the last part, and this function the ones before it.
-  std::vector<std::string> take_head() { return std::exchange(head_, {}); }
+  /// causes a longer copy. add() returns the last part, and this function the ones before it,
+  /// which the caller must take away.
+  std::vector<std::string>& head() { return head_; }
   /// Forgets the message that add() returned last.
   void release() {
     if (!unfinished_ && !message_.empty()) message_ = {};

@@ -127,7 +127,7 @@ class Link {
   void confirm(std::size_t held) {
     if (session_->confirm(held)) want_ping();
   }
-  std::vector<std::string> take_head() { return session_->take_head(); }
+  std::vector<std::string>& head() { return session_->head(); }
   void say_farewell();
   /// The node's timeouts or terms have changed. Precondition: up(), and the node has terms.
   void announce(base::Time now);

@@ -82,9 +82,9 @@ class LinkManager final : private SessionKeeper {
 
   // The mesh library controls its links with these functions. They require Config::terms.
 
-  /// Returns the earlier parts (Assembly::take_head) of the message that the listener is being
+  /// Returns the earlier parts (Assembly::head) of the message that the listener is being
   /// given.
-  std::vector<std::string> take_head(base::NodeId from) { return link(from).take_head(); }
+  std::vector<std::string>& head(base::NodeId from) { return links_[from.value].head(); }
   /// Lets all messages of a peer that is up be acknowledged, except the last `held`.
   void confirm(base::NodeId peer, std::size_t held) { link(peer).confirm(held); }
   /// Makes settle() end the session, and begins none with that peer before `until`.

@@ -79,7 +79,7 @@ class Session {
     if (message && awaits_confirmation_) unconfirmed_.push_back(received_);
     return message;
   }
-  std::vector<std::string> take_head() { return assembly_.take_head(); }
+  std::vector<std::string>& head() { return assembly_.head(); }
   /// Confirms all messages but the last `held`. Returns whether that releases one that the previous
   /// call has held, so that no arrival is about to cause its acknowledgement.
   bool confirm(std::size_t held);

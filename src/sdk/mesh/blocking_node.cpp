@@ -32,13 +32,18 @@ base::Duration bounded(Timeout timeout) {
 
 }  // namespace
 
-/// Holds the lock for a call that may wait, and makes the destructor wait for that call.
+/// Holds the lock for a call that changes the queues, and makes the destructor wait for that call.
 class BlockingNode::Call {
  public:
   explicit Call(BlockingNode& node) : node_(node), lock_(node.mutex_) { ++node_.calls_; }
   ~Call() {
     if (!lock_) lock_.lock();
     if (--node_.calls_ == 0 && node_.queues_.phase() == Phase::Stopped) node_.settled_.notify_all();
+    if (!node_.publish()) return;
+    // The thread would wake up only to wait for the lock. Without that, the node may be gone.
+    const Alarm alarm = node_.thread_.alarm();
+    lock_.unlock();
+    alarm.ring();
   }
   Lock& lock() { return lock_; }
 
@@ -83,6 +88,7 @@ bool BlockingNode::wait_until(Lock& lock, std::condition_variable& changed,
   while (!is_over()) {
     const base::Duration left = bounded(timeout.value_or(kForever));
     if (left == 0s) return false;
+    if (publish()) thread_.alarm().ring();
     const Clock::time_point began = Clock::now();
     const bool was_woken = changed.wait_for(
         lock, check_ ? std::min(left, bounded(kInterruptCheckInterval)) : left, is_over);
@@ -128,14 +134,12 @@ void BlockingNode::close() {
 void BlockingNode::linger(Lock& lock) {
   queues_.enter(Phase::Lingering);
   const Queues::Flush all = queues_.begin_flush();
-  publish();
   arrived_.notify_all();
   settled_.notify_all();
   std::optional<Timeout> left = linger_;
   std::optional<Timeout> grace = kCloseGrace;
   wait(lock, settled_, left, [&] { return queues_.is_settled(all); });
   queues_.enter(Phase::Leaving);
-  publish();
   wait(lock, settled_, grace, [this] { return queues_.alive().empty(); });
   wait(lock, settled_, left, [this] { return !queues_.awaits_departure(); });
 }
@@ -165,23 +169,25 @@ void BlockingNode::update(const std::function<void(Queues&)>& change) {
   change(queues_);
   const bool has_event = queues_.has_event() || failure_;
   is_woken_ = false;
-  publish();
+  const bool wakes = publish();
   lock.unlock();
+  if (wakes) thread_.alarm().ring();
   if (has_event) arrived_.notify_all();
   settled_.notify_all();
 }
 
-/// Every change of the queues ends with this function.
-void BlockingNode::publish() {
-  if (!is_woken_ && queues_.needs_turn()) {
-    is_woken_ = true;
-    thread_.wake();
+/// Runs after each change of the queues, before the lock is released. Sets the level of the
+/// descriptor, and returns whether the caller must wake the node's thread.
+bool BlockingNode::publish() {
+  if (is_polled_ && is_readable_ != (queues_.is_readable() || failure_)) {
+    is_readable_ = !is_readable_;
+    eventfd_t count = 1;
+    is_readable_ ? eventfd_write(readable_.number(), count)
+                 : eventfd_read(readable_.number(), &count);
   }
-  if (!is_polled_ || is_readable_ == (queues_.is_readable() || failure_)) return;
-  is_readable_ = !is_readable_;
-  eventfd_t count = 1;
-  is_readable_ ? eventfd_write(readable_.number(), count)
-               : eventfd_read(readable_.number(), &count);
+  const bool wakes = !is_woken_ && queues_.needs_turn();
+  is_woken_ = is_woken_ || wakes;
+  return wakes;
 }
 
 void BlockingNode::throw_if_failed() const {
@@ -221,21 +227,27 @@ Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional
     throw std::invalid_argument(
         fmt::format("a message of {} bytes exceeds the limit of {}; raise message_bytes_max",
                     bytes.size(), message_bytes_max_));
-  std::optional<Batch> copy;
   Call call(*this);
-  const std::uint64_t session = queues_.sessions_ended(to);
-  // Another thread may read the PeerDown while this one waits or copies.
-  if (!wait_for_room(call.lock(), to, session, timeout)) return Sent::PeerDown;
-  if (bytes.size() > Batch::kPartBytes && queues_.admits(to) == Sent::Queued) {
-    call.lock().unlock();
-    copy = Batch::of(bytes);
-    call.lock().lock();
-    if (!wait_for_room(call.lock(), to, session, timeout)) return Sent::PeerDown;
-  }
-  const Sent result = copy ? queues_.send_copy(to, *copy) : queues_.send(to, bytes);
+  throw_if_ended();
+  const bool is_slow = bytes.size() > Batch::kPartBytes || queues_.admits(to) == Sent::WouldBlock;
+  const Sent result =
+      is_slow ? send_slowly(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
   if (std::ranges::binary_search(to, id_)) arrived_.notify_all();
-  publish();
   return result;
+}
+
+/// Releases the lock to wait for room, and to copy a long message. Meanwhile the session may end,
+/// and another thread may even read its PeerDown.
+Sent BlockingNode::send_slowly(Lock& lock, Destination to, std::string_view bytes,
+                               std::optional<Timeout> timeout) {
+  const std::uint64_t session = queues_.sessions_ended(to);
+  if (!wait_for_room(lock, to, session, timeout)) return Sent::PeerDown;
+  if (bytes.size() <= Batch::kPartBytes || queues_.admits(to) != Sent::Queued)
+    return queues_.send(to, bytes);
+  lock.unlock();
+  const Batch copy = Batch::of(bytes);
+  lock.lock();
+  return wait_for_room(lock, to, session, timeout) ? queues_.send_copy(to, copy) : Sent::PeerDown;
 }
 
 /// Returns false if the session has ended, and true if there is room or the timeout has passed.
@@ -246,9 +258,8 @@ bool BlockingNode::wait_for_room(Lock& lock, Destination to, std::uint64_t sessi
            queues_.phase() != Phase::Open;
   };
   if (timeout) wait(lock, settled_, timeout, ready);
-  std::optional<std::uint64_t> progress;
   for (Timeout stalled{}; !timeout && !ready();) {
-    progress = queues_.progress(to);
+    const std::optional<std::uint64_t> progress = queues_.progress(to);
     if (std::optional pause = kDeadlockCheckInterval; wait(lock, settled_, pause, ready)) break;
     stalled = progress && progress == queues_.progress(to) ? stalled + kDeadlockCheckInterval : 0s;
     if (stalled > kDeadlockAfter)
@@ -272,7 +283,6 @@ std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
     if (!event) throw_if_ended();
     const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;
     if (message != nullptr && message->from == id_) settled_.notify_all();
-    publish();
   }
   if (!head.empty()) {
     std::string& bytes = std::get<Message>(event.value()).bytes;
@@ -284,7 +294,6 @@ std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
 bool BlockingNode::flush(std::optional<Timeout> timeout) {
   Call call(*this);
   const Queues::Flush all = queues_.begin_flush();
-  if (bounded(timeout.value_or(kForever)) > 0s && !queues_.is_settled(all)) publish();
   try {
     wait(call.lock(), settled_, timeout, [&] { return queues_.is_settled(all); });
   } catch (...) {
@@ -294,7 +303,6 @@ bool BlockingNode::flush(std::optional<Timeout> timeout) {
   }
   const bool confirmed = queues_.end_flush(all);
   throw_if_failed();
-  publish();
   return confirmed;
 }
 
@@ -321,18 +329,16 @@ PeerStatus BlockingNode::status(int peer) {
 void BlockingNode::disconnect(int peer, Timeout pause) {
   if (checked(peer) == id_)
     throw std::invalid_argument(fmt::format("node {} cannot disconnect itself", id_));
-  const Lock lock(mutex_);
+  const Call call(*this);
   throw_if_failed();
   queues_.disconnect(peer, bounded(pause));
-  publish();
   arrived_.notify_all();
   settled_.notify_all();
 }
 
 int BlockingNode::descriptor() {
-  const Lock lock(mutex_);
+  const Call call(*this);
   is_polled_ = true;
-  publish();
   return readable_.number();
 }
 

@@ -58,6 +58,8 @@ class BlockingNode {
   BlockingNode(const Options& options, const Settings& settings, InterruptCheck check);
   int checked(int peer) const;
   Sent send_to(Destination to, std::string_view bytes, std::optional<Timeout> timeout);
+  Sent send_slowly(Lock& lock, Destination to, std::string_view bytes,
+                   std::optional<Timeout> timeout);
   bool wait_for_room(Lock& lock, Destination to, std::uint64_t session,
                      std::optional<Timeout>& timeout);
   template <typename Ready>
@@ -69,7 +71,7 @@ class BlockingNode {
   void linger(Lock& lock);
   void stop(Lock& lock);
   void update(const std::function<void(Queues&)>& change);
-  void publish();
+  [[nodiscard]] bool publish();
   void throw_if_failed() const;
   void throw_if_ended() const;
 
@@ -86,7 +88,7 @@ class BlockingNode {
   std::mutex mutex_;  // It guards the members of this paragraph.
   Queues queues_;
   std::optional<std::string> failure_;
-  int calls_ = 0;           // The calls that may wait, and that the destructor waits for.
+  int calls_ = 0;           // The calls that the destructor must wait for.
   bool is_polled_ = false;  // Until the program asks for `readable_`, it costs no system calls.
   bool is_readable_ = false;
   bool is_woken_ = false;   // The thread will look at the queues again.

@@ -24,6 +24,10 @@ disk::Descriptor make_eventfd() {
   return event;
 }
 
+void Alarm::ring() const {
+  eventfd_write(descriptor(), 1);
+}
+
 NodeThread::NodeThread(const Options& options, const Settings& settings,
                        const WithQueues& with_queues, OnFailure on_failure)
     : self_(settings.mesh.self),
@@ -33,7 +37,7 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
   const net::BlockedSignals blocked;
   stream_.give(*this, observe::Kinds::at_least(base::Severity::Info));
   // The loop finds its I/O thread by name, and the number of a descriptor is unique in the process.
-  context_.set(zmq::ctxopt::thread_name_prefix, wake_.number() + 1);
+  context_.set(zmq::ctxopt::thread_name_prefix, alarm_.descriptor() + 1);
   with_queues([&settings](Queues& queues) { queues.locate(settings.addresses); });
   std::optional<OpenMesh> open;
   if (settings.membership) open.emplace(discovery_.emplace(context_, settings).open_mesh());
@@ -61,23 +65,19 @@ void NodeThread::open_feed(int port) {
   }
 }
 
-void NodeThread::wake() const {
-  eventfd_write(wake_.number(), 1);
-}
-
 void NodeThread::stop() {
   if (!thread_.joinable()) return;
   stops_ = true;
-  wake();
+  alarm_.ring();
   thread_.join();
 }
 
 void NodeThread::run() {
   pthread_setname_np(pthread_self(), "ovid-mesh");
   try {
-    loop_->run(wake_.number(), [this] {
+    loop_->run(alarm_.descriptor(), [this] {
       eventfd_t count = 0;
-      eventfd_read(wake_.number(), &count);
+      eventfd_read(alarm_.descriptor(), &count);
       return stops_.load();
     });
   } catch (const std::exception& error) {

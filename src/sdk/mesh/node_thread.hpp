@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -23,6 +24,17 @@ namespace ovid::mesh {
 /// Returns a nonblocking eventfd, or throws CannotStart.
 disk::Descriptor make_eventfd();
 
+/// Makes a loop take a turn. Any thread may ring it, and a copy may outlive the loop.
+class Alarm {
+ public:
+  int descriptor() const { return event_->number(); }
+  void ring() const;
+
+ private:
+  std::shared_ptr<const disk::Descriptor> event_ =
+      std::make_shared<disk::Descriptor>(make_eventfd());
+};
+
 class NodeThread final : private observe::Reader {
  public:
   /// The thread calls this if the loop ends with an error, such as a lack of memory.
@@ -33,8 +45,7 @@ class NodeThread final : private observe::Reader {
              OnFailure on_failure);
   ~NodeThread() override { stop(); }
 
-  /// Makes the loop take a turn. Any thread may call it.
-  void wake() const;
+  const Alarm& alarm() const { return alarm_; }
   /// Ends the thread, which closes the sockets.
   void stop();
   /// Logs a warning. The thread must not be running.
@@ -50,7 +61,7 @@ class NodeThread final : private observe::Reader {
   const base::NodeId self_;
   const std::function<void(std::string_view)> log_;
   const OnFailure on_failure_;
-  const disk::Descriptor wake_ = make_eventfd();
+  const Alarm alarm_;
   std::atomic<bool> stops_ = false;
   net::SystemRandom random_;
   observe::FlapWatch flaps_;

@@ -62,15 +62,18 @@ class Bridge final : public agent::Agent {
  private:
   void collect(const agent::Message& message) {
     const int from = message.from.node.value;
-    if (std::vector<std::string> parts = links_->take_head(message.from.node); !parts.empty()) {
-      base::Rope head;
-      for (std::string& part : parts) head.push_back(base::Bytes::of(std::move(part)));
-      return arrived_.push_back({from, Batch::of(std::move(head), message.contents)});
-    }
+    if (!links_->head(message.from.node).empty()) return collect_long(message);
     if (arrived_.empty() || arrived_.back().from != from ||
         !arrived_.back().batch.has_room(message.contents.size()))
       arrived_.push_back({from});
     arrived_.back().batch.push(message.contents);
+  }
+
+  void collect_long(const agent::Message& message) {
+    base::Rope head;
+    for (std::string& part : std::exchange(links_->head(message.from.node), {}))
+      head.push_back(base::Bytes::of(std::move(part)));
+    arrived_.push_back({message.from.node.value, Batch::of(std::move(head), message.contents)});
   }
 
   void peer_up(base::NodeId peer) {
