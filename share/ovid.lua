@@ -151,6 +151,10 @@ local function add_record(tree, range, e, k, goes_on)
   local contents = size > 0 and readable(range(#head, size)) or ""
   if e.greeting then
     tree:add(fields.hello, range, contents)
+    if k == 1 and e.hello and contents:find("^terms") then
+      e.hello = e.hello .. (contents:find(" last_record=") and ", farewell" or ", terms")
+      return
+    end
     local nodes, grid = contents:match("^hello (%d+) ([%w._-]*)$")
     if not nodes then return "a greeting does not name a grid" end
     e.hello = ("hello, %s nodes%s"):format(nodes, grid == "" and "" or ", grid " .. grid)

@@ -17,6 +17,15 @@ class MessagesTest(CableTest):
             "1 -> 0  records 5..7, ack 12", "1 -> 0  record 8, ack 0",
             "1 -> 0  ping, ack 13, asks"])
 
+    def test_a_greeting_may_have_terms_and_be_a_farewell(self) -> None:
+        capture = Capture()
+        capture.connect().send(*(
+            zmtp.message([zmtp.envelope(1, 0, count=2, marks=4),
+                          zmtp.body(b"msg 1 hello 3 ", b"msg 1 terms silence_ms=600" + more)])
+            for more in (b"", b" closing=1 last_record=7")))
+        self.assertEqual(self.infos(capture), ["1 -> 0  hello, 3 nodes, terms",
+                                               "1 -> 0  hello, 3 nodes, farewell"])
+
     def test_every_field_of_an_envelope_has_a_name(self) -> None:
         capture = Capture()
         capture.connect().send(records(b"a", b"b", first=1 << 40, ack=7, marks=2 | 25 << 2,
