@@ -135,7 +135,7 @@ struct Options {
 
 /// A send without a timeout throws this, and queues nothing, once it has waited for 10 s while its
 /// own node's inbox was full and unread, and the peer confirmed nothing. The peer is probably
-/// waiting for this node in turn.
+/// waiting for this node in turn. A send to oneself does so after 10 s without a read.
 class Deadlock : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
@@ -186,7 +186,8 @@ class Node {
   /// Waits until each message that was queued before the call is confirmed, or its session has
   /// ended. Returns false after the timeout, or if a session has ended with unconfirmed messages.
   /// After such a loss, it returns false at least once without timing out, and for as long as the
-  /// PeerDown is unread. After close(), it does not wait.
+  /// PeerDown is unread. A flush during close() ends with the linger, and a later one does not
+  /// wait.
   bool flush(Timeout timeout);
 
   /// Returns the peers that are up now, in ascending order. Their events may still be unread.

@@ -63,6 +63,7 @@ void Link::disconnected(base::Time now) {
 
 void Link::refused(base::Time now) {
   dialer_.refused();
+  has_echoed_ = false;
   if (negotiation_) negotiation_->forget_peer();
   shared_.stream.tell(observe::ConnectionRefused{peer_});
   if (session_) end_session(now, Cause::Refused);
@@ -92,6 +93,7 @@ void Link::greet(base::Time now) {
     shared_.stream.tell(observe::EpochDrawn{peer_, handshake_.offer()});
   wire::Envelope hello = handshake_.greeting(shared_.config.self, peer_, shared_.incarnation);
   if (negotiation_ && !negotiation_->may_echo(hello.to_incarnation)) hello.to_epoch = {};
+  if (hello.to_epoch != base::Epoch{} && !refuses_sessions(now)) has_echoed_ = true;
   send_greeting(now, hello, negotiation_ && negotiation_->reads_terms(hello.to_incarnation));
   if (!session_) shared_.timers.set({Kind::Hello, peer_}, now + handshake_.pause(shared_.config));
 }
@@ -172,9 +174,11 @@ void Link::hear_farewell(base::Time now, const wire::Envelope& envelope,
 }
 
 /// Meanwhile its greetings echo only the session that has ended, so that the peer leaves it too.
+/// A closing node completes a handshake that is under way, because that peer needs a farewell too.
 bool Link::refuses_sessions(base::Time now) const {
   const auto pause = shared_.paused_until.find(peer_);
-  return shared_.is_closing || (pause != shared_.paused_until.end() && now < pause->second);
+  return (shared_.is_closing && !has_echoed_) ||
+         (pause != shared_.paused_until.end() && now < pause->second);
 }
 
 std::string Link::failure() const {
@@ -266,6 +270,7 @@ void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
   detector_.arrived(now, envelope, own_node());
   detector_.session_began(now, own_node());
   dialer_.session_began();
+  has_echoed_ = false;
   shared_.timers.cancel({Kind::Hello, peer_});
   shared_.timers.cancel({Kind::Connect, peer_});
   shared_.timers.set({Kind::Silence, peer_}, now + config().silence);
@@ -401,6 +406,8 @@ PeerState Link::state() const {
   state.round_trip = dialer_.round_trip();
   state.silence_limit = detector_.limit();
   state.departure = departure_;
+  state.is_handshaking = is_handshaking();
+  state.has_conflict = negotiation_ && !negotiation_->conflict().empty();
   if (!session_) return state;
   state.reads_terms = negotiation_ && negotiation_->has_terms();
   state.session = session_->name();

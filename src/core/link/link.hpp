@@ -132,7 +132,12 @@ class Link {
   /// The node's timeouts or terms have changed. Precondition: up(), and the node has terms.
   void announce(base::Time now);
   /// Stops a handshake that is under way, because the node refuses sessions from now on.
-  void cancel_handshake() { handshake_.cancel(); }
+  void cancel_handshake() {
+    handshake_.cancel();
+    has_echoed_ = false;
+  }
+  /// Whether the peer may have begun a session that this node has yet to begin.
+  bool is_handshaking() const { return has_echoed_ && !session_; }
   /// Queues a batch. Precondition: there is a session.
   void push(const Batch& batch);
   /// Whether a batch with so many bytes would be handed over at once, a part of it at least.
@@ -232,6 +237,7 @@ class Link {
   Ledger ended_;  // of the sessions before the present one
   observe::Departure departure_ = observe::Departure::None;
   int skipped_ticks_ = 0;
+  bool has_echoed_ = false;  // A greeting has echoed the peer's epoch since a session last began.
 };
 
 }  // namespace ovid::link

@@ -152,7 +152,8 @@ void LinkManager::disconnect(base::NodeId peer, base::Time until) {
 
 void LinkManager::close(base::Time now) {
   shared_.is_closing = true;
-  for (const base::NodeId peer : peers_) link(peer).cancel_handshake();
+  for (const base::NodeId peer : peers_)
+    if (!link(peer).is_handshaking()) link(peer).cancel_handshake();
   for (const base::NodeId peer : fan_out_.peers()) link(peer).announce(now);
 }
 

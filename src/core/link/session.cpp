@@ -33,7 +33,7 @@ bool Session::confirm(std::size_t held) {
   const bool releases = held < unconfirmed_.size();
   if (held == 0) unconfirmed_.clear();
   while (unconfirmed_.size() > held) unconfirmed_.pop_front();
-  return std::exchange(was_holding_, held > 0) && releases;
+  return (std::exchange(was_holding_, held > 0) || unsaid_bytes_ == 0) && releases;
 }
 
 wire::Envelope Session::envelope(base::NodeId from, base::NodeId to, base::Incarnation self,

@@ -80,8 +80,8 @@ class Session {
     return message;
   }
   std::vector<std::string>& head() { return assembly_.head(); }
-  /// Confirms all messages but the last `held`. Returns whether that releases one that the previous
-  /// call has held, so that no arrival is about to cause its acknowledgement.
+  /// Confirms all messages but the last `held`. Returns whether that releases a message that has
+  /// waited, so that its acknowledgement should leave at once.
   bool confirm(std::size_t held);
   /// Forgets the message that receive() returned last.
   void release_message() { assembly_.release(); }

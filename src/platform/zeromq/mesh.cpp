@@ -61,17 +61,17 @@ Mesh::Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& s
 void Mesh::set_membership(Membership membership, const OnPeerChange& changed) {
   listener_.set_membership(std::move(membership));
   const auto& members = listener_.membership().members;
+  // Removals come first, because they free the descriptors that an addition may lack.
   for (base::NodeId id{0}; id.value < config_.nodes; ++id.value) {
     Peer& peer = peers_[id.value];
-    const bool wanted = id != config_.self && members.contains(id);
-    if (peer.sockets && !(wanted && peer.route.update(members.at(id)))) {
-      changed(id, false);
-      peer = Peer();
-    }
-    if (wanted && !peer.sockets) {
-      open(id, members.at(id));
-      changed(id, true);
-    }
+    if (!peer.sockets || (members.contains(id) && peer.route.update(members.at(id)))) continue;
+    changed(id, false);
+    peer = Peer();
+  }
+  for (const auto& [id, member] : members) {
+    if (id == config_.self || id.value >= config_.nodes || peers_[id.value].sockets) continue;
+    open(id, member);
+    changed(id, true);
   }
 }
 

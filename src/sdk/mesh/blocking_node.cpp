@@ -140,7 +140,7 @@ void BlockingNode::linger(Lock& lock) {
   std::optional<Timeout> grace = kCloseGrace;
   wait(lock, settled_, left, [&] { return queues_.is_settled(all); });
   queues_.enter(Phase::Leaving);
-  wait(lock, settled_, grace, [this] { return queues_.alive().empty(); });
+  wait(lock, settled_, grace, [this] { return !queues_.has_peers(); });
   wait(lock, settled_, left, [this] { return !queues_.awaits_departure(); });
 }
 

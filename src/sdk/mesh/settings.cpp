@@ -119,17 +119,15 @@ bool is_here(const std::string& host, const std::string& own_host) {
          (net::is_numeric_host(host) && net::can_listen_on(host));
 }
 
-/// Returns an address that is not known to be on this machine, even after a lookup.
+/// Returns an address whose host does not resolve to a nearby one.
 std::optional<net::Address> find_remote(const std::vector<net::Address>& addresses,
-                                        const std::string& own_host) {
+                                        bool (*is_nearby)(const std::string& host)) {
   constexpr std::chrono::seconds kLookupTimeout{5};
   std::set<std::string> seen;
-  for (const net::Address& address : addresses) {
-    if (!seen.insert(address.host).second || is_here(address.host, own_host)) continue;
-    if (std::ranges::none_of(net::resolve(address.host, kLookupTimeout).addresses,
-                             net::can_listen_on))
+  for (const net::Address& address : addresses)
+    if (seen.insert(address.host).second &&
+        std::ranges::none_of(net::resolve(address.host, kLookupTimeout).addresses, is_nearby))
       return address;
-  }
   return std::nullopt;
 }
 
@@ -143,11 +141,12 @@ void require_reachable(const net::MeshConfig& mesh, const std::vector<net::Addre
   const std::string& listens_on = mesh.resolved.value().address.host;
   // A fixed mesh on loopback may reach other hosts through tunnels.
   if (is_loopback ? !mesh.is_open : mesh.bind || !net::is_loopback_host(listens_on)) return;
-  const std::optional<net::Address> remote = find_remote(others, own);
+  const std::optional<net::Address> remote =
+      find_remote(others, is_loopback ? net::is_loopback_host : net::can_listen_on);
   if (is_loopback && remote)
     throw std::invalid_argument(fmt::format(
-        "the seed {} is on another host, which cannot reach this node at the loopback address {}; "
-        "set `host` to an address of this machine on that network",
+        "the seed {} is on a network whose members cannot reach this node at the loopback address "
+        "{}; set `host` to an address of this machine on that network",
         net::text_of(*remote), own));
   // The first seed of an open mesh knows no other host yet.
   if (remote || (!is_loopback && mesh.is_open && listens_on == net::kDebianOwnAddress))

@@ -100,6 +100,7 @@ bool Membership::greeted(base::Time now, int id, const wire::Terms& terms) {
   if (std::exchange(member.is_closing, terms.is_closing) != terms.is_closing && !member.is_up())
     schedule_forgetting(member, now + (terms.is_closing ? kForgetClosed : kForgetDown));
   member.up = terms.up;
+  member.was_asked = false;
   may_be_behind_ = true;
   return true;
 }
@@ -139,6 +140,7 @@ void Membership::answered(base::Time now, const std::string& address, std::strin
 
 void Membership::unanswered(const std::string& address, std::string_view error) {
   asked_.erase(address);
+  reconsider_peers();
   if (std::ranges::count(config_.seeds, address) > 0)
     turn_.warnings.push_back(fmt::format("seed {}: {}", address, error));
 }
@@ -186,11 +188,19 @@ void Membership::ask(const std::string& address) {
     turn_.to_ask.push_back(address);
 }
 
+/// After a lost answer or a forgotten member, a peer's unchanged view may be news again.
+void Membership::reconsider_peers() {
+  for (auto& [id, member] : members_) member.was_asked = false;
+  may_be_behind_ = true;
+}
+
 void Membership::forget(base::Time now) {
   if (now >= forget_at_) {
-    if (std::erase_if(members_, [now](const auto& each) { return each.second.forget_at <= now; }) >
-        0)
-      have_members_changed_ = may_have_news_ = may_be_behind_ = true;
+    const auto is_due = [now](const auto& each) { return each.second.forget_at <= now; };
+    if (std::erase_if(members_, is_due) > 0) {
+      have_members_changed_ = may_have_news_ = true;
+      reconsider_peers();
+    }
     forget_at_ = base::kNever;
     for (const auto& [id, member] : members_) forget_at_ = std::min(forget_at_, member.forget_at);
   }
@@ -212,11 +222,11 @@ void Membership::ask_better_informed_peer(base::Time now) {
     Ids unknown = ~Ids().set(static_cast<std::size_t>(config_.self.id));
     for (const auto& [id, member] : members_) unknown.reset(static_cast<std::size_t>(id));
     const auto informed = std::ranges::find_if(members_, [&](const auto& each) {
-      return each.second.is_up() && (each.second.up & unknown).any();
+      return each.second.is_up() && !each.second.was_asked && (each.second.up & unknown).any();
     });
     may_be_behind_ = informed != members_.end();
     if (may_be_behind_) {
-      informed->second.up.reset();
+      informed->second.was_asked = true;
       ask(informed->second.address);
     }
   }

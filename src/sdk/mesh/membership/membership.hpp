@@ -78,7 +78,8 @@ class Membership {
     base::Time forget_at;  // It is kNever exactly while the member is up.
     bool is_here = false;
     bool is_closing = false;
-    Ids up{};  // The ids that its terms have named since this node last asked it.
+    Ids up{};                // The ids that its terms name.
+    bool was_asked = false;  // Its view would add nothing to what it has answered since.
 
     bool is_up() const { return forget_at == base::kNever; }
   };
@@ -88,6 +89,7 @@ class Membership {
   void contest(const View& rival);
   void learn(base::Time now, int id, const std::string& address);
   void schedule_forgetting(Member& member, base::Time at);
+  void reconsider_peers();
   void forget(base::Time now);
   void ask(const std::string& address);
   void ask_seeds(base::Time now);

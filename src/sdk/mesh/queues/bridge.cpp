@@ -95,8 +95,12 @@ class Bridge final : public agent::Agent {
 
   void describe(Queues& queues, base::NodeId peer) const {
     const link::PeerState state = links_->state(peer);
-    queues.describe(peer.value, {state.round_trip, state.reads_terms,
-                                 state.session ? "" : links_->failure(peer)});
+    queues.describe(peer.value, {.round_trip = state.round_trip,
+                                 .records_acknowledged = state.last_acknowledged,
+                                 .reads_farewell = state.reads_terms,
+                                 .is_handshaking = state.is_handshaking,
+                                 .has_conflict = state.has_conflict,
+                                 .failure = state.session ? "" : links_->failure(peer)});
   }
 
   /// Gives the queues all messages and confirmations so far, and then applies the change.
@@ -121,7 +125,7 @@ class Bridge final : public agent::Agent {
     update([&](Queues& queues) {
       turn = queues.exchange(now);
       if (members.members) queues.locate(std::move(*members.members));
-      if (now < describe_at_) return;
+      if (now < describe_at_ && queues.phase() == Queues::Phase::Open) return;
       describe_at_ = now + kDescribePause;
       for (const base::NodeId peer : links_->peers()) describe(queues, peer);
     });

@@ -48,7 +48,7 @@ std::optional<std::uint64_t> Queues::progress(Destination to) const {
   for (const int id : candidates(to)) {
     if (!is_blocked(id)) continue;
     causes_waits = causes_waits || id == self_;
-    progress += peer(id).outbox.confirmed;
+    progress += peer(id).outbox.confirmed + peer(id).link.records_acknowledged;
   }
   return causes_waits ? std::optional(progress) : std::nullopt;
 }
@@ -138,7 +138,7 @@ PeerStatus Queues::status(int id) const {
                     .received = of.received};
   if (status.up)
     status.round_trip = of.link.round_trip;
-  else if (!of.reason.empty())
+  else if (!of.reason.empty() && !of.link.has_conflict)
     status.reason = of.reason;
   else if (phase_ != Phase::Open)
     status.reason = "this node has closed";
@@ -181,6 +181,11 @@ void Queues::enter(Phase phase) {
   if (phase != Phase::Stopped) return;
   while (!up_.empty()) peer_down(up_.back(), "");
   outgoing_.clear();
+}
+
+bool Queues::has_peers() const {
+  return told_phase_ != phase_ || !up_.empty() ||
+         std::ranges::any_of(peers_, [](const Peer& each) { return each.link.is_handshaking; });
 }
 
 bool Queues::awaits_departure() const {

@@ -60,7 +60,8 @@ class Queues {
   /// lock.
   Sent send_copy(Destination to, const Batch& message);
   /// Grows while a send that waits for room is not deadlocked: with each read and with each
-  /// confirmation of a peer that it waits for. It is empty while this node causes no peer to wait.
+  /// acknowledgement of a peer that it waits for. It is empty while this node causes no peer to
+  /// wait.
   std::optional<std::uint64_t> progress(Destination to) const;
   /// A send to one peer that has waited must not proceed if this number has changed meanwhile.
   std::uint64_t sessions_ended(Destination to) const {
@@ -98,6 +99,8 @@ class Queues {
   Phase phase() const { return phase_; }
   /// The phases follow each other in their order.
   void enter(Phase phase);
+  /// Returns whether any peer may still be in a session with this node.
+  bool has_peers() const;
   /// Returns whether a peer that reads farewells has yet to answer one by ending its session.
   bool awaits_departure() const;
   std::uint64_t unread() const { return inbox_.unread(); }
@@ -116,7 +119,10 @@ class Queues {
   /// What the links know about a peer.
   struct Link {
     base::Duration round_trip{};
+    std::uint64_t records_acknowledged = 0;  ///< It grows during a long message too.
     bool reads_farewell = false;
+    bool is_handshaking = false;
+    bool has_conflict = false;
     std::string failure{};  ///< Why no session begins.
   };
   void describe(int id, Link link) { peer(id).link = std::move(link); }

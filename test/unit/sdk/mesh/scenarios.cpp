@@ -150,6 +150,7 @@ class OpenRun : Run {
       chat(15s);
       require_connected("the mesh does not heal through a live seed");
       if (below(4) == 0) leave();
+      if (below(6) == 0) part_two_members_without_a_seed();
       if (below(4) == 0) claim_a_taken_id();
       if (below(6) == 0) admit_an_id_in_both_halves();
     }
@@ -235,6 +236,21 @@ class OpenRun : Run {
     world_.pass(2s);
     for (const int machine : running())
       require(!world_.at(machine)->addresses.contains(id), "a member that has closed is dialed");
+  }
+
+  void part_two_members_without_a_seed() {
+    const std::vector<int> members = running();
+    if (members.size() < 5) return;
+    for (const int seed : {0, 1})
+      if (world_.at(seed) != nullptr) programs_.close(seed, true);
+    const std::vector<int> rest = running();
+    world_.separate(rest.at(0), rest.at(1), true);
+    chat(150s);
+    world_.separate(rest.at(0), rest.at(1), false);
+    chat(15s);
+    require_connected("two members do not meet again through a common peer");
+    programs_.start(0, fresh_id());
+    chat(10s);
   }
 
   void claim_a_taken_id() {

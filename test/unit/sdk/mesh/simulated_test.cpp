@@ -64,6 +64,40 @@ TEST(SimulatedMesh, EachReadOfAFullInboxLetsItsSenderQueueOneMoreMessage) {
   }
 }
 
+TEST(SimulatedMesh, AReadConfirmsAHeldMessageWithoutWaitingForAHeartbeat) {
+  World world(2, 1);
+  Programs programs(world, {.nodes = 2, .silence = 60s, .inbox_bytes_max = 200'000});
+  for (const int id : {0, 1}) programs.start(id, id);
+  for (int message = 0; message < 2; ++message) {
+    world.pass(1s);
+    programs.send(0, {1}, 300'000);
+  }
+  world.pass(1s);
+  ASSERT_EQ(world.at(0)->queues.unconfirmed(1), 1);
+  programs.receive(1);
+  world.pass(50ms);
+  EXPECT_EQ(world.at(0)->queues.unconfirmed(1), 0);
+}
+
+TEST(SimulatedMesh, AnExitIsCleanAtEveryMomentOfTheHandshake) {
+  int sessions = 0;
+  for (base::Duration life = 0us; life < 1500us; life += 10us) {
+    World world(2, 1);
+    Programs programs(world, {.nodes = 2});
+    programs.start(0, 0);
+    world.pass(1s);
+    programs.start(1, 1);
+    world.pass(life);
+    programs.close(1, true);
+    world.pass(1s);
+    programs.receive(0);
+    EXPECT_EQ(programs.clean_exits, programs.downs) << life.count();
+    EXPECT_LE(programs.downs, 1);
+    sessions += programs.downs;
+  }
+  EXPECT_GT(sessions, 0);
+}
+
 /// Node 0 is alone on its machine, and node 1 shares one with 99 others, which are absent.
 class SimulatedTimeouts : public testing::Test {
  protected:
@@ -109,23 +143,36 @@ TEST_F(SimulatedTimeouts, ALongerTimeoutSavesHeartbeatsOnBothSides) {
 TEST(SimulatedMesh, NodesWithDifferentMessageLimitsDoNotConnectAndBothSayWhy) {
   World world(2, 1);
   const World::Process& small = world.start(0, {.id = 0, .nodes = 2});
+  world.start(1, {.id = 1, .nodes = 2});
+  world.pass(1s);
+  world.kill(1);
   const World::Process& large = world.start(1, {.id = 1, .nodes = 2, .message_bytes_max = 5 << 20});
   world.pass(10s);
-  EXPECT_FALSE(small.queues.has_event() || large.queues.has_event());
+  EXPECT_FALSE(large.queues.has_event());
   EXPECT_EQ(small.queues.status(1).reason,
             "its message_bytes_max is 5242880, but this node's is 1048576");
   EXPECT_EQ(large.queues.status(0).reason,
             "its message_bytes_max is 1048576, but this node's is 5242880");
 }
 
-TEST(SimulatedMesh, ALongMessageOnASlowPathHoldsUpNoHeartbeat) {
+TEST(SimulatedMesh, ALongMessageOnASlowPathHoldsUpNoHeartbeatAndIsNoDeadlock) {
   World world(2, 1);
-  Programs programs(world, {.nodes = 2, .message_bytes_max = 5 << 20});
+  Programs programs(world, {.nodes = 2,
+                            .outbox_bytes_max = 1 << 20,
+                            .inbox_bytes_max = 1000,
+                            .message_bytes_max = 5 << 20});
   world.network().quality({0}, {1}, {.rate_bits_per_s = 400'000});
   for (const int id : {0, 1}) programs.start(id, id);
   world.pass(1s);
   ASSERT_EQ(programs.send(0, {1}, 5 << 20), Sent::Queued);
-  world.pass(3min);
+  programs.send(1, {0}, 1000);
+  const std::vector awaited{1};
+  for (int second = 0; second < 60; ++second) {
+    const std::optional<std::uint64_t> before = world.at(0)->queues.progress(awaited);
+    world.pass(1s);
+    ASSERT_GT(world.at(0)->queues.progress(awaited), before) << second;
+  }
+  world.pass(2min);
   EXPECT_EQ(programs.receive(1), cost_of(5 << 20));
   EXPECT_EQ(programs.downs, 0);
 }
