@@ -134,13 +134,9 @@ void Mesh::dial(base::NodeId id) {
   dealer.set(zmq::sockopt::ipv6, peer.address.is_ipv6());
   if (config_.key) use_curve_client(dealer, *config_.key, peer.route.key());
   connect_to(dealer, peer.endpoint);
-  const std::string own = address_of(config_, config_.self).host;
-  if (!config_.bind && !is_loopback_host(own) && is_loopback_host(listener_.address().host) &&
-      !is_loopback_host(peer.address.host))
-    warn(
-        fmt::format("{} resolves to the loopback address {} here, so other hosts cannot connect; "
-                    "correct /etc/hosts, or use {}",
-                    own, listener_.address().host, config_.bind_option));
+  const std::string& own = listener_.address().host;
+  if (listens_on_loopback_by_name(config_, own) && !is_loopback_host(peer.address.host))
+    warn(loopback_problem(config_, own));
 }
 
 void Mesh::read_resolver(link::Receiver& to) {

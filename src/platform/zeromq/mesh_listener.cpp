@@ -51,7 +51,37 @@ Role role_of(const Membership& membership, std::string_view key) {
   return lists_key(membership.observer_keys, key) ? Role::Observer : Role::Box;
 }
 
+/// A feed listens on 127.0.0.1, but the mesh port of its node may be on any address.
+bool may_be_feed(const Address& taken) {
+  const int below = taken.port - kFeedAbove;
+  return (taken.host == "127.0.0.1" || taken.host == "0.0.0.0" || taken.host == "::") &&
+         below > 0 && is_port_taken({"127.0.0.1", taken.port}) &&
+         (is_port_taken({"0.0.0.0", below}) || is_port_taken({"::", below}));
+}
+
+/// The hint comes first, because the commands append " by" and the process.
+[[noreturn]] void cannot_listen(const Address& address, int error) try {
+  cannot_bind(address, "mesh", error);
+} catch (const PortTaken& taken) {
+  if (!may_be_feed(address)) throw;
+  throw PortTaken(fmt::format("possible conflict with the feed of a node at port {}: {}",
+                              address.port - kFeedAbove, taken.what()),
+                  address);
+}
+
 }  // namespace
+
+bool listens_on_loopback_by_name(const MeshConfig& config, const std::string& listens_on) {
+  return !config.bind && is_loopback_host(listens_on) &&
+         !is_loopback_host(address_of(config, config.self).host);
+}
+
+std::string loopback_problem(const MeshConfig& config, const std::string& listens_on) {
+  return fmt::format(
+      "{} resolves to the loopback address {} here, so other hosts cannot connect; "
+      "correct /etc/hosts, or use {}",
+      address_of(config, config.self).host, listens_on, config.bind_option);
+}
 
 /// Only a node with a key falls back to all interfaces.
 ResolvedAddress resolve_listen_address(const MeshConfig& config) {
@@ -108,7 +138,7 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
   // listens, and reconnect to the exiting process.
   disk::Descriptor listener(
       listen_at(address_, kBacklog, kDescriptorsBesides + kDescriptorsPerPeer * config.nodes));
-  if (!listener) cannot_bind(address_, "mesh", errno);
+  if (!listener) cannot_listen(address_, errno);
   router_.set(zmq::sockopt::use_fd, listener.number());
   bind_or_throw(router_, address_, "mesh");
   listener.release();  // libzmq now owns it.

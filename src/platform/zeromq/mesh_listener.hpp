@@ -35,6 +35,11 @@ struct UnusableHost : base::CannotStart {
 /// UnusableHost.
 ResolvedAddress resolve_listen_address(const MeshConfig& config);
 
+/// Returns whether a node listens on a loopback address only because its name resolves to that.
+bool listens_on_loopback_by_name(const MeshConfig& config, const std::string& listens_on);
+/// Describes that problem, and its remedies.
+std::string loopback_problem(const MeshConfig& config, const std::string& listens_on);
+
 using RequestHandler = std::function<void(OperatorRequest)>;
 
 /// Owned by the mesh. All references are borrowed.

@@ -8,6 +8,7 @@ platform_loop_files = files(
   'figures.cpp',
   'greeting.cpp',
   'io_thread.cpp',
+  'lookup.cpp',
   'loop.cpp',
   'master_door.cpp',
   'mesh.cpp',

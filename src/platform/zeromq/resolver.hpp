@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "ovid/base/time.hpp"
 #include "platform/zeromq/connection.hpp"
+#include "platform/zeromq/lookup.hpp"
 
 namespace ovid::net {
 
@@ -22,11 +22,6 @@ bool is_loopback_host(const std::string& host);
 std::optional<std::string> read_host(std::string_view text);
 /// Parses "name:3000", "10.0.0.1:3000" or "[::1]:3000".
 std::optional<Address> read_host_and_port(std::string_view text);
-
-struct Resolution {
-  std::vector<std::string> addresses{};  ///< numeric, IPv4 first
-  bool no_such_name = false;             ///< false without addresses: the resolver has failed
-};
 
 /// Waits for at most `timeout`.
 Resolution resolve(const std::string& host, base::Duration timeout);

@@ -9,7 +9,6 @@
 #include "ovid/base/ids.hpp"
 #include "platform/zeromq/blocked_signals.hpp"
 #include "platform/zeromq/keep_alive.hpp"
-#include "platform/zeromq/mesh_config.hpp"
 
 // These exist only in a program that runs under ThreadSanitizer, which cannot see how the queues of
 // an uninstrumented libzmq synchronize.
@@ -21,14 +20,6 @@ namespace {
 
 /// Below this, copying is cheaper than sharing (an allocation and two atomic counts).
 constexpr std::size_t kCopiedBytesMax = 512;
-
-/// A feed listens on 127.0.0.1, but the mesh port of its node may be on any address.
-bool may_be_feed(const Address& taken) {
-  const int below = taken.port - kFeedAbove;
-  return (taken.host == "127.0.0.1" || taken.host == "0.0.0.0" || taken.host == "::") &&
-         below > 0 && is_port_taken({"127.0.0.1", taken.port}) &&
-         (is_port_taken({"0.0.0.0", below}) || is_port_taken({"::", below}));
-}
 
 }  // namespace
 
@@ -60,15 +51,8 @@ void bind_or_throw(zmq::socket_t& socket, const Address& here, const char* purpo
 
 void cannot_bind(const Address& here, const char* purpose, int error) {
   const std::string port = fmt::format("{} port {} on {}", purpose, here.port, here.host);
-  if (error != EADDRINUSE)
-    throw base::CannotStart(fmt::format("{}: {}", port, zmq_strerror(error)));
-  // The hint comes first, because the commands append " by" and the process.
-  const std::string hint =
-      std::string_view(purpose) == "mesh" && may_be_feed(here)
-          ? fmt::format("possible conflict with the feed of a node at port {}: ",
-                        here.port - kFeedAbove)
-          : "";
-  throw PortTaken(hint + port + " is taken", here);
+  if (error == EADDRINUSE) throw PortTaken(port + " is taken", here);
+  throw base::CannotStart(fmt::format("{}: {}", port, zmq_strerror(error)));
 }
 
 void keep_alive(zmq::socket_t& socket) {
