@@ -90,13 +90,15 @@ _PURE: Dict[str, Set[str]] = {
     "runtime/operator/salvage": {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA, _BOX, _KVS,
                                  "runtime/operator"},
     "sdk/mesh/membership": {"core/wire"},
-    "sdk/mesh/queues": {*_NODE, "sdk/mesh/membership"},
+    "sdk/mesh/queues": {"core/wire"},
+    "sdk/mesh/bridge": {*_NODE, "sdk/mesh/membership", "sdk/mesh/queues"},
 }
 _DRIVERS = {"platform/disk", "platform/zeromq"}
 _SIM = {"verify/sim", "verify/sim/network"}
 _EXPLORE = {"verify/explore", "verify/maelstrom"}
 _LEGACY = {layer for layer in _PURE if layer.startswith("agents/legacy_json/")}
-_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY - {"sdk/mesh/membership", "sdk/mesh/queues"}
+_MESH = {"sdk/mesh/bridge", "sdk/mesh/membership", "sdk/mesh/queues"}
+_LIBRARIES = {*_PURE, "agents/kinds"} - _LEGACY - _MESH
 _BELOW_SERVER = {*_LIBRARIES, *_DRIVERS, "platform/cli", "platform/os", "runtime/gateways",
                  "runtime/workers"}
 _SERVER = dict.fromkeys(_within("runtime/server", "log", "terminal"), _BELOW_SERVER)
@@ -145,7 +147,7 @@ MAY_INCLUDE: Dict[str, Set[str]] = {
     "app/launch": {*_BELOW_COMMANDS, "app/commands/chat", "app/commands/monitor"},
     "app": {*_BELOW_COMMANDS, *_SIM, *_EXPLORE, *_COMMANDS, "platform/web",
             "verify/explore/stepper", "app/launch"},
-    "sdk/mesh": {*_NODE, *_DRIVERS, "platform/os", "sdk/mesh/membership", "sdk/mesh/queues"},
+    "sdk/mesh": {*_NODE, *_DRIVERS, *_MESH, "platform/os"},
     "sdk/python": {*_BELOW_COMMANDS, *_EXPLORE, "app", "app/commands/explore", "app/commands/sim",
                    "sdk/mesh"},
     "bench": {*_BELOW_COMMANDS, "app", "sdk/mesh"},
@@ -163,6 +165,7 @@ _PUBLIC = {"ovid/agent/peers": "core/attributes/peers", "ovid/mesh": "sdk/mesh/m
 
 # Single headers that a layer may include although they are above it.
 _EXCEPTIONS = {
+    ("sdk/mesh/bridge", "ovid/mesh.hpp"),
     ("sdk/mesh/queues", "ovid/mesh.hpp"),  # It has the events and the options.
     ("app/commands/doctor", "app/options.hpp"),  # parses the command lines of running nodes
     *((layer, SEAM) for layer in MAY_INCLUDE

@@ -1,5 +1,6 @@
 #include "core/link/link.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -94,17 +95,17 @@ void Link::greet(base::Time now) {
   wire::Envelope hello = handshake_.greeting(shared_.config.self, peer_, shared_.incarnation);
   if (negotiation_ && !negotiation_->may_echo(hello.to_incarnation)) hello.to_epoch = {};
   if (hello.to_epoch != base::Epoch{} && !refuses_sessions(now)) has_echoed_ = true;
-  send_greeting(now, hello, negotiation_ && negotiation_->reads_terms(hello.to_incarnation));
+  send_greeting(now, hello, negotiation_ && negotiation_->should_send_terms(hello.to_incarnation));
   if (!session_) shared_.timers.set({Kind::Hello, peer_}, now + handshake_.pause(shared_.config));
 }
 
 /// Returns whether the connection has taken it.
-bool Link::send_greeting(base::Time now, wire::Envelope envelope, bool has_terms,
+bool Link::send_greeting(base::Time now, wire::Envelope envelope, bool with_terms,
                          std::optional<std::uint64_t> last_record) {
   if (blocked_) return false;
   const Config& own = shared_.config;
   base::Bytes body = shared_.hello;
-  if (has_terms) {
+  if (with_terms) {
     wire::Terms terms = *own.terms;
     terms.silence = std::chrono::ceil<std::chrono::milliseconds>(own.silence);
     terms.is_closing = shared_.is_closing;
@@ -112,7 +113,7 @@ bool Link::send_greeting(base::Time now, wire::Envelope envelope, bool has_terms
     body = wire::hello_body(own.self, {own.nodes, own.grid}, terms);
   }
   envelope.greeting = true;
-  envelope.count = has_terms ? 2 : 1;
+  envelope.count = with_terms ? 2 : 1;
   envelope.silent = negotiation_ ? wire::kTermsMark : 0;
   detector_.stamp(now, envelope, own_node());
   blocked_ = !shared_.transport.send(peer_, envelope, body);
@@ -127,7 +128,7 @@ void Link::send_terms(base::Time now) {
   if (due == Negotiation::Due::Nothing || (is_farewell && outbox.has_unsent())) return;
   if (send_greeting(now, session_->envelope(shared_.config.self, peer_, shared_.incarnation, 0, 0),
                     true, is_farewell ? std::optional(outbox.offered()) : std::nullopt))
-    negotiation_->said();
+    negotiation_->mark_sent();
 }
 
 void Link::say_farewell() {
@@ -158,14 +159,14 @@ void Link::negotiate(base::Time now, const wire::Envelope& envelope,
   if (!terms && !negotiation_->may_echo(envelope.from_incarnation)) return consider(now, envelope);
   frame(now, envelope, {});
   if (!terms || !in_session(envelope)) return;
-  if (terms->last_record) return hear_farewell(now, envelope, *terms->last_record);
+  if (terms->last_record) return receive_farewell(now, envelope, *terms->last_record);
   negotiation_->peer_announced(terms->silence);
   agree(now);
 }
 
 /// The greeting with which this node leaves the session tells the peer that its farewell was read.
-void Link::hear_farewell(base::Time now, const wire::Envelope& envelope,
-                         std::uint64_t last_record) {
+void Link::receive_farewell(base::Time now, const wire::Envelope& envelope,
+                            std::uint64_t last_record) {
   if (!acknowledge(now, envelope))
     return drop(DropReason::Malformed, "an acknowledgement of records that were never sent");
   const bool is_whole = last_record == session_->received();
@@ -173,8 +174,9 @@ void Link::hear_farewell(base::Time now, const wire::Envelope& envelope,
                 is_whole ? observe::Departure::Farewell : observe::Departure::None);
 }
 
-/// Meanwhile its greetings echo only the session that has ended, so that the peer leaves it too.
-/// A closing node completes a handshake that is under way, because that peer needs a farewell too.
+/// A node refuses sessions during a pause and while it closes. Its greetings then echo only the
+/// ended session, so that the peer leaves that too. But a closing node completes a handshake that
+/// is under way, because that peer needs a farewell.
 bool Link::refuses_sessions(base::Time now) const {
   const auto pause = shared_.paused_until.find(peer_);
   return (shared_.is_closing && !has_echoed_) ||
@@ -409,7 +411,7 @@ PeerState Link::state() const {
   state.is_handshaking = is_handshaking();
   state.has_conflict = negotiation_ && !negotiation_->conflict().empty();
   if (!session_) return state;
-  state.reads_terms = negotiation_ && negotiation_->has_terms();
+  state.reads_terms = negotiation_ && negotiation_->peer_reads_terms();
   state.session = session_->name();
   state.incarnation = session_->peer();
   state.traffic.messages_received += session_->messages();
@@ -469,7 +471,7 @@ void Link::ping(base::Time now) {
 wire::Envelope Link::envelope_of(base::Time now, std::uint64_t first, std::uint32_t count) const {
   wire::Envelope envelope =
       session_->envelope(shared_.config.self, peer_, shared_.incarnation, first, count);
-  if (shared_.withholds) envelope.ack = session_->withheld_at();
+  if (shared_.withholds) envelope.ack = std::min(envelope.ack, session_->withheld_at());
   envelope.asks = shared_.hurries;
   detector_.stamp(now, envelope, own_node());
   return envelope;

@@ -123,7 +123,7 @@ class Link {
   void withhold(bool withholds) { withholds ? session_->withhold() : want_ping(); }
   /// From now on all messages ask for an acknowledgement (Shared::hurries). Precondition: up().
   void hurry() { want_ping(); }
-  /// Precondition: up(). LinkManager has the rules of these three.
+  /// Precondition: up(). LinkManager has the rules of confirm(), head() and say_farewell().
   void confirm(std::size_t held) {
     if (session_->confirm(held)) want_ping();
   }
@@ -171,10 +171,10 @@ class Link {
   void hear(base::Time now, const wire::Envelope& envelope, std::string_view body);
   void end_session(base::Time now, Cause cause,
                    observe::Departure departure = observe::Departure::None);
-  void hear_farewell(base::Time now, const wire::Envelope& envelope, std::uint64_t last_record);
+  void receive_farewell(base::Time now, const wire::Envelope& envelope, std::uint64_t last_record);
   void agree(base::Time now);
   void send_terms(base::Time now);
-  bool send_greeting(base::Time now, wire::Envelope envelope, bool has_terms,
+  bool send_greeting(base::Time now, wire::Envelope envelope, bool with_terms,
                      std::optional<std::uint64_t> last_record = std::nullopt);
   bool refuses_sessions(base::Time now) const;
   const Config& config() const { return negotiation_ ? negotiation_->agreed() : shared_.config; }

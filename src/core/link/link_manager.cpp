@@ -295,16 +295,16 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   if (e.from == config_.self || e.from.value >= links_.size())
     return shared_.drops.count(std::nullopt, DropReason::Stranger,
                                "a message from outside this grid");
-  if (e.greeting && gate_ && !passes_gate(e.from, terms)) return;
+  if (e.greeting && greeting_filter_ && !accepts_greeting(e.from, terms)) return;
   // Nodes learn of a new or removed member at different times. Greetings are repeated.
   if (config_.dynamic && !peers_.contains(e.from)) return;
   if (e.greeting && config_.terms) return link(e.from).negotiate(now, e, terms);
   link(e.from).frame(now, e, frames.body);
 }
 
-bool LinkManager::passes_gate(base::NodeId from, const std::optional<wire::Terms>& terms) {
+bool LinkManager::accepts_greeting(base::NodeId from, const std::optional<wire::Terms>& terms) {
   const std::string conflict = conflict_between(*config_.terms, terms);
-  if (conflict.empty()) return gate_(from, *terms);
+  if (conflict.empty()) return greeting_filter_(from, *terms);
   shared_.drops.count(from, DropReason::OtherGrid, "a greeting: " + conflict);
   return false;
 }

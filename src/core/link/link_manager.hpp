@@ -82,8 +82,7 @@ class LinkManager final : private SessionKeeper {
 
   // The mesh library controls its links with these functions. They require Config::terms.
 
-  /// Returns the earlier parts (Assembly::head) of the message that the listener is being
-  /// given.
+  /// Returns the earlier parts (Assembly::head) of the message that the listener has now.
   std::vector<std::string>& head(base::NodeId from) { return links_[from.value].head(); }
   /// Lets all messages of a peer that is up be acknowledged, except the last `held`.
   void confirm(base::NodeId peer, std::size_t held) { link(peer).confirm(held); }
@@ -91,14 +90,14 @@ class LinkManager final : private SessionKeeper {
   void disconnect(base::NodeId peer, base::Time until);
   /// Begins no more sessions, and tells the peers that this node is closing.
   void close(base::Time now);
-  /// Tells a peer that is up, and reads terms, that no more messages follow. It ends the session.
+  /// Tells a peer that is up, and reads terms, that no more messages follow. The peer then
+  /// ends the session.
   void say_farewell(base::NodeId peer);
   /// Replaces the timeouts and the terms, and announces them.
   void reconfigure(base::Time now, const Config& config);
-  /// The gate sees each greeting whose terms fit, also a stranger's, and returns whether to read
-  /// it.
-  using Gate = std::function<bool(base::NodeId from, const wire::Terms& terms)>;
-  void set_gate(Gate gate) { gate_ = std::move(gate); }
+  /// It sees each greeting whose terms fit, also a stranger's, and returns whether to read it.
+  using GreetingFilter = std::function<bool(base::NodeId from, const wire::Terms& terms)>;
+  void filter_greetings(GreetingFilter filter) { greeting_filter_ = std::move(filter); }
 
   // Messages that must not be sent before something else is durable. The node keeps them meanwhile.
 
@@ -129,7 +128,7 @@ class LinkManager final : private SessionKeeper {
   void name_unreached(base::Time now);
   bool greets_this_grid(const wire::Envelope& envelope, std::string_view body,
                         std::optional<wire::Terms>& terms);
-  bool passes_gate(base::NodeId from, const std::optional<wire::Terms>& terms);
+  bool accepts_greeting(base::NodeId from, const std::optional<wire::Terms>& terms);
   void drop_envelope(wire::BadEnvelope why, std::string_view envelope);
 
   Config config_;
@@ -147,7 +146,7 @@ class LinkManager final : private SessionKeeper {
   base::Time ping_all_due_{};   // when every peer is pinged next
   std::vector<base::NodeId> flushing_;  // Shared::to_flush of the turn that ends
   base::NodeSet to_disconnect_;
-  Gate gate_;
+  GreetingFilter greeting_filter_;
 };
 
 }  // namespace ovid::link

@@ -2,18 +2,13 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 namespace ovid::link {
 
 std::string conflict_between(const wire::Terms& own, const std::optional<wire::Terms>& peer) {
-  const std::uint64_t limit = peer ? peer->message_bytes_max : wire::kUnannouncedMessageBytesMax;
-  if (limit != own.message_bytes_max)
-    return fmt::format("its message_bytes_max is {}, but this node's is {}", limit,
-                       own.message_bytes_max);
   if (own.address.empty() != (!peer || peer->address.empty()))
     return "only one of the two nodes has seeds";
-  return {};
+  return wire::conflict_of_limits(
+      own.message_bytes_max, peer ? peer->message_bytes_max : wire::kUnannouncedMessageBytesMax);
 }
 
 bool Negotiation::greeted(const wire::Envelope& envelope, const std::optional<wire::Terms>& terms) {
@@ -27,7 +22,7 @@ bool Negotiation::greeted(const wire::Envelope& envelope, const std::optional<wi
 }
 
 /// All members of an open mesh read terms, and only the terms introduce a newcomer to them.
-bool Negotiation::reads_terms(base::Incarnation peer) const {
+bool Negotiation::should_send_terms(base::Incarnation peer) const {
   return !own_.terms->address.empty() || (peer == greeter_.incarnation && greeter_.reads_terms);
 }
 
@@ -51,7 +46,7 @@ bool Negotiation::agree() {
 }
 
 Negotiation::Due Negotiation::due() const {
-  if (!is_due_ || !has_terms()) return Due::Nothing;
+  if (!is_due_ || !peer_reads_terms()) return Due::Nothing;
   return is_leaving_ ? Due::Farewell : Due::Terms;
 }
 

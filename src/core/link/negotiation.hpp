@@ -35,12 +35,12 @@ class Negotiation {
   void forget_peer() { greeter_ = {}; }
   /// The conflict with the last greeting, if it had one.
   const std::string& conflict() const { return greeter_.conflict; }
-  bool reads_terms(base::Incarnation peer) const;
+  bool should_send_terms(base::Incarnation peer) const;
   bool may_echo(base::Incarnation peer) const;
 
   void session_began(base::Incarnation peer);
   /// Whether the peer of the present or last session reads terms.
-  bool has_terms() const { return peer_silence_.has_value(); }
+  bool peer_reads_terms() const { return peer_silence_.has_value(); }
   void peer_announced(base::Duration silence) { peer_silence_ = silence; }
   /// The node's configuration, with the timeouts that both sides use in the session.
   const Config& agreed() const { return agreed_; }
@@ -52,7 +52,7 @@ class Negotiation {
   Due due() const;
   void repeat() { is_due_ = true; }
   void say_farewell() { is_due_ = is_leaving_ = true; }
-  void said() { is_due_ = false; }
+  void mark_sent() { is_due_ = false; }
 
  private:
   struct Greeter {

@@ -26,9 +26,9 @@ struct PeerState {
   Traffic traffic;
   base::Duration round_trip{};     ///< the least that was measured lately; 0: not known
   base::Duration silence_limit{};  ///< when a silence was judged last; 0: never
-  bool reads_terms = false;        ///< Whether the peer of this session would read a farewell.
-  bool is_handshaking = false;     ///< Whether the peer may be in a session before this node is.
-  bool has_conflict = false;       ///< Whether the peer's terms prevent a session.
+  bool reads_terms = false;  ///< Whether the peer of this session reads terms, and so a farewell.
+  bool is_handshaking = false;  ///< Whether the peer may be in a session before this node is.
+  bool has_conflict = false;    ///< Whether the peer's terms prevent a session.
   observe::Departure departure = observe::Departure::None;  ///< How the last session has ended.
 };
 

@@ -1,7 +1,6 @@
 #include "core/link/session.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "core/base/check.hpp"
 
@@ -29,11 +28,14 @@ base::Time Session::acknowledge_at() const {
 }
 
 bool Session::confirm(std::size_t held) {
-  base::check(held <= unconfirmed_.size(), "a confirmation is never taken back");
-  const bool releases = held < unconfirmed_.size();
-  if (held == 0) unconfirmed_.clear();
-  while (unconfirmed_.size() > held) unconfirmed_.pop_front();
-  return (std::exchange(was_holding_, held > 0) || unsaid_bytes_ == 0) && releases;
+  base::check(held <= held_.size(), "a confirmation is never taken back");
+  const bool releases = held < held_.size();
+  if (held == 0) held_.clear();
+  while (held_.size() > held) held_.pop_front();
+  // Without unsaid bytes, an acknowledgement has already left that did not cover the message.
+  const bool has_waited = was_holding_ || unsaid_bytes_ == 0;
+  was_holding_ = held > 0;
+  return releases && has_waited;
 }
 
 wire::Envelope Session::envelope(base::NodeId from, base::NodeId to, base::Incarnation self,
@@ -46,7 +48,7 @@ wire::Envelope Session::envelope(base::NodeId from, base::NodeId to, base::Incar
   e.from_epoch = name_.mine;
   e.to_epoch = name_.peer;
   e.first = first;
-  e.ack = unconfirmed_.empty() ? received_ : unconfirmed_.front() - 1;
+  e.ack = held_.empty() ? received_ : held_.front() - 1;
   e.count = static_cast<std::uint16_t>(count);
   return e;
 }

@@ -76,7 +76,7 @@ class Session {
     ++received_;
     const auto message = assembly_.add(record);
     if (message) ++messages_;
-    if (message && awaits_confirmation_) unconfirmed_.push_back(received_);
+    if (message && awaits_confirmation_) held_.push_back(received_);
     return message;
   }
   std::vector<std::string>& head() { return assembly_.head(); }
@@ -118,7 +118,7 @@ class Session {
   std::uint64_t withheld_at_ = 0;
   bool awaits_confirmation_;
   bool was_holding_ = false;
-  base::Fifo<std::uint64_t> unconfirmed_;  // The last record of each such message.
+  base::Fifo<std::uint64_t> held_;  // The last record of each message that awaits confirm().
   Assembly assembly_;
 };
 

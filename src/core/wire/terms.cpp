@@ -38,6 +38,11 @@ std::optional<Ids> ids_in(std::string_view hex) {
 
 }  // namespace
 
+std::string conflict_of_limits(std::uint64_t own, std::uint64_t peer) {
+  if (own == peer) return {};
+  return fmt::format("its message_bytes_max is {}, but this node's is {}", peer, own);
+}
+
 std::string encode(const Terms& terms) {
   std::string text = fmt::format("terms silence_ms={} message_bytes_max={}", terms.silence.count(),
                                  terms.message_bytes_max);

@@ -4,8 +4,7 @@
 //
 //   msg <sender> terms *(" " name "=" value)
 //
-// A reader skips names that it does not know. Only a peer whose greetings have kTermsMark gets this
-// record, because other nodes drop a greeting of two records.
+// A reader skips names that it does not know. docs/internals/wire.md lists the names.
 
 #include <bitset>
 #include <chrono>
@@ -36,6 +35,9 @@ struct Terms {
   std::optional<std::uint64_t> last_record{};
   bool operator==(const Terms&) const = default;
 };
+
+/// Returns why nodes with these values of `message_bytes_max` cannot connect, or an empty string.
+std::string conflict_of_limits(std::uint64_t own, std::uint64_t peer);
 
 /// Returns the contents of the record.
 std::string encode(const Terms& terms);

@@ -39,11 +39,12 @@ class BlockingNode::Call {
   ~Call() {
     if (!lock_) lock_.lock();
     if (--node_.calls_ == 0 && node_.queues_.phase() == Phase::Stopped) node_.settled_.notify_all();
-    if (!node_.publish()) return;
-    // The thread would wake up only to wait for the lock. Without that, the node may be gone.
-    const Alarm alarm = node_.thread_.alarm();
+    if (!node_.update_readiness()) return;
+    // Unlocks first, so that the woken thread need not wait for the lock. The waker is copied,
+    // because the node may be destroyed after the unlock.
+    const Waker waker = node_.thread_.waker();
     lock_.unlock();
-    alarm.ring();
+    waker.wake();
   }
   Lock& lock() { return lock_; }
 
@@ -57,7 +58,7 @@ BlockingNode::BlockingNode(const Options& options, InterruptCheck check)
 
 BlockingNode::BlockingNode(const Options& options, const Settings& settings, InterruptCheck check)
     : id_(options.id),
-      nodes_(ids_of(options)),
+      nodes_(id_count(options)),
       message_bytes_max_(options.message_bytes_max),
       linger_(options.linger),
       check_(std::move(check)),
@@ -83,12 +84,12 @@ BlockingNode::~BlockingNode() {
 
 /// Deducts its time from the timeout, and returns false once that has passed.
 template <typename Ready>
-bool BlockingNode::wait_until(Lock& lock, std::condition_variable& changed,
-                              std::optional<Timeout>& timeout, const Ready& is_over) {
+bool BlockingNode::wait_for(Lock& lock, std::condition_variable& changed,
+                            std::optional<Timeout>& timeout, const Ready& is_over) {
   while (!is_over()) {
     const base::Duration left = bounded(timeout.value_or(kForever));
     if (left == 0s) return false;
-    if (publish()) thread_.alarm().ring();
+    if (update_readiness()) thread_.waker().wake();
     const Clock::time_point began = Clock::now();
     const bool was_woken = changed.wait_for(
         lock, check_ ? std::min(left, bounded(kInterruptCheckInterval)) : left, is_over);
@@ -106,7 +107,7 @@ bool BlockingNode::wait_until(Lock& lock, std::condition_variable& changed,
 template <typename Ready>
 bool BlockingNode::wait(Lock& lock, std::condition_variable& changed,
                         std::optional<Timeout>& timeout, const Ready& ready) {
-  return wait_until(lock, changed, timeout, [&] { return ready() || failure_; });
+  return wait_for(lock, changed, timeout, [&] { return ready() || failure_; });
 }
 
 void BlockingNode::close() {
@@ -116,8 +117,7 @@ void BlockingNode::close() {
     // A signal handler that the interrupt check runs must not wait for its own thread.
     if (closer_ == std::this_thread::get_id()) return;
     std::optional<Timeout> forever;
-    wait_until(call.lock(), settled_, forever,
-               [this] { return queues_.phase() == Phase::Stopped; });
+    wait_for(call.lock(), settled_, forever, [this] { return queues_.phase() == Phase::Stopped; });
     return;
   }
   closer_ = std::this_thread::get_id();
@@ -140,7 +140,7 @@ void BlockingNode::linger(Lock& lock) {
   std::optional<Timeout> grace = kCloseGrace;
   wait(lock, settled_, left, [&] { return queues_.is_settled(all); });
   queues_.enter(Phase::Leaving);
-  wait(lock, settled_, grace, [this] { return !queues_.has_peers(); });
+  wait(lock, settled_, grace, [this] { return !queues_.may_have_sessions(); });
   wait(lock, settled_, left, [this] { return !queues_.awaits_departure(); });
 }
 
@@ -169,16 +169,16 @@ void BlockingNode::update(const std::function<void(Queues&)>& change) {
   change(queues_);
   const bool has_event = queues_.has_event() || failure_;
   is_woken_ = false;
-  const bool wakes = publish();
+  const bool wakes = update_readiness();
   lock.unlock();
-  if (wakes) thread_.alarm().ring();
+  if (wakes) thread_.waker().wake();
   if (has_event) arrived_.notify_all();
   settled_.notify_all();
 }
 
 /// Runs after each change of the queues, before the lock is released. Sets the level of the
 /// descriptor, and returns whether the caller must wake the node's thread.
-bool BlockingNode::publish() {
+bool BlockingNode::update_readiness() {
   if (is_polled_ && is_readable_ != (queues_.is_readable() || failure_)) {
     is_readable_ = !is_readable_;
     eventfd_t count = 1;
@@ -199,20 +199,20 @@ void BlockingNode::throw_if_ended() const {
   throw_if_failed();
 }
 
-int BlockingNode::checked(int peer) const {
+int BlockingNode::require_id(int peer) const {
   if (peer < 0 || peer >= nodes_)
     throw std::invalid_argument(fmt::format("unknown peer {}; expected 0..{}", peer, nodes_ - 1));
   return peer;
 }
 
 Sent BlockingNode::send(int peer, std::string_view bytes, std::optional<Timeout> timeout) {
-  checked(peer);
+  require_id(peer);
   return send_to({&peer, 1}, bytes, timeout);
 }
 
 Sent BlockingNode::multicast(std::vector<int> peers, std::string_view bytes,
                              std::optional<Timeout> timeout) {
-  for (const int peer : peers) checked(peer);
+  for (const int peer : peers) require_id(peer);
   std::ranges::sort(peers);
   peers.erase(std::ranges::unique(peers).begin(), peers.end());
   return send_to(peers, bytes, timeout);
@@ -231,15 +231,15 @@ Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional
   throw_if_ended();
   const bool is_slow = bytes.size() > Batch::kPartBytes || queues_.admits(to) == Sent::WouldBlock;
   const Sent result =
-      is_slow ? send_slowly(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
+      is_slow ? send_unlocking(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
   if (std::ranges::binary_search(to, id_)) arrived_.notify_all();
   return result;
 }
 
 /// Releases the lock to wait for room, and to copy a long message. Meanwhile the session may end,
 /// and another thread may even read its PeerDown.
-Sent BlockingNode::send_slowly(Lock& lock, Destination to, std::string_view bytes,
-                               std::optional<Timeout> timeout) {
+Sent BlockingNode::send_unlocking(Lock& lock, Destination to, std::string_view bytes,
+                                  std::optional<Timeout> timeout) {
   const std::uint64_t session = queues_.sessions_ended(to);
   if (!wait_for_room(lock, to, session, timeout)) return Sent::PeerDown;
   if (bytes.size() <= Batch::kPartBytes || queues_.admits(to) != Sent::Queued)
@@ -323,11 +323,11 @@ std::vector<int> BlockingNode::alive() {
 
 PeerStatus BlockingNode::status(int peer) {
   const Lock lock(mutex_);
-  return queues_.status(checked(peer));
+  return queues_.status(require_id(peer));
 }
 
 void BlockingNode::disconnect(int peer, Timeout pause) {
-  if (checked(peer) == id_)
+  if (require_id(peer) == id_)
     throw std::invalid_argument(fmt::format("node {} cannot disconnect itself", id_));
   const Call call(*this);
   throw_if_failed();

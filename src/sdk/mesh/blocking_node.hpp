@@ -56,22 +56,22 @@ class BlockingNode {
   class Call;
 
   BlockingNode(const Options& options, const Settings& settings, InterruptCheck check);
-  int checked(int peer) const;
+  int require_id(int peer) const;
   Sent send_to(Destination to, std::string_view bytes, std::optional<Timeout> timeout);
-  Sent send_slowly(Lock& lock, Destination to, std::string_view bytes,
-                   std::optional<Timeout> timeout);
+  Sent send_unlocking(Lock& lock, Destination to, std::string_view bytes,
+                      std::optional<Timeout> timeout);
   bool wait_for_room(Lock& lock, Destination to, std::uint64_t session,
                      std::optional<Timeout>& timeout);
   template <typename Ready>
   bool wait(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
             const Ready& ready);
   template <typename Ready>
-  bool wait_until(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
-                  const Ready& is_over);
+  bool wait_for(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
+                const Ready& is_over);
   void linger(Lock& lock);
   void stop(Lock& lock);
   void update(const std::function<void(Queues&)>& change);
-  [[nodiscard]] bool publish();
+  [[nodiscard]] bool update_readiness();
   void throw_if_failed() const;
   void throw_if_ended() const;
 

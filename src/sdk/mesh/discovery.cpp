@@ -10,9 +10,9 @@
 namespace ovid::mesh {
 namespace {
 
-/// The limit of a lookup, a TCP connect or a handshake, and that of a whole question.
+/// The limit of a lookup, a TCP connect or a handshake, and that of a whole request.
 constexpr std::chrono::seconds kStepTimeout{4};
-constexpr std::chrono::seconds kQuestionTimeout{15};
+constexpr std::chrono::seconds kRequestTimeout{15};
 
 std::string_view explained(net::RequestError error) {
   if (error == net::RequestError::NotServed) return "that node has no seeds, so it admits nobody";
@@ -38,7 +38,7 @@ void Discovery::attach(net::Loop& loop) {
   loop.add(*this);
   loop.on_request(
       [this](const net::OperatorRequest& request) {
-        loop_->respond(request.reply_to, membership_.asked(net::now(), request.body));
+        loop_->respond(request.reply_to, membership_.handle_request(net::now(), request.body));
       },
       net::Topic::Members);
 }
@@ -51,12 +51,12 @@ void Discovery::read(const Turn& turn) try {
   if (!turn.readable && turn.now < client_.deadline()) return;
   while (const std::optional<net::Response> response = client_.receive({})) {
     if (response->ok())
-      membership_.answered(turn.now, response->box, response->body);
+      membership_.handle_reply(turn.now, response->box, response->body);
     else
-      membership_.unanswered(response->box, explained(response->error));
+      membership_.request_failed(response->box, explained(response->error));
   }
   client_.close_idle_connections();
-} catch (const base::CannotStart& error) {  // No descriptor is left, so the question times out.
+} catch (const base::CannotStart& error) {  // No descriptor is left, so the request times out.
   loop_->authenticator().warn(std::string("cannot ask for the members: ") + error.what());
 }
 
@@ -71,11 +71,11 @@ void Discovery::carry_out(const Membership::Turn& turn) {
   for (const std::string& warning : turn.warnings) loop_->authenticator().warn(warning);
   for (const std::string& address : turn.to_ask) try {
       if (const auto member = member_at(address, address))
-        client_.send(*member, turn.question, kQuestionTimeout, net::Topic::Members);
+        client_.send(*member, turn.request, kRequestTimeout, net::Topic::Members);
       else
-        membership_.unanswered(address, "invalid address");
+        membership_.request_failed(address, "invalid address");
     } catch (const base::CannotStart& error) {
-      membership_.unanswered(address, error.what());
+      membership_.request_failed(address, error.what());
     }
   if (!turn.members) return;
   net::Membership dialed;

@@ -1,6 +1,6 @@
 #pragma once
 
-// Drives the membership of an open mesh on a real loop: it carries questions and answers as
+// Drives the membership of an open mesh on a real loop: it carries requests and replies as
 // requests to the mesh port, and tells the loop whom to dial.
 
 #include <string>
@@ -8,8 +8,8 @@
 #include "platform/zeromq/loop.hpp"
 #include "platform/zeromq/operator_client.hpp"
 #include "platform/zeromq/source.hpp"
+#include "sdk/mesh/bridge/bridge.hpp"
 #include "sdk/mesh/membership/membership.hpp"
-#include "sdk/mesh/queues/bridge.hpp"
 #include "sdk/mesh/settings.hpp"
 
 namespace ovid::mesh {

@@ -24,7 +24,7 @@ disk::Descriptor make_eventfd() {
   return event;
 }
 
-void Alarm::ring() const {
+void Waker::wake() const {
   eventfd_write(descriptor(), 1);
 }
 
@@ -37,8 +37,8 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
   const net::BlockedSignals blocked;
   stream_.give(*this, observe::Kinds::at_least(base::Severity::Info));
   // The loop finds its I/O thread by name, and the number of a descriptor is unique in the process.
-  context_.set(zmq::ctxopt::thread_name_prefix, alarm_.descriptor() + 1);
-  with_queues([&settings](Queues& queues) { queues.locate(settings.addresses); });
+  context_.set(zmq::ctxopt::thread_name_prefix, waker_.descriptor() + 1);
+  with_queues([&settings](Queues& queues) { queues.set_addresses(settings.addresses); });
   std::optional<OpenMesh> open;
   if (settings.membership) open.emplace(discovery_.emplace(context_, settings).open_mesh());
   loop_.emplace(context_, settings.mesh, net::DoorConfig{}, settings.links,
@@ -59,7 +59,7 @@ void NodeThread::open_feed(int port) {
     const int number = listener.number();
     loop_->serve(feed_.emplace(context_, self_, fmt::format("tcp://127.0.0.1:{}", port), chronicle_,
                                std::move(listener)));
-    feed_port_ = number;
+    feed_listener_ = number;
   } catch (const base::CannotStart& error) {
     warn(fmt::format("no feed: {}", error.what()));
   }
@@ -68,16 +68,16 @@ void NodeThread::open_feed(int port) {
 void NodeThread::stop() {
   if (!thread_.joinable()) return;
   stops_ = true;
-  alarm_.ring();
+  waker_.wake();
   thread_.join();
 }
 
 void NodeThread::run() {
   pthread_setname_np(pthread_self(), "ovid-mesh");
   try {
-    loop_->run(alarm_.descriptor(), [this] {
+    loop_->run(waker_.descriptor(), [this] {
       eventfd_t count = 0;
-      eventfd_read(alarm_.descriptor(), &count);
+      eventfd_read(waker_.descriptor(), &count);
       return stops_.load();
     });
   } catch (const std::exception& error) {
@@ -89,15 +89,15 @@ void NodeThread::run() {
 /// A forked child has copies of the listening sockets, which would keep the ports taken. A shutdown
 /// ends the listening for all copies, but libzmq must have let go of the socket first.
 void NodeThread::close_sockets() {
-  std::vector<disk::Descriptor> ports;
-  for (const int port : {loop_->port_descriptor(), feed_port_})
-    ports.emplace_back(fcntl(port, F_DUPFD_CLOEXEC, 0));
+  std::vector<disk::Descriptor> listeners;
+  for (const int original : {loop_->port_descriptor(), feed_listener_})
+    listeners.emplace_back(fcntl(original, F_DUPFD_CLOEXEC, 0));
   feed_.reset();
   loop_.reset();
   discovery_.reset();
   context_.close();
-  for (const disk::Descriptor& port : ports)
-    if (port) shutdown(port.number(), SHUT_RDWR);
+  for (const disk::Descriptor& listener : listeners)
+    if (listener) shutdown(listener.number(), SHUT_RDWR);
 }
 
 void NodeThread::read(const observe::Event& event) {

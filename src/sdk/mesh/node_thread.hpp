@@ -15,8 +15,8 @@
 #include "core/observe/stream.hpp"
 #include "platform/disk/descriptor.hpp"
 #include "platform/zeromq/loop.hpp"
+#include "sdk/mesh/bridge/bridge.hpp"
 #include "sdk/mesh/discovery.hpp"
-#include "sdk/mesh/queues/bridge.hpp"
 #include "sdk/mesh/settings.hpp"
 
 namespace ovid::mesh {
@@ -24,11 +24,11 @@ namespace ovid::mesh {
 /// Returns a nonblocking eventfd, or throws CannotStart.
 disk::Descriptor make_eventfd();
 
-/// Makes a loop take a turn. Any thread may ring it, and a copy may outlive the loop.
-class Alarm {
+/// Makes a loop take a turn. Any thread may use it, and a copy may outlive the loop.
+class Waker {
  public:
   int descriptor() const { return event_->number(); }
-  void ring() const;
+  void wake() const;
 
  private:
   std::shared_ptr<const disk::Descriptor> event_ =
@@ -45,7 +45,7 @@ class NodeThread final : private observe::Reader {
              OnFailure on_failure);
   ~NodeThread() override { stop(); }
 
-  const Alarm& alarm() const { return alarm_; }
+  const Waker& waker() const { return waker_; }
   /// Ends the thread, which closes the sockets.
   void stop();
   /// Logs a warning. The thread must not be running.
@@ -61,7 +61,7 @@ class NodeThread final : private observe::Reader {
   const base::NodeId self_;
   const std::function<void(std::string_view)> log_;
   const OnFailure on_failure_;
-  const Alarm alarm_;
+  const Waker waker_;
   std::atomic<bool> stops_ = false;
   net::SystemRandom random_;
   observe::FlapWatch flaps_;
@@ -71,7 +71,7 @@ class NodeThread final : private observe::Reader {
   std::optional<Discovery> discovery_;
   std::optional<net::Loop> loop_;
   std::optional<net::Feed> feed_;
-  int feed_port_ = -1;  // The listening socket of the feed, which libzmq owns.
+  int feed_listener_ = -1;  // The listening socket of the feed, which libzmq owns.
   std::thread thread_;
 };
 

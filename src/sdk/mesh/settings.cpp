@@ -19,7 +19,7 @@
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/mesh_listener.hpp"
 #include "platform/zeromq/resolver.hpp"
-#include "sdk/mesh/queues/bridge.hpp"
+#include "sdk/mesh/bridge/bridge.hpp"
 
 namespace ovid::mesh {
 namespace {
@@ -52,9 +52,10 @@ net::Address unicast_address(const std::string& name, const std::string& text) {
 /// Returns the addresses of the other nodes of a fixed mesh, or those of the seeds.
 std::vector<net::Address> set_addresses(Settings& settings, const Options& options) {
   net::MeshConfig& mesh = settings.mesh;
-  const int ports =
-      mesh.is_open ? (options.peers.contains(options.id) ? 1 : options.id + 1) : options.nodes;
-  require_range("base_port", options.base_port, 1, 65536 - ports);
+  // In an open mesh, base_port concerns only this node, and only if `peers` has no address for it.
+  const int own_offset = options.peers.contains(options.id) ? 0 : options.id;
+  const int offset_max = mesh.is_open ? own_offset : options.nodes - 1;
+  require_range("base_port", options.base_port, 1, 65535 - offset_max);
   mesh.base_port = options.base_port;
   mesh.host = unicast_host("host", options.host);
   for (const auto& [id, text] : options.peers) {
@@ -131,30 +132,28 @@ std::optional<net::Address> find_remote(const std::vector<net::Address>& address
   return std::nullopt;
 }
 
-/// A node that other hosts cannot reach would wait for them for ever.
-void require_reachable(const net::MeshConfig& mesh, const std::vector<net::Address>& others) {
-  const std::string own = net::address_of(mesh, mesh.self).host;
-  if (mesh.is_open && (own == "0.0.0.0" || own == "::"))
+/// The other members of an open mesh dial the address that this node announces.
+void require_dialable(const std::string& own, const std::vector<net::Address>& seeds) {
+  if (own == "0.0.0.0" || own == "::")
     refuse("host", own,
            "the address at which other members reach this node; use `bind` for the wildcard");
-  const bool is_loopback = net::is_loopback_host(own);
-  const std::string& listens_on = mesh.resolved.value().address.host;
-  // A fixed mesh on loopback may reach other hosts through tunnels.
-  if (is_loopback ? !mesh.is_open : mesh.bind || !net::is_loopback_host(listens_on)) return;
-  const std::optional<net::Address> remote =
-      find_remote(others, is_loopback ? net::is_loopback_host : net::can_listen_on);
-  if (is_loopback && remote)
+  if (!net::is_loopback_host(own)) return;
+  if (const std::optional<net::Address> seed = find_remote(seeds, net::is_loopback_host))
     throw std::invalid_argument(fmt::format(
         "the seed {} is on a network whose members cannot reach this node at the loopback address "
         "{}; set `host` to an address of this machine on that network",
-        net::text_of(*remote), own));
+        net::text_of(*seed), own));
+}
+
+/// A node whose name resolves to a loopback address would wait for other hosts for ever.
+void require_bind(const net::MeshConfig& mesh, const std::vector<net::Address>& others) {
+  const std::string& listens_on = mesh.resolved.value().address.host;
+  if (!net::listens_on_loopback_by_name(mesh, listens_on)) return;
   // The first seed of an open mesh knows no other host yet.
-  if (remote || (!is_loopback && mesh.is_open && listens_on == net::kDebianOwnAddress))
-    throw base::CannotStart(
-        fmt::format("{} resolves to the loopback address {} here, so other hosts cannot connect; "
-                    "set the option "
-                    "`bind` to \"0.0.0.0\" or to an address of this machine, or correct /etc/hosts",
-                    own, listens_on));
+  const bool expects_hosts = mesh.is_open && listens_on == net::kDebianOwnAddress;
+  if (expects_hosts || find_remote(others, net::can_listen_on))
+    throw base::CannotStart(net::loopback_problem(mesh, listens_on) +
+                            ", for example with \"0.0.0.0\"");
 }
 
 link::Config checked_links(const Settings& settings, const Options& options, int nodes_here) {
@@ -208,8 +207,8 @@ void require_descriptors(int nodes) {
 Settings settings_of(const Options& options) {
   constexpr std::uint64_t kQueueBytesMax = std::uint64_t{64} << 30;
   constexpr std::size_t kMessageBytesLimit = std::size_t{1} << 30;
-  require_range("nodes", ids_of(options), 1, base::kNodesMax);
-  require_range("id", options.id, 0, ids_of(options) - 1);
+  require_range("nodes", id_count(options), 1, base::kNodesMax);
+  require_range("id", options.id, 0, id_count(options) - 1);
   require_range("message_bytes_max", options.message_bytes_max, 1, kMessageBytesLimit);
   require_range("linger (ms)", options.linger.count(), 0, std::chrono::milliseconds::max().count());
   require_range<std::uint64_t>("outbox_bytes_max", options.outbox_bytes_max, kMessageBytesMax,
@@ -219,7 +218,7 @@ Settings settings_of(const Options& options) {
   Settings settings;
   net::MeshConfig& mesh = settings.mesh;
   mesh.self = {static_cast<std::uint16_t>(options.id)};
-  mesh.nodes = ids_of(options);
+  mesh.nodes = id_count(options);
   mesh.dynamic = mesh.is_open = !options.seeds.empty();
   const std::vector<net::Address> others = set_addresses(settings, options);
   set_bind(mesh, options);
@@ -229,10 +228,13 @@ Settings settings_of(const Options& options) {
   };
   const auto neighbours = mesh.is_open ? 0 : std::ranges::count_if(others, is_neighbour);
   settings.links = checked_links(settings, options, 1 + static_cast<int>(neighbours));
-  if (mesh.is_open) settings.membership = membership_of(settings, options, others);
+  if (mesh.is_open) {
+    require_dialable(net::address_of(mesh, mesh.self).host, others);
+    settings.membership = membership_of(settings, options, others);
+  }
   require_descriptors(1 + static_cast<int>(others.size()));
   mesh.resolved = net::resolve_listen_address(mesh);
-  require_reachable(mesh, others);
+  require_bind(mesh, others);
   return settings;
 }
 

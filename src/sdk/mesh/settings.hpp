@@ -17,7 +17,7 @@ struct Settings {
   net::MeshConfig mesh;
   link::Config links;
   std::map<int, std::string> addresses;          ///< Those of the members that the options name.
-  std::optional<Membership::Config> membership;  ///< It is set for an open mesh.
+  std::optional<Membership::Config> membership;  ///< The configuration of an open mesh.
 };
 
 /// Throws std::invalid_argument for a bad option, and CannotStart if this machine cannot run the

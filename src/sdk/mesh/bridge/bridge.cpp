@@ -1,4 +1,4 @@
-#include "sdk/mesh/queues/bridge.hpp"
+#include "sdk/mesh/bridge/bridge.hpp"
 
 #include <chrono>
 #include <map>
@@ -15,7 +15,7 @@ namespace {
 
 constexpr agent::TimerId kDeadline{0};
 /// Node::status() lags behind the links by this time, or until their next turn.
-constexpr base::Duration kDescribePause = std::chrono::milliseconds(100);
+constexpr base::Duration kStatusInterval = std::chrono::milliseconds(100);
 
 static_assert(kMessageBytesMax == wire::kUnannouncedMessageBytesMax);
 static_assert(kMessageBytesMax <= Batch::kPartBytes);
@@ -41,7 +41,7 @@ class Bridge final : public agent::Agent {
   void attach(link::LinkManager& links) {
     links_ = &links;
     if (!open_) return;
-    links.set_gate([this](base::NodeId from, const wire::Terms& terms) {
+    links.filter_greetings([this](base::NodeId from, const wire::Terms& terms) {
       return open_->membership.greeted(platform_->now(), from.value, terms);
     });
   }
@@ -81,7 +81,7 @@ class Bridge final : public agent::Agent {
     acknowledged_before_[peer.value] = links_->state(peer).ledger.acknowledged;
     update([&](Queues& queues) {
       queues.peer_up(peer.value);
-      describe(queues, peer);
+      refresh_status(queues, peer);
     });
   }
 
@@ -93,11 +93,11 @@ class Bridge final : public agent::Agent {
     });
   }
 
-  void describe(Queues& queues, base::NodeId peer) const {
+  void refresh_status(Queues& queues, base::NodeId peer) const {
     const link::PeerState state = links_->state(peer);
-    queues.describe(peer.value, {.round_trip = state.round_trip,
+    queues.set_link(peer.value, {.round_trip = state.round_trip,
                                  .records_acknowledged = state.last_acknowledged,
-                                 .reads_farewell = state.reads_terms,
+                                 .reads_terms = state.reads_terms,
                                  .is_handshaking = state.is_handshaking,
                                  .has_conflict = state.has_conflict,
                                  .failure = state.session ? "" : links_->failure(peer)});
@@ -124,10 +124,10 @@ class Bridge final : public agent::Agent {
     Queues::Turn turn;
     update([&](Queues& queues) {
       turn = queues.exchange(now);
-      if (members.members) queues.locate(std::move(*members.members));
-      if (now < describe_at_ && queues.phase() == Queues::Phase::Open) return;
-      describe_at_ = now + kDescribePause;
-      for (const base::NodeId peer : links_->peers()) describe(queues, peer);
+      if (members.members) queues.set_addresses(std::move(*members.members));
+      if (now < refresh_at_ && queues.phase() == Queues::Phase::Open) return;
+      refresh_at_ = now + kStatusInterval;
+      for (const base::NodeId peer : links_->peers()) refresh_status(queues, peer);
     });
     carry_out(now, turn);
     const base::Time deadline = std::min(turn.deadline, members.deadline);
@@ -170,7 +170,7 @@ class Bridge final : public agent::Agent {
   std::vector<Incoming> arrived_;
   std::map<int, std::uint64_t> acknowledged_before_;  // Each ledger's count as its session began.
   base::NodeSet receivers_;                           // A buffer for the receivers of one batch.
-  base::Time describe_at_{};
+  base::Time refresh_at_{};
   base::Time deadline_ = base::kNever;
 };
 
@@ -178,7 +178,7 @@ class Bridge final : public agent::Agent {
 
 link::Config links_of(const Options& options, int nodes_here, const std::string& address) {
   const bool is_open = !options.seeds.empty();
-  link::Config links{.self = node_id(options.id), .nodes = ids_of(options), .grid = options.grid};
+  link::Config links{.self = node_id(options.id), .nodes = id_count(options), .grid = options.grid};
   // A peer without terms scales its timeouts by the size of the grid.
   scale(links, is_open ? 1 : links.nodes, options.silence);
   links.unannounced_silence = links.silence;

@@ -19,10 +19,10 @@ namespace ovid::mesh {
 /// once for each turn, and once for each start or end of a session.
 using WithQueues = std::function<void(const std::function<void(Queues&)>&)>;
 
-/// The driver of an open mesh gives the membership the questions and answers that arrive.
+/// The driver of an open mesh gives the membership the requests and replies that arrive.
 struct OpenMesh {
   Membership& membership;
-  /// Sends the questions of a turn, logs its warnings, and dials its members from the next turn on.
+  /// Sends the requests of a turn, logs its warnings, and dials its members from the next turn on.
   std::function<void(const Membership::Turn&)> carry_out;
 };
 

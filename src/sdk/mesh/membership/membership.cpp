@@ -18,7 +18,7 @@ constexpr base::Duration kForgetDown = 1min;
 /// The links need a moment to answer a farewell, and other nodes to stop listing its sender.
 constexpr base::Duration kForgetClosed = 1s;
 /// A member's address stays for this long, so that two claims cannot undo each other's handshakes.
-constexpr base::Duration kAddressTenure = 2s;
+constexpr base::Duration kAddressHoldTime = 2s;
 constexpr base::Duration kAskSeedsAlone = 1s;
 constexpr base::Duration kAskPeerPause = 250ms;
 
@@ -49,21 +49,18 @@ std::pair<std::string, std::string> sort_key(const std::string& address) {
 std::string conflict_between(const View& own, const View& other) {
   if (other.grid != own.grid)
     return fmt::format("its grid is \"{}\", but this node's is \"{}\"", other.grid, own.grid);
-  if (other.message_bytes_max != own.message_bytes_max)
-    return fmt::format("its message_bytes_max is {}, but this node's is {}",
-                       other.message_bytes_max, own.message_bytes_max);
-  return {};
+  return wire::conflict_of_limits(own.message_bytes_max, other.message_bytes_max);
 }
 
 }  // namespace
 
 Membership::Membership(Config config) : config_(std::move(config)) {
-  if (std::ranges::count(config_.seeds, config_.self.address) > 0) standing_ = Standing::Seed;
+  if (std::ranges::count(config_.seeds, config_.self.address) > 0) rank_ = Rank::Seed;
 }
 
 View Membership::view() const {
   View own = config_.self;
-  own.standing = standing_;
+  own.rank = rank_;
   for (const auto& [id, member] : members_)
     if (member.is_up() && !member.is_closing) own.up[id] = member.address;
   return own;
@@ -78,18 +75,18 @@ void Membership::schedule_forgetting(Member& member, base::Time at) {
 void Membership::learn(base::Time now, int id, const std::string& address) {
   const auto known = members_.find(id);
   if (known != members_.end() && (known->second.address == address || known->second.is_up() ||
-                                  now < known->second.located_at + kAddressTenure))
+                                  now < known->second.address_set_at + kAddressHoldTime))
     return;
   if (is_closed_ || address == config_.self.address) return;
   // A node with another id may have had this address before.
   std::erase_if(members_, [&](const auto& each) {
     const Member& member = each.second;
     return member.address == address && !member.is_up() &&
-           now >= member.located_at + kAddressTenure;
+           now >= member.address_set_at + kAddressHoldTime;
   });
   Member& member = members_[id] = {address, now, {}, config_.is_here(address)};
   schedule_forgetting(member, now + kForgetDown);
-  have_members_changed_ = may_have_news_ = true;
+  have_members_changed_ = is_announcement_stale_ = true;
 }
 
 bool Membership::greeted(base::Time now, int id, const wire::Terms& terms) {
@@ -106,9 +103,9 @@ bool Membership::greeted(base::Time now, int id, const wire::Terms& terms) {
 }
 
 void Membership::peer_up(int id) {
-  standing_ = Standing::Member;
+  rank_ = Rank::Member;
   up_.set(static_cast<std::size_t>(id));
-  may_have_news_ = may_be_behind_ = true;
+  is_announcement_stale_ = may_be_behind_ = true;
   // A member that was dropped in this turn loses its link, and so this session, in the next.
   if (const auto known = members_.find(id); known != members_.end())
     known->second.forget_at = base::kNever;
@@ -117,29 +114,29 @@ void Membership::peer_up(int id) {
 void Membership::peer_down(base::Time now, int id) {
   base::check(up_.test(static_cast<std::size_t>(id)), "only a session that has begun can end");
   up_.reset(static_cast<std::size_t>(id));
-  may_have_news_ = true;
+  is_announcement_stale_ = true;
   if (const auto known = members_.find(id); known != members_.end()) {
     Member& member = known->second;
     schedule_forgetting(member, now + (member.is_closing ? kForgetClosed : kForgetDown));
   }
 }
 
-std::string Membership::asked(base::Time now, std::string_view question) {
-  const std::optional<View> other = decode_view(question);
+std::string Membership::handle_request(base::Time now, std::string_view request) {
+  const std::optional<View> other = decode_view(request);
   if (!other || is_closed_) return {};
   merge(now, *other);
   return turn_.failure.empty() ? encode(view()) : "";
 }
 
-void Membership::answered(base::Time now, const std::string& address, std::string_view answer) {
-  const std::optional<View> other = decode_view(answer);
-  if (!other) return unanswered(address, "it is closing, or its answer is malformed");
-  asked_.erase(address);
+void Membership::handle_reply(base::Time now, const std::string& address, std::string_view reply) {
+  const std::optional<View> other = decode_view(reply);
+  if (!other) return request_failed(address, "it is closing, or its reply is malformed");
+  pending_.erase(address);
   if (!is_closed_) merge(now, *other);
 }
 
-void Membership::unanswered(const std::string& address, std::string_view error) {
-  asked_.erase(address);
+void Membership::request_failed(const std::string& address, std::string_view error) {
+  pending_.erase(address);
   reconsider_peers();
   if (std::ranges::count(config_.seeds, address) > 0)
     turn_.warnings.push_back(fmt::format("seed {}: {}", address, error));
@@ -150,45 +147,44 @@ void Membership::merge(base::Time now, const View& other) {
   if (const std::string conflict = conflict_between(self, other); !conflict.empty())
     return turn_.warnings.push_back(
         fmt::format("node {} at {} is no member: {}", other.id, other.address, conflict));
-  if (other.id == self.id) return contest(other);
+  if (other.id == self.id) return resolve_id_conflict(other);
   const auto rival = other.up.find(self.id);
   if (rival != other.up.end() && rival->second != self.address) {
     ask(rival->second);
-    if (standing_ != Standing::Member) return;
+    if (rank_ != Rank::Member) return;
   }
   learn(now, other.id, other.address);
   for (const auto& [id, address] : other.up) {
     if (id == self.id) continue;
     learn(now, id, address);
-    // The question shows the node at that address its rival, which is up here.
+    // The request shows the node at that address its rival, which is up here.
     if (up_.test(static_cast<std::size_t>(id)) && members_.contains(id) &&
         members_.at(id).address != address)
       ask(address);
   }
 }
 
-/// A standing only rises, so two rivals never both fail, however old their views of each other are.
-void Membership::contest(const View& rival) {
+/// A rank only rises, so two rivals never both fail, however old their views of each other are.
+void Membership::resolve_id_conflict(const View& rival) {
   const View& self = config_.self;
   if (rival.address == self.address) {
-    standing_ = std::max(standing_, Standing::Seed);
+    rank_ = std::max(rank_, Rank::Seed);
     return;
   }
-  const bool is_outranked = rival.standing != standing_
-                                ? rival.standing > standing_
-                                : sort_key(rival.address) < sort_key(self.address);
+  const bool is_outranked =
+      rival.rank != rank_ ? rival.rank > rank_ : sort_key(rival.address) < sort_key(self.address);
   if (is_outranked)
-    turn_.failure = fmt::format("the id {} belongs to a live member at {}{}; choose another id",
-                                self.id, rival.address,
-                                rival.standing == standing_ ? ", and the lower address stays" : "");
+    turn_.failure =
+        fmt::format("the id {} belongs to a live member at {}{}; choose another id", self.id,
+                    rival.address, rival.rank == rank_ ? ", and the lower address stays" : "");
 }
 
 void Membership::ask(const std::string& address) {
-  if (address != config_.self.address && asked_.insert(address).second)
+  if (address != config_.self.address && pending_.insert(address).second)
     turn_.to_ask.push_back(address);
 }
 
-/// After a lost answer or a forgotten member, a peer's unchanged view may be news again.
+/// After a lost reply or a forgotten member, a peer's unchanged view may be news again.
 void Membership::reconsider_peers() {
   for (auto& [id, member] : members_) member.was_asked = false;
   may_be_behind_ = true;
@@ -198,7 +194,7 @@ void Membership::forget(base::Time now) {
   if (now >= forget_at_) {
     const auto is_due = [now](const auto& each) { return each.second.forget_at <= now; };
     if (std::erase_if(members_, is_due) > 0) {
-      have_members_changed_ = may_have_news_ = true;
+      have_members_changed_ = is_announcement_stale_ = true;
       reconsider_peers();
     }
     forget_at_ = base::kNever;
@@ -216,7 +212,7 @@ void Membership::ask_seeds(base::Time now) {
   turn_.deadline = std::min(turn_.deadline, *seeds_asked_at_ + pause);
 }
 
-void Membership::ask_better_informed_peer(base::Time now) {
+void Membership::ask_for_unknown_members(base::Time now) {
   if (may_be_behind_ && now >= may_ask_peer_at_) {
     may_ask_peer_at_ = now + kAskPeerPause;
     Ids unknown = ~Ids().set(static_cast<std::size_t>(config_.self.id));
@@ -234,24 +230,24 @@ void Membership::ask_better_informed_peer(base::Time now) {
 }
 
 void Membership::announce(base::Time now) {
-  if (may_have_news_ && now >= may_announce_at_) {
-    may_have_news_ = false;
+  if (is_announcement_stale_ && now >= may_announce_at_) {
+    is_announcement_stale_ = false;
     may_announce_at_ = now + announcement_pause(members_.size());
     const auto here =
         std::ranges::count_if(members_, [](auto& each) { return each.second.is_here; });
     const Announcement news{up_, 1 + static_cast<int>(here)};
     if (std::exchange(announced_, news) != news) turn_.announcement = news;
   }
-  if (may_have_news_) turn_.deadline = std::min(turn_.deadline, may_announce_at_);
+  if (is_announcement_stale_) turn_.deadline = std::min(turn_.deadline, may_announce_at_);
 }
 
 Membership::Turn Membership::end_turn(base::Time now) {
   if (is_closed_) return {};
   forget(now);
   ask_seeds(now);
-  ask_better_informed_peer(now);
+  ask_for_unknown_members(now);
   announce(now);
-  if (!turn_.to_ask.empty()) turn_.question = encode(view());
+  if (!turn_.to_ask.empty()) turn_.request = encode(view());
   if (std::exchange(have_members_changed_, false)) {
     turn_.members.emplace().emplace(config_.self.id, config_.self.address);
     for (const auto& [id, member] : members_) turn_.members->emplace(id, member.address);

@@ -6,8 +6,7 @@
 // - from a view (view.hpp): it asks its seeds for theirs, and others ask it with their own;
 // - from that member's greeting, with which a newcomer announces itself;
 // - from a peer's terms, which name the ids that are up there. If one is unknown, the node asks
-// that
-//   peer for its view. So two newcomers that have missed each other at the seeds still meet.
+//   that peer for its view. So two newcomers that have missed each other at the seeds still meet.
 //
 // A node that sees its own id at another address asks that address. It fails only if a live node
 // answers from there, and outranks it.
@@ -44,12 +43,12 @@ class Membership {
   bool greeted(base::Time now, int id, const wire::Terms& terms);
   void peer_up(int id);
   void peer_down(base::Time now, int id);
-  /// Returns the answer to another node's question.
-  std::string asked(base::Time now, std::string_view question);
-  /// Each question of a turn gets one call of either function.
-  void answered(base::Time now, const std::string& address, std::string_view answer);
-  void unanswered(const std::string& address, std::string_view error);
-  /// From now on, the node asks, answers and admits nobody.
+  /// Returns the reply to another node's request.
+  std::string handle_request(base::Time now, std::string_view request);
+  /// Each request of a turn gets one call of either function.
+  void handle_reply(base::Time now, const std::string& address, std::string_view reply);
+  void request_failed(const std::string& address, std::string_view error);
+  /// From now on, the node sends no requests, serves none and admits nobody.
   void close() { is_closed_ = true; }
 
   /// What the node tells its peers, and scales its timeouts by.
@@ -60,7 +59,7 @@ class Membership {
   };
   struct Turn {
     std::vector<std::string> to_ask{};
-    std::string question{};
+    std::string request{};
     /// The addresses of all members and of this node, if they have changed.
     std::optional<std::map<int, std::string>> members{};
     std::optional<Announcement> announcement{};
@@ -74,33 +73,33 @@ class Membership {
  private:
   struct Member {
     std::string address;
-    base::Time located_at;
-    base::Time forget_at;  // It is kNever exactly while the member is up.
+    base::Time address_set_at;
+    base::Time forget_at;  // The time to forget it, or kNever while it is up.
     bool is_here = false;
     bool is_closing = false;
     Ids up{};                // The ids that its terms name.
-    bool was_asked = false;  // Its view would add nothing to what it has answered since.
+    bool was_asked = false;  // Whether its view was requested since its last greeting.
 
     bool is_up() const { return forget_at == base::kNever; }
   };
 
   View view() const;
   void merge(base::Time now, const View& other);
-  void contest(const View& rival);
+  void resolve_id_conflict(const View& rival);
   void learn(base::Time now, int id, const std::string& address);
   void schedule_forgetting(Member& member, base::Time at);
   void reconsider_peers();
   void forget(base::Time now);
   void ask(const std::string& address);
   void ask_seeds(base::Time now);
-  void ask_better_informed_peer(base::Time now);
+  void ask_for_unknown_members(base::Time now);
   void announce(base::Time now);
 
   const Config config_;
-  Standing standing_ = Standing::Newcomer;
+  Rank rank_ = Rank::Newcomer;
   std::map<int, Member> members_;  // This node is not among them.
   Ids up_;
-  std::set<std::string> asked_;  // The addresses with an open question.
+  std::set<std::string> pending_;  // The addresses with an open request.
   Announcement announced_;
   Turn turn_;
   std::optional<base::Time> seeds_asked_at_;
@@ -108,8 +107,8 @@ class Membership {
   base::Time may_ask_peer_at_{};
   base::Time may_announce_at_{};
   bool have_members_changed_ = true;
-  bool may_be_behind_ = false;  // A peer may have named an id that this node does not know.
-  bool may_have_news_ = false;  // The last announcement may be outdated.
+  bool may_be_behind_ = false;          // A peer may have named an id that this node does not know.
+  bool is_announcement_stale_ = false;  // The last announcement may be outdated.
   bool is_closed_ = false;
 };
 

@@ -34,7 +34,7 @@ bool is_plausible_address(std::string_view text) {
 std::string encode(const View& view) {
   base::FieldWriter to;
   to.number(static_cast<std::uint64_t>(view.id)).string(view.address);
-  to.number(static_cast<std::uint64_t>(view.standing)).string(view.grid);
+  to.number(static_cast<std::uint64_t>(view.rank)).string(view.grid);
   to.number(view.message_bytes_max).number(view.up.size());
   for (const auto& [id, address] : view.up)
     to.number(static_cast<std::uint64_t>(id)).string(address);
@@ -42,11 +42,11 @@ std::string encode(const View& view) {
 }
 
 std::optional<View> decode_view(std::string_view text) {
-  constexpr auto kStandings = static_cast<std::uint64_t>(Standing::Member) + 1;
+  constexpr auto kRanks = static_cast<std::uint64_t>(Rank::Member) + 1;
   base::FieldReader from(text);
   const auto [id, address] = read_member(from);
-  View view{id, address, static_cast<Standing>(number_below(from, kStandings)),
-            std::string(from.string()), from.number()};
+  View view{id, address, static_cast<Rank>(number_below(from, kRanks)), std::string(from.string()),
+            from.number()};
   for (auto left = number_below(from, base::kNodesMax); left > 0 && from.ok(); --left)
     view.up.insert(read_member(from));
   if (!from.ok() || !wire::is_grid_name(view.grid)) return std::nullopt;

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node of an open mesh says about itself and its peers. A question to a seed and its answer
+// What a node of an open mesh says about itself and its peers. A request to a seed and its reply
 // both consist of one view.
 
 #include <cstdint>
@@ -11,17 +11,17 @@
 
 namespace ovid::mesh {
 
-/// Of two nodes with one id, the one with the higher standing stays.
-enum class Standing : std::uint8_t {
+/// Of two nodes with one id, the one with the higher rank stays.
+enum class Rank : std::uint8_t {
   Newcomer,
-  Seed,    ///< It is its own seed, so it needs nobody's admission.
-  Member,  ///< It has had a session.
+  Seed,    ///< A node that is its own seed.
+  Member,  ///< A node that has had a session.
 };
 
 struct View {
   int id = 0;
   std::string address{};
-  Standing standing = Standing::Newcomer;
+  Rank rank = Rank::Newcomer;
   std::string grid{};
   std::uint64_t message_bytes_max = 0;
   std::map<int, std::string> up{};  ///< The address of each peer with which it has a session.

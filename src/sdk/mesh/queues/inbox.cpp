@@ -8,15 +8,14 @@
 namespace ovid::mesh {
 namespace {
 
-/// PeerUp and PeerDown count towards the inbox too, so that a flapping peer cannot grow it for
-/// ever.
+/// PeerUp and PeerDown count too, so that a flapping peer cannot grow the inbox for ever.
 constexpr std::size_t kNoticeCost = cost_of(0);
 
 }  // namespace
 
 std::uint64_t Inbox::unread() const {
   std::uint64_t count = discarded_;
-  for (const int id : turns_) count += sender(id).messages;
+  for (const int id : round_robin_) count += sender(id).messages;
   return count;
 }
 
@@ -28,14 +27,14 @@ bool Inbox::must_hold(int id, std::size_t cost) {
     from.quota = from.cost + cost;
     return false;
   }
-  if (holding_.insert(id).second) from.quota = std::min(from.quota, from.kept());
+  if (holding_.insert(id).second) from.quota = std::min(from.quota, from.confirmed());
   from.held_cost += cost;
   return true;
 }
 
 void Inbox::push(int id, Entry entry, std::size_t cost) {
   Sender& from = sender(id);
-  if (from.entries.empty()) turns_.push_back(id);
+  if (from.entries.empty()) round_robin_.push_back(id);
   if (const auto* batch = std::get_if<Batch>(&entry)) from.messages += batch->size();
   from.entries.push_back(std::move(entry));
   from.cost += cost;
@@ -46,7 +45,7 @@ void Inbox::begin_session(int id) {
   if (is_closed_) return;
   const bool holds = sender(id).is_start_held = must_hold(id, kNoticeCost);
   push(id, PeerUp{id}, kNoticeCost);
-  if (holds) keep_more(id);
+  if (holds) confirm_held(id);
 }
 
 void Inbox::add(int id, Batch batch) {
@@ -60,7 +59,7 @@ void Inbox::add(int id, Batch batch) {
   if (holds)
     for (const std::size_t size : batch.sizes()) sender(id).held.push_back(cost_of(size));
   push(id, std::move(batch), cost);
-  if (!holds || keep_more(id) > 0) due_.insert(id);
+  if (!holds || confirm_held(id) > 0) due_.insert(id);
 }
 
 void Inbox::add_own(int id, Batch batch) {
@@ -68,11 +67,11 @@ void Inbox::add_own(int id, Batch batch) {
   push(id, std::move(batch), cost);
 }
 
-/// Keeps as many of the sender's held events as it may, and returns the cost of those messages.
-std::size_t Inbox::keep_more(int id) {
+/// Confirms as many of the sender's held events as it may, and returns the cost of those messages.
+std::size_t Inbox::confirm_held(int id) {
   Sender& from = sender(id);
   if (!is_full()) from.quota = from.cost;
-  const auto has_room = [&] { return from.kept() < std::max(from.quota, kReserve); };
+  const auto has_room = [&] { return from.confirmed() < std::max(from.quota, kReserve); };
   if (from.is_start_held && has_room()) {
     from.is_start_held = false;
     from.held_cost -= kNoticeCost;
@@ -86,7 +85,7 @@ std::size_t Inbox::keep_more(int id) {
 /// An event of this sender has left the inbox.
 void Inbox::after_removal(int id) {
   const auto defer = [this](int each) {
-    const std::size_t cost = keep_more(each);
+    const std::size_t cost = confirm_held(each);
     if (cost > 0) deferred_.insert(each);
     deferred_cost_ += cost;
   };
@@ -120,15 +119,15 @@ void Inbox::drop_session(int id) {
     from.messages -= batch->size();
   }
   from.entries.pop_back();
-  base::check(!from.entries.empty(), "a held PeerUp lies behind kept events");
+  base::check(!from.entries.empty(), "a held PeerUp lies behind confirmed events");
   from.cost -= cost;
   cost_ -= cost;
   after_removal(id);
 }
 
 std::optional<Event> Inbox::take(base::Rope& head) {
-  if (turns_.empty()) return std::nullopt;
-  const int id = turns_.front();
+  if (round_robin_.empty()) return std::nullopt;
+  const int id = round_robin_.front();
   Sender& from = sender(id);
   std::optional<Event> event;
   std::size_t cost = kNoticeCost;
@@ -143,13 +142,13 @@ std::optional<Event> Inbox::take(base::Rope& head) {
   } else {
     event.emplace(PeerUp{id});
   }
-  base::check(cost <= from.kept(), "the program reads only kept events");
+  base::check(cost <= from.confirmed(), "the program reads only confirmed events");
   if (batch == nullptr || batch->size() == 0) from.entries.pop_front();
   from.cost -= cost;
   cost_ -= cost;
-  if (turns_.size() > 1 || from.entries.empty()) {
-    turns_.pop_front();
-    if (!from.entries.empty()) turns_.push_back(id);
+  if (round_robin_.size() > 1 || from.entries.empty()) {
+    round_robin_.pop_front();
+    if (!from.entries.empty()) round_robin_.push_back(id);
   }
   if (!holding_.empty()) after_removal(id);
   return event;
@@ -157,7 +156,7 @@ std::optional<Event> Inbox::take(base::Rope& head) {
 
 void Inbox::close() {
   discarded_ = unread();
-  for (const int id : std::exchange(turns_, {})) sender(id) = {};
+  for (const int id : std::exchange(round_robin_, {})) sender(id) = {};
   due_.merge(std::exchange(holding_, {}));
   due_.merge(std::exchange(deferred_, {}));
   cost_ = 0;
@@ -165,17 +164,17 @@ void Inbox::close() {
 }
 
 bool Inbox::needs_turn() const {
-  return !deferred_.empty() && (!paused_until_ || deferred_cost_ >= kPausedCostMax);
+  return !deferred_.empty() && (!delayed_until_ || deferred_cost_ >= kDelayedCostMax);
 }
 
 std::vector<Confirmation> Inbox::confirmations(base::Time now) {
-  base::check(turns_.empty() == (cost_ == 0), "the inbox costs what it holds");
+  base::check(round_robin_.empty() == (cost_ == 0), "the inbox costs what it holds");
   base::check(is_full() || holding_.empty(), "an inbox with room confirms everything");
-  if (now >= deadline()) paused_until_.reset();
+  if (now >= deadline()) delayed_until_.reset();
   if (needs_turn()) {
     due_.merge(std::exchange(deferred_, {}));
     deferred_cost_ = 0;
-    paused_until_ = now + kPause;
+    delayed_until_ = now + kConfirmDelay;
   }
   std::vector<Confirmation> confirmations;
   for (const int id : std::exchange(due_, {}))

@@ -22,8 +22,8 @@ bool is_broadcast(Destination to) {
 Queues::Queues(const Options& options)
     : self_(options.id),
       outbox_cost_max_(options.outbox_bytes_max),
-      inbox_(static_cast<std::size_t>(ids_of(options)), options.inbox_bytes_max),
-      peers_(static_cast<std::size_t>(ids_of(options))) {}
+      inbox_(static_cast<std::size_t>(id_count(options)), options.inbox_bytes_max),
+      peers_(static_cast<std::size_t>(id_count(options))) {}
 
 Destination Queues::candidates(Destination to) const {
   return is_broadcast(to) ? up_ : to;
@@ -132,8 +132,8 @@ PeerStatus Queues::status(int id) const {
   const bool is_member = address != addresses_.end();
   PeerStatus status{.up = id == self_ ? phase_ == Phase::Open : of.is_up,
                     .address = is_member ? address->second : "",
-                    .unconfirmed = unconfirmed(id) + of.left,
-                    .unconfirmed_bytes = of.outbox.bytes + of.left_bytes,
+                    .unconfirmed = unconfirmed(id) + of.abandoned,
+                    .unconfirmed_bytes = of.outbox.bytes + of.abandoned_bytes,
                     .sent = id == self_ ? of.received : of.queued,
                     .received = of.received};
   if (status.up)
@@ -183,13 +183,13 @@ void Queues::enter(Phase phase) {
   outgoing_.clear();
 }
 
-bool Queues::has_peers() const {
+bool Queues::may_have_sessions() const {
   return told_phase_ != phase_ || !up_.empty() ||
          std::ranges::any_of(peers_, [](const Peer& each) { return each.link.is_handshaking; });
 }
 
 bool Queues::awaits_departure() const {
-  return std::ranges::any_of(up_, [this](int id) { return peer(id).link.reads_farewell; });
+  return std::ranges::any_of(up_, [this](int id) { return peer(id).link.reads_terms; });
 }
 
 bool Queues::needs_turn() const {
@@ -223,21 +223,21 @@ void Queues::deliver(Incoming incoming) {
 /// Each confirmed message makes room at once, so that a slow reader keeps a whole pipeline moving.
 void Queues::Outbox::release(std::uint64_t messages) {
   while (messages > 0) {
-    const Charge& charge = *charges.front();
-    if (released == 0 && messages >= charge.sizes.size()) {
-      released = charge.sizes.size();
+    const SentBatch& batch = *sent.front();
+    if (released == 0 && messages >= batch.sizes.size()) {
+      released = batch.sizes.size();
       messages -= released;
-      bytes -= charge.bytes;
-      cost -= charge.cost;
+      bytes -= batch.bytes;
+      cost -= batch.cost;
     } else {
-      const std::size_t size = charge.sizes[released++];
+      const std::size_t size = batch.sizes[released++];
       --messages;
       bytes -= size;
       cost -= cost_of(size);
     }
-    if (released < charge.sizes.size()) continue;
+    if (released < batch.sizes.size()) continue;
     released = 0;
-    charges.pop_front();
+    sent.pop_front();
   }
 }
 
@@ -259,8 +259,8 @@ void Queues::peer_down(int id, std::string reason) {
   if (inbox_.end_session({id, reason, lost}, gone.unread_downs > 0) && gone.unread_downs++ == 0)
     skipped_.push_back(id);
   if (phase_ != Phase::Open) {
-    gone.left += lost;
-    gone.left_bytes += gone.outbox.bytes;
+    gone.abandoned += lost;
+    gone.abandoned_bytes += gone.outbox.bytes;
   }
   lost_ += lost;
   ++gone.ended;
@@ -274,14 +274,14 @@ void Queues::peer_down(int id, std::string reason) {
 
 void Queues::hand_over(Outgoing& outgoing) {
   const std::span<const std::uint32_t> sizes = outgoing.batch.sizes();
-  const auto charge = std::make_shared<const Charge>(
-      Charge{{sizes.begin(), sizes.end()},
-             std::accumulate(sizes.begin(), sizes.end(), std::uint64_t{0}),
-             outgoing.batch.cost()});
+  const auto batch = std::make_shared<const SentBatch>(
+      SentBatch{{sizes.begin(), sizes.end()},
+                std::accumulate(sizes.begin(), sizes.end(), std::uint64_t{0}),
+                outgoing.batch.cost()});
   for (const int id : outgoing.to) {
     Peer& to = peer(id);
     to.handed_over += sizes.size();
-    to.outbox.charges.push_back(charge);
+    to.outbox.sent.push_back(batch);
     if (to.outbox.last_batch == &outgoing) to.outbox.last_batch = nullptr;
   }
 }

@@ -32,7 +32,7 @@ using Destination = std::span<const int>;
 inline constexpr int kAllPeers = -1;
 
 /// Returns how many ids the mesh has.
-inline int ids_of(const Options& options) {
+inline int id_count(const Options& options) {
   return options.seeds.empty() ? options.nodes : base::kNodesMax;
 }
 
@@ -56,12 +56,10 @@ class Queues {
   Sent admits(Destination to) const;
   /// A message above Batch::kPartBytes must go to send_copy() if it is admitted.
   Sent send(Destination to, std::string_view bytes);
-  /// Takes a message that the caller has copied with Batch::of(), so that it need not hold the
-  /// lock.
+  /// Takes a long message that the caller has copied with Batch::of(), without the lock.
   Sent send_copy(Destination to, const Batch& message);
-  /// Grows while a send that waits for room is not deadlocked: with each read and with each
-  /// acknowledgement of a peer that it waits for. It is empty while this node causes no peer to
-  /// wait.
+  /// Grows with each read, and with each acknowledgement of a peer that a send must wait for. It
+  /// is empty while this node makes no sender wait, because then there is no deadlock.
   std::optional<std::uint64_t> progress(Destination to) const;
   /// A send to one peer that has waited must not proceed if this number has changed meanwhile.
   std::uint64_t sessions_ended(Destination to) const {
@@ -70,7 +68,7 @@ class Queues {
   /// The head of a long message goes to `head`, and the caller joins the two without the lock.
   std::optional<Event> receive(base::Rope& head);
   bool has_event() const { return inbox_.has_event(); }
-  /// This is the level of Node::descriptor().
+  /// Returns whether Node::descriptor() is readable.
   bool is_readable() const;
   const std::vector<int>& alive() const { return up_; }
   std::uint64_t unconfirmed(int id) const { return peer(id).queued - peer(id).settled; }
@@ -100,7 +98,7 @@ class Queues {
   /// The phases follow each other in their order.
   void enter(Phase phase);
   /// Returns whether any peer may still be in a session with this node.
-  bool has_peers() const;
+  bool may_have_sessions() const;
   /// Returns whether a peer that reads farewells has yet to answer one by ending its session.
   bool awaits_departure() const;
   std::uint64_t unread() const { return inbox_.unread(); }
@@ -119,22 +117,22 @@ class Queues {
   /// What the links know about a peer.
   struct Link {
     base::Duration round_trip{};
-    std::uint64_t records_acknowledged = 0;  ///< It grows during a long message too.
-    bool reads_farewell = false;
+    std::uint64_t records_acknowledged = 0;  ///< Those of an unfinished message count too.
+    bool reads_terms = false;
     bool is_handshaking = false;
     bool has_conflict = false;
     std::string failure{};  ///< Why no session begins.
   };
-  void describe(int id, Link link) { peer(id).link = std::move(link); }
+  void set_link(int id, Link link) { peer(id).link = std::move(link); }
   /// Replaces the addresses of all members.
-  void locate(std::map<int, std::string> addresses) { addresses_ = std::move(addresses); }
+  void set_addresses(std::map<int, std::string> addresses) { addresses_ = std::move(addresses); }
 
   /// The node must carry this out in the order of the fields, before any session ends.
   struct Turn {
     std::vector<Confirmation> confirmations{};
     std::vector<Outgoing> outgoing{};
     bool hurries = false;
-    bool closes = false;  ///< It is set in one turn only.
+    bool closes = false;  ///< Whether close() has begun since the last turn.
     std::vector<int> farewells{};
     std::map<int, base::Duration> disconnects{};  ///< The pause for each peer.
     base::Time deadline = base::kNever;           ///< The latest time of the next turn.
@@ -143,7 +141,7 @@ class Queues {
 
  private:
   /// The messages of a batch that the links have. Its receivers share it.
-  struct Charge {
+  struct SentBatch {
     std::vector<std::uint32_t> sizes;
     std::uint64_t bytes = 0;
     std::size_t cost = 0;
@@ -152,9 +150,9 @@ class Queues {
     std::uint64_t confirmed = 0;
     std::uint64_t bytes = 0;
     std::size_t cost = 0;
-    base::Fifo<std::shared_ptr<const Charge>> charges{};
-    std::size_t released = 0;        // The confirmed messages of the first charge.
-    Outgoing* last_batch = nullptr;  // This is its last one in `outgoing_`, if it has any.
+    base::Fifo<std::shared_ptr<const SentBatch>> sent{};
+    std::size_t released = 0;        // The confirmed messages of the first sent batch.
+    Outgoing* last_batch = nullptr;  // The peer's last batch in `outgoing_`, or null.
     bool has_farewell = false;
 
     void release(std::uint64_t messages);
@@ -165,15 +163,15 @@ class Queues {
     std::uint64_t handed_over = 0;
     std::uint64_t queued = 0;
     std::uint64_t received = 0;
-    Outbox outbox{};  // It belongs to the present session.
+    Outbox outbox{};  // The outbox of the present session.
     bool is_up = false;
     std::uint64_t ended = 0;
     std::string reason{};  // Why the last session has ended.
     int unread_downs = 0;
-    std::uint64_t skipped =
-        0;                   // The sends that have skipped it since its next PeerDown took effect.
-    std::uint64_t left = 0;  // The messages that were unconfirmed when this node closed.
-    std::uint64_t left_bytes = 0;
+    // The sends that have skipped it since its next PeerDown took effect.
+    std::uint64_t skipped = 0;
+    std::uint64_t abandoned = 0;  // The messages that were unconfirmed when this node closed.
+    std::uint64_t abandoned_bytes = 0;
     Link link{};
 
     bool is_open() const { return is_up && unread_downs == 0; }
@@ -215,8 +213,8 @@ class Queues {
   std::uint64_t lost_reported_ = 0;
   int flushes_ = 0;
   Phase phase_ = Phase::Open;
-  Phase told_phase_ = Phase::Open;  // The node was last told this, and `hurries_`.
-  bool hurries_ = false;
+  Phase told_phase_ = Phase::Open;  // The phase in the last Turn.
+  bool hurries_ = false;            // The value in the last Turn.
 };
 
 }  // namespace ovid::mesh

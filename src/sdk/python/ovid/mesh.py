@@ -89,9 +89,6 @@ class Sent(enum.Enum):
     Queued = 0
     PeerDown = 1
     WouldBlock = 2
-    QUEUED = Queued
-    PEER_DOWN = PeerDown
-    WOULD_BLOCK = WouldBlock
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -141,7 +141,7 @@ def test_each_public_name_has_a_docstring_and_is_found_in_the_module():
         typing.get_type_hints(each)
     assert (mesh.MESSAGE_BYTES_MAX, mesh.CLOSED) == (MIB, "closed")
     assert issubclass(mesh.Closed, RuntimeError) and issubclass(mesh.Deadlock, RuntimeError)
-    assert list(Sent) == [Sent.QUEUED, Sent.PEER_DOWN, Sent.WOULD_BLOCK]
+    assert list(Sent) == [Sent.Queued, Sent.PeerDown, Sent.WouldBlock]
 
 
 def test_the_node_has_the_options_and_members_of_the_header():

@@ -9,8 +9,8 @@ using namespace std::chrono_literals;
 
 class MeshMembership : public testing::Test {
  protected:
-  static View view(int id, const std::string& address, Standing standing = Standing::Member) {
-    return {.id = id, .address = address, .standing = standing};
+  static View view(int id, const std::string& address, Rank rank = Rank::Member) {
+    return {.id = id, .address = address, .rank = rank};
   }
   Membership::Turn after(base::Duration duration) { return membership_.end_turn(now_ += duration); }
   void join(int id, const std::string& address) {
@@ -26,22 +26,22 @@ class MeshMembership : public testing::Test {
 
 TEST_F(MeshMembership, SeedsAreAskedEverySecondUntilAPeerIsUp) {
   EXPECT_EQ(after(0s).to_ask, std::vector<std::string>{"seed:1"});
-  membership_.unanswered("seed:1", "connection refused");
+  membership_.request_failed("seed:1", "connection refused");
   const Membership::Turn second = after(1s);
   EXPECT_EQ(second.to_ask.size(), 1);
   EXPECT_EQ(second.warnings, std::vector<std::string>{"seed seed:1: connection refused"});
-  membership_.answered(now_, "seed:1", encode(view(1, "seed:1")));
+  membership_.handle_reply(now_, "seed:1", encode(view(1, "seed:1")));
   join(1, "seed:1");
   EXPECT_TRUE(after(4s).to_ask.empty());
   EXPECT_EQ(after(1s).to_ask.size(), 1);
 }
 
-TEST_F(MeshMembership, AnAnswerListsOnlyMembersThatAreUp) {
+TEST_F(MeshMembership, AReplyListsOnlyMembersThatAreUp) {
   join(1, "a:1");
   join(2, "b:1");
   membership_.peer_down(now_, 2);
-  const View answer = decode_view(membership_.asked(now_, encode(view(3, "c:1")))).value();
-  EXPECT_EQ(answer.up, (std::map<int, std::string>{{1, "a:1"}}));
+  const View reply = decode_view(membership_.handle_request(now_, encode(view(3, "c:1")))).value();
+  EXPECT_EQ(reply.up, (std::map<int, std::string>{{1, "a:1"}}));
 }
 
 TEST_F(MeshMembership, TimeoutsFollowTheMembersOnThisMachine) {
@@ -57,13 +57,13 @@ TEST_F(MeshMembership, ANewcomerOutlastsAStaleListingOfItsIdButNotALiveRival) {
   View seed = view(1, "seed:1");
   seed.up[7] = "there:7";
   after(0s);
-  membership_.answered(now_, "seed:1", encode(seed));
+  membership_.handle_reply(now_, "seed:1", encode(seed));
   const Membership::Turn turn = after(1ms);
   EXPECT_EQ(turn.to_ask, std::vector<std::string>{"there:7"});
   EXPECT_FALSE(turn.members);
-  membership_.unanswered("there:7", "connection refused");
+  membership_.request_failed("there:7", "connection refused");
   EXPECT_EQ(after(1ms).failure, "");
-  membership_.answered(now_, "there:7", encode(view(7, "there:7", Standing::Seed)));
+  membership_.handle_reply(now_, "there:7", encode(view(7, "there:7", Rank::Seed)));
   EXPECT_EQ(after(1ms).failure, "the id 7 belongs to a live member at there:7; choose another id");
 }
 
@@ -71,7 +71,7 @@ TEST_F(MeshMembership, ANodeOfAnotherGridIsNeitherAdmittedNorARival) {
   after(0s);
   View other = view(7, "a:1");
   other.grid = "other";
-  membership_.asked(now_, encode(other));
+  membership_.handle_request(now_, encode(other));
   const Membership::Turn turn = after(1ms);
   EXPECT_TRUE(turn.failure.empty() && !turn.members);
   EXPECT_EQ(turn.warnings.size(), 1);
@@ -83,7 +83,7 @@ TEST_F(MeshMembership, MalformedViewsAndTermsAreRefusedAndLaterFieldsIgnored) {
   const std::string text = encode(valid);
   EXPECT_EQ(decode_view(text + " 7 later"), valid);
   for (std::size_t size = 0; size < text.size(); ++size)
-    EXPECT_EQ(membership_.asked(now_, text.substr(0, size)), "") << size;
+    EXPECT_EQ(membership_.handle_request(now_, text.substr(0, size)), "") << size;
   for (const View& bad : {view(1000, "a:1"), view(1, "a b:1"), view(1, std::string(300, ':'))})
     EXPECT_FALSE(decode_view(encode(bad)));
   EXPECT_FALSE(membership_.greeted(now_, 1, {.address = "no port"}));

@@ -49,6 +49,21 @@ bool is_readable(const Node& node, std::chrono::milliseconds timeout) {
   return zmq::poll(&item, 1, timeout) == 1;
 }
 
+/// Runs the call on another thread, and returns once that thread sleeps in it.
+template <typename Call>
+auto blocked_in(Call call) {
+  std::promise<pid_t> started;
+  std::future<pid_t> thread = started.get_future();
+  auto result = std::async(std::launch::async, [call, started = std::move(started)]() mutable {
+    started.set_value(gettid());
+    return call();
+  });
+  const std::string path = "/proc/self/task/" + std::to_string(thread.get()) + "/stat";
+  for (std::string stat; std::getline(std::ifstream(path), stat); std::this_thread::yield())
+    if (stat.find(") S ") != std::string::npos) break;
+  return result;
+}
+
 template <typename Error, typename Action>
 void expect_error(const std::string& part, const Action& action) {
   try {
@@ -222,15 +237,19 @@ TEST_F(MeshNode, CloseEndsEveryWaitAndLeavesTheCounts) {
   auto nodes = connect(2);
   Node& node = nodes[0];
   const int count = fill(node, 1);
-  std::vector<std::jthread> waits;
-  waits.emplace_back([&] { EXPECT_THROW(node.receive(), Closed); });
-  waits.emplace_back([&] { EXPECT_THROW(node.send(1, "waits"), Closed); });
-  waits.emplace_back([&] { EXPECT_THROW((void)node.broadcast("waits", kLong), Closed); });
-  waits.emplace_back([&] { EXPECT_FALSE(node.wait_for_peers(2, kLong)); });
-  waits.emplace_back([&] { EXPECT_FALSE(node.flush(kLong)); });
-  waits.emplace_back([&] { EXPECT_TRUE(is_readable(node, kLong)), node.close(); });
+  auto receiving = blocked_in([&] { return node.receive(); });
+  auto sending = blocked_in([&] { return node.send(1, "waits"); });
+  auto broadcasting = blocked_in([&] { return node.broadcast("waits", 1h); });
+  auto counting = blocked_in([&] { return node.wait_for_peers(2, 1h); });
+  auto flushing = blocked_in([&] { return node.flush(1h); });
+  const std::jthread second_closer([&] { node.close(); });
   node.close();
-  waits.clear();
+  EXPECT_THROW(receiving.get(), Closed);
+  EXPECT_THROW(sending.get(), Closed);
+  EXPECT_THROW(broadcasting.get(), Closed);
+  EXPECT_FALSE(counting.get());
+  EXPECT_FALSE(flushing.get());
+  EXPECT_TRUE(is_readable(node, 0s));
   EXPECT_THROW(node.receive(0s), Closed);
   EXPECT_FALSE(node.flush(kLong));
   EXPECT_TRUE(node.alive().empty());
@@ -240,24 +259,23 @@ TEST_F(MeshNode, CloseEndsEveryWaitAndLeavesTheCounts) {
   EXPECT_NO_THROW(Node(options(0, 2))) << "the port is still taken";
 }
 
-TEST_F(MeshNode, AnExitIsCleanExactlyIfEverythingHasArrived) {
-  for (const bool has_backlog : {false, true}) {
-    auto nodes = connect(2, [](Options& each) { each.outbox_bytes_max = 64 << 20; });
-    const int count = has_backlog ? 5000 : 50;
-    for (int i = 0; i < count; ++i) nodes[1].send(0, numbered(i));
-    ASSERT_TRUE(has_backlog || nodes[1].flush(kLong));
-    nodes[1].close();
-    int received = 0;
-    Event event = nodes[0].receive();
-    for (; std::holds_alternative<Message>(event); event = nodes[0].receive()) ++received;
-    EXPECT_EQ(std::get<PeerDown>(event).clean(), received == count);
-    EXPECT_EQ(nodes[1].flush(0s), !has_backlog);
-  }
+TEST_F(MeshNode, AnExitWithABacklogThatHasNotArrivedIsNotClean) {
+  // The link's window lets only a few MiB pass beyond what the full inbox has confirmed.
+  constexpr int kCount = 20'000;
+  auto nodes = connect(2, [](Options& each) { each.outbox_bytes_max = 256 << 20; });
+  for (int i = 0; i < kCount; ++i) nodes[1].send(0, numbered(i));
+  nodes[1].close();
+  EXPECT_FALSE(nodes[1].flush(0s));
+  int received = 0;
+  Event event = nodes[0].receive();
+  for (; std::holds_alternative<Message>(event); event = nodes[0].receive()) ++received;
+  EXPECT_LT(received, kCount);
+  EXPECT_FALSE(std::get<PeerDown>(event).clean());
 }
 
 TEST_F(MeshNode, OneThreadWakesAnotherWithAMulticastThatIncludesItsOwnNode) {
   auto nodes = connect(3);
-  auto woken = std::async(std::launch::async, [&] { return next<Message>(nodes[0]); });
+  auto woken = blocked_in([&] { return std::get<Message>(nodes[0].receive()); });
   EXPECT_EQ(nodes[0].multicast({2, 0, 2}, "wake"), Sent::Queued);
   EXPECT_EQ(woken.get().from, 0);
   EXPECT_EQ(next<Message>(nodes[2]).bytes, "wake");
@@ -272,7 +290,7 @@ TEST_F(MeshNode, OneThreadWakesAnotherWithAMulticastThatIncludesItsOwnNode) {
 TEST_F(MeshNode, ADisconnectionFreesABroadcastFromAHungReaderUntilThePauseEnds) {
   auto nodes = connect(3);
   fill(nodes[0], 2);
-  auto waiting = std::async(std::launch::async, [&] { return nodes[0].broadcast("goes on"); });
+  auto waiting = blocked_in([&] { return nodes[0].broadcast("goes on"); });
   nodes[0].disconnect(2, 1h);
   EXPECT_EQ(waiting.get(), Sent::Queued);
   EXPECT_EQ(next<Message>(nodes[1]).bytes, "goes on");

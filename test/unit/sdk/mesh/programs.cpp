@@ -46,7 +46,7 @@ void Programs::close(int machine, bool is_calm) {
   const Queues::Flush all = own.begin_flush();
   for (int wait = 0; wait < 20 && !own.is_settled(all); ++wait) world_.pass(10ms);
   own.enter(Queues::Phase::Leaving);
-  for (int wait = 0; wait < 20 && own.has_peers(); ++wait) world_.pass(10ms);
+  for (int wait = 0; wait < 20 && own.may_have_sessions(); ++wait) world_.pass(10ms);
   own.enter(Queues::Phase::Stopped);
   settle(machine);
   for (const auto& [peer, channel] : programs_[machine].to)

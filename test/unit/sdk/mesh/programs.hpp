@@ -18,7 +18,6 @@ class Programs {
  public:
   Programs(World& world, Options options) : world_(world), options_(std::move(options)) {}
 
-  const Options& options() const { return options_; }
   void start(int machine, int id);
   void kill(int machine);
   /// Takes the steps of Node::close(). If the network `is_calm`, each peer that has confirmed all

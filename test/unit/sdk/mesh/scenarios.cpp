@@ -17,6 +17,7 @@ class Run {
       : machines_(machines), world_(machines, seed), programs_(world_, options), dice_(~seed) {}
 
   int below(int count) { return static_cast<int>(dice_.below(static_cast<std::uint64_t>(count))); }
+  bool one_in(int count) { return below(count) == 0; }
   void cut(int a, int b) {
     world_.network().cut({static_cast<std::uint16_t>(a)}, {static_cast<std::uint16_t>(b)});
   }
@@ -53,9 +54,9 @@ class FixedRun : Run {
       const int id = below(kNodes);
       const int other = (id + 1 + below(kNodes - 1)) % kNodes;
       act(id, other);
-      if (below(100) == 0) cut(id, other);
-      if (ends_sessions && below(60) == 0) end_session(id, other);
-      if (below(100) == 0) calm_down();
+      if (one_in(100)) cut(id, other);
+      if (ends_sessions && one_in(60)) end_session(id, other);
+      if (one_in(100)) quiesce();
       world_.pass(std::chrono::milliseconds(below(20)));
     }
     return finish();
@@ -67,48 +68,68 @@ class FixedRun : Run {
   static constexpr std::size_t kInbox = 150'000;
   static constexpr int kShort = 5000;
   static constexpr int kLongest = 3 << 20;
-  struct Habit {
+  enum class Ending : std::uint8_t {
+    Partition,
+    Disconnect,
+    CalmClose,
+    CloseAfterSend,
+    CloseAfterReset,
+    Kill
+  };
+  struct Behavior {
     bool reads = true;
     bool is_busy = true;
   };
 
   void act(int id, int other) {
-    Habit& habit = habits_.at(static_cast<std::size_t>(id));
-    for (int count = habit.is_busy ? below(12) : below(20) / 19; count > 0; --count) {
+    Behavior& behavior = behaviors_.at(static_cast<std::size_t>(id));
+    for (int count = behavior.is_busy ? below(12) : static_cast<int>(one_in(20)); count > 0;
+         --count) {
       const std::array<std::vector<int>, 5> destinations{
           {{other}, {other}, {kAllPeers}, {kAllPeers}, {std::min(id, other), std::max(id, other)}}};
-      const int bytes = has_long_messages_ && below(200) == 0 ? below(kLongest) : below(kShort);
+      const int bytes = has_long_messages_ && one_in(200) ? below(kLongest) : below(kShort);
       programs_.send(id, destinations.at(static_cast<std::size_t>(below(5))),
                      static_cast<std::size_t>(bytes));
     }
-    if (habit.reads) programs_.receive(id, static_cast<std::uint64_t>(below(20)));
-    if (below(40) == 0) habit.reads = !habit.reads;
-    if (below(40) == 0) habit.is_busy = !habit.is_busy;
+    if (behavior.reads) programs_.receive(id, static_cast<std::uint64_t>(below(20)));
+    if (one_in(40)) behavior.reads = !behavior.reads;
+    if (one_in(40)) behavior.is_busy = !behavior.is_busy;
     if (below(200) > 0) return;
-    // The manual's bound: the reserve, two outboxes and three messages for each sender.
+    // Each sender has the reserve and two outboxes, and may exceed each of these by a message.
     const std::size_t longest = cost_of(has_long_messages_ ? kLongest : kShort);
     require(
         programs_.receive(id) <= kInbox + kNodes * (Inbox::kReserve + 2 * kOutbox + 3 * longest),
         "the inbox exceeds its bound");
   }
 
-  void calm_down() {
+  void quiesce() {
     world_.pass(5s);
     programs_.require_quiet_peers_confirmed();
   }
 
   void end_session(int id, int other) {
-    const int kind = below(6);
-    if (kind == 0) {
-      world_.separate(id, other, true);
-      world_.pass(2s);
-      return world_.separate(id, other, false);
+    switch (static_cast<Ending>(below(static_cast<int>(Ending::Kill) + 1))) {
+      case Ending::Partition:
+        world_.separate(id, other, true);
+        world_.pass(2s);
+        return world_.separate(id, other, false);
+      case Ending::Disconnect:
+        return disconnect(id, other);
+      case Ending::CalmClose:
+        quiesce();
+        programs_.close(id, true);
+        break;
+      case Ending::CloseAfterSend:
+        programs_.send(id, {other}, has_long_messages_ ? kLongest : kShort);
+        programs_.close(id, false);
+        break;
+      case Ending::CloseAfterReset:
+        cut(id, other);
+        programs_.close(id, false);
+        break;
+      case Ending::Kill:
+        programs_.kill(id);
     }
-    if (kind == 1) return disconnect(id, other);
-    if (kind == 2) calm_down();
-    if (kind == 3) programs_.send(id, {other}, has_long_messages_ ? kLongest : kShort);
-    if (kind == 4) cut(id, other);
-    kind == 5 ? programs_.kill(id) : programs_.close(id, kind == 2);
     programs_.start(id, id);
   }
 
@@ -125,7 +146,7 @@ class FixedRun : Run {
   }
 
   const bool has_long_messages_;
-  std::array<Habit, kNodes> habits_;
+  std::array<Behavior, kNodes> behaviors_;
 };
 
 class OpenRun : Run {
@@ -143,21 +164,21 @@ class OpenRun : Run {
     for (int step = 0; step < 12; ++step) {
       for (int changes = 1 + below(3); changes > 0; --changes) {
         change();
-        chat(std::chrono::milliseconds(below(700)));
+        exchange_for(std::chrono::milliseconds(below(700)));
       }
-      if (below(2) == 0) partition(below(2) == 0 ? 3s : 120s);
+      if (one_in(2)) partition(one_in(2) ? 3s : 120s);
       if (world_.at(0) == nullptr && world_.at(1) == nullptr) programs_.start(below(2), fresh_id());
-      chat(15s);
+      exchange_for(15s);
       require_connected("the mesh does not heal through a live seed");
-      if (below(4) == 0) leave();
-      if (below(6) == 0) part_two_members_without_a_seed();
-      if (below(4) == 0) claim_a_taken_id();
-      if (below(6) == 0) admit_an_id_in_both_halves();
+      if (one_in(4)) leave();
+      if (one_in(6)) part_two_members_without_a_seed();
+      if (one_in(4)) claim_a_taken_id();
+      if (one_in(6)) admit_an_id_in_both_halves();
     }
     world_.pass(70s);
     for (const int machine : running())
       require(world_.at(machine)->addresses.size() == running().size(),
-              "the dead are still dialed");
+              "a node that is down is still dialed");
     return finish();
   }
 
@@ -182,7 +203,7 @@ class OpenRun : Run {
   /// The seeds' machines come first, so the last running one is not the only seed.
   int any_but_a_seed() { return running().back(); }
 
-  void chat(base::Duration duration) {
+  void exchange_for(base::Duration duration) {
     for (int round = 0; round < 5; ++round) {
       for (const int machine : running()) {
         programs_.receive(machine);
@@ -208,8 +229,8 @@ class OpenRun : Run {
     const int machine = any_of(running());
     const int id = world_.at(machine)->id;
     if (running().size() < 5) return programs_.start(any_of(machines_that(false)), fresh_id());
-    below(2) == 0 ? programs_.kill(machine) : programs_.close(machine, false);
-    if (below(3) > 0) programs_.start(below(2) == 0 ? machine : any_of(machines_that(false)), id);
+    one_in(2) ? programs_.kill(machine) : programs_.close(machine, false);
+    if (below(3) > 0) programs_.start(one_in(2) ? machine : any_of(machines_that(false)), id);
   }
 
   void separate(const std::set<int>& side, bool separates) {
@@ -221,11 +242,11 @@ class OpenRun : Run {
   void partition(base::Duration duration) {
     std::set<int> side;
     for (int machine = 0; machine < kMachines; ++machine)
-      if (below(2) == 0) side.insert(machine);
+      if (one_in(2)) side.insert(machine);
     separate(side, true);
-    chat(duration / 2);
+    exchange_for(duration / 2);
     change();
-    chat(duration / 2);
+    exchange_for(duration / 2);
     separate(side, false);
   }
 
@@ -245,12 +266,12 @@ class OpenRun : Run {
       if (world_.at(seed) != nullptr) programs_.close(seed, true);
     const std::vector<int> rest = running();
     world_.separate(rest.at(0), rest.at(1), true);
-    chat(150s);
+    exchange_for(150s);
     world_.separate(rest.at(0), rest.at(1), false);
-    chat(15s);
+    exchange_for(15s);
     require_connected("two members do not meet again through a common peer");
     programs_.start(0, fresh_id());
-    chat(10s);
+    exchange_for(10s);
   }
 
   void claim_a_taken_id() {

@@ -33,18 +33,17 @@ World::Process::Process(World& world, int on, const Options& options, const link
   std::optional<OpenMesh> open;
   if (options.seeds.empty()) {
     for (int peer = 0; peer < options.nodes; ++peer) addresses[peer] = address_of(peer);
-    queues.locate(addresses);
+    queues.set_addresses(addresses);
   } else {
     membership.emplace(Membership::Config{
         {.id = id, .address = address_of(on), .message_bytes_max = options.message_bytes_max},
         options.seeds,
         [](const std::string&) { return false; }});
-    open.emplace(
-        OpenMesh{*membership, [this](const Membership::Turn& turn) {
-                   if (turn.members) next_addresses_ = turn.members;
-                   for (const std::string& to : turn.to_ask)
-                     world_.questions_.push_back({machine, to, turn.question, world_.now()});
-                 }});
+    open.emplace(OpenMesh{*membership, [this](const Membership::Turn& turn) {
+                            if (turn.members) next_addresses_ = turn.members;
+                            for (const std::string& to : turn.to_ask)
+                              world_.requests_.push_back({machine, to, turn.request, world_.now()});
+                          }});
   }
   node_.emplace(links,
                 make_bridge(
@@ -128,7 +127,7 @@ World::Process& World::start(int machine, const Options& options, int nodes_here
 
 void World::kill(int machine) {
   processes_[static_cast<std::size_t>(machine)].reset();
-  std::erase_if(questions_, [machine](const Question& each) { return each.from == machine; });
+  std::erase_if(requests_, [machine](const Request& each) { return each.from == machine; });
   network_.gone(place(machine));
 }
 
@@ -137,19 +136,20 @@ void World::separate(int a, int b, bool separates) {
     separates ? network_.block(place(from), place(to)) : network_.unblock(place(from), place(to));
 }
 
-bool World::settle(const Question& question) {
-  Membership& asker = at(question.from)->membership.value();
-  const base::NodeId to = machine_at(question.to);
-  const bool is_blocked = network_.blocked(place(question.from), to);
-  if (is_blocked && now() < question.asked_at + 4s) return false;
+bool World::settle(const Request& request) {
+  Membership& asker = at(request.from)->membership.value();
+  const base::NodeId to = machine_at(request.to);
+  const bool is_blocked = network_.blocked(place(request.from), to);
+  if (is_blocked && now() < request.asked_at + 4s) return false;
   Process* const asked = is_blocked ? nullptr : at(to.value);
   if (asked == nullptr || !asked->failure.empty()) {
-    asker.unanswered(question.to, "no answer");
+    asker.request_failed(request.to, "no reply");
   } else {
-    asker.answered(now(), question.to, asked->membership.value().asked(now(), question.text));
+    asker.handle_reply(now(), request.to,
+                       asked->membership.value().handle_request(now(), request.text));
     wake(to);
   }
-  wake(place(question.from));
+  wake(place(request.from));
   return true;
 }
 
@@ -157,7 +157,7 @@ void World::pass(base::Duration duration) {
   for (const auto& each : processes_)
     if (each && each->queues.needs_turn()) wake(place(each->machine));
   for (const base::Time end = now() + duration; now() < end;) {
-    std::erase_if(questions_, [this](const Question& each) { return settle(each); });
+    std::erase_if(requests_, [this](const Request& each) { return settle(each); });
     const base::Time tick = std::min(end, now() + 20ms);
     while (agenda_.next() <= tick) {
       const sim::Event event = agenda_.pop();

@@ -14,7 +14,7 @@
 
 #include "core/node/node.hpp"
 #include "core/node/sources.hpp"
-#include "sdk/mesh/queues/bridge.hpp"
+#include "sdk/mesh/bridge/bridge.hpp"
 #include "verify/sim/network/network_end.hpp"
 
 namespace ovid::mesh {
@@ -78,7 +78,7 @@ class World : private sim::Processes {
   void pass(base::Duration duration);
 
  private:
-  struct Question {
+  struct Request {
     int from = 0;
     std::string to;
     std::string text;
@@ -89,14 +89,14 @@ class World : private sim::Processes {
   void report(base::NodeId machine, base::NodeId peer, link::Report what) override;
   void wake(base::NodeId machine) override { wake_at(machine.value, now()); }
   void wake_at(int machine, base::Time time);
-  /// Returns false while the question still waits.
-  bool settle(const Question& question);
+  /// Returns false while the request still waits.
+  bool settle(const Request& request);
 
   sim::Agenda agenda_;
   sim::SeededRandom random_;
   sim::Network network_;
   std::vector<std::unique_ptr<Process>> processes_;
-  std::vector<Question> questions_;
+  std::vector<Request> requests_;
 };
 
 }  // namespace ovid::mesh
