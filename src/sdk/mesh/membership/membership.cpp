@@ -20,14 +20,17 @@ constexpr base::Duration kForgetClosed = 1s;
 /// A member's address stays for this long, so that two claims cannot undo each other's handshakes.
 constexpr base::Duration kAddressHoldTime = 2s;
 constexpr base::Duration kAskSeedsAlone = 1s;
-constexpr base::Duration kAskPeerPause = 250ms;
 
 /// These pauses grow with the mesh, because every member sends an amount that grows with it too.
 base::Duration seed_pause(std::size_t members) {
   return std::max<base::Duration>(5s, 50ms * members);
 }
-base::Duration announcement_pause(std::size_t members) {
-  return std::max<base::Duration>(100ms, 10ms * members);
+base::Duration peer_pause(std::size_t members) {
+  return std::max<base::Duration>(250ms, 25ms * members);
+}
+/// All pairs of nodes on one machine share its processors, as in link::Config::scale().
+base::Duration announcement_pause(std::size_t members, int nodes_here) {
+  return std::max<base::Duration>({100ms, 10ms * members, 250us * nodes_here * nodes_here});
 }
 
 /// Pads each number with zeros, so that "10.0.0.9:3000" is lower than "10.0.0.10:3000".
@@ -214,7 +217,7 @@ void Membership::ask_seeds(base::Time now) {
 
 void Membership::ask_for_unknown_members(base::Time now) {
   if (may_be_behind_ && now >= may_ask_peer_at_) {
-    may_ask_peer_at_ = now + kAskPeerPause;
+    may_ask_peer_at_ = now + peer_pause(members_.size());
     Ids unknown = ~Ids().set(static_cast<std::size_t>(config_.self.id));
     for (const auto& [id, member] : members_) unknown.reset(static_cast<std::size_t>(id));
     const auto informed = std::ranges::find_if(members_, [&](const auto& each) {
@@ -229,14 +232,15 @@ void Membership::ask_for_unknown_members(base::Time now) {
   if (may_be_behind_) turn_.deadline = std::min(turn_.deadline, may_ask_peer_at_);
 }
 
+/// A machine that is filling up needs its longer timeouts at once, or its handshakes would expire.
 void Membership::announce(base::Time now) {
-  if (is_announcement_stale_ && now >= may_announce_at_) {
+  if (!is_announcement_stale_) return;
+  const auto is_here = [](const auto& each) { return each.second.is_here; };
+  const Announcement next{up_, 1 + static_cast<int>(std::ranges::count_if(members_, is_here))};
+  if (now >= may_announce_at_ || next.nodes_here > announced_.nodes_here * 5 / 4) {
     is_announcement_stale_ = false;
-    may_announce_at_ = now + announcement_pause(members_.size());
-    const auto here =
-        std::ranges::count_if(members_, [](auto& each) { return each.second.is_here; });
-    const Announcement news{up_, 1 + static_cast<int>(here)};
-    if (std::exchange(announced_, news) != news) turn_.announcement = news;
+    may_announce_at_ = now + announcement_pause(members_.size(), next.nodes_here);
+    if (std::exchange(announced_, next) != next) turn_.announcement = next;
   }
   if (is_announcement_stale_) turn_.deadline = std::min(turn_.deadline, may_announce_at_);
 }
