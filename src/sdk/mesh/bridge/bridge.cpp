@@ -108,10 +108,12 @@ class Bridge final : public agent::Agent {
   void update(const Change& change) {
     with_queues_([this, &change](Queues& queues) {
       for (Incoming& each : arrived_) queues.deliver(std::move(each));
-      for (const int id : queues.alive())
-        if (queues.unconfirmed(id) > 0)
-          queues.confirm(
-              id, links_->state(node_id(id)).ledger.acknowledged - acknowledged_before_.at(id));
+      for (const int id : queues.alive()) {
+        if (queues.unconfirmed(id) == 0) continue;
+        const link::PeerState state = links_->state(node_id(id));
+        queues.confirm(id, state.ledger.acknowledged - acknowledged_before_.at(id),
+                       state.unacked_bytes);
+      }
       change(queues);
     });
     arrived_.clear();

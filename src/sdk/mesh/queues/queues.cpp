@@ -101,6 +101,7 @@ Batch& Queues::batch_for(std::size_t bytes) {
       std::ranges::all_of(receivers_, [&](int id) { return peer(id).outbox.last_batch == last; }))
     return last->batch;
   outgoing_.push_back({receivers_});
+  is_stalled_ = false;
   for (const int id : receivers_) peer(id).outbox.last_batch = &outgoing_.back();
   return outgoing_.back().batch;
 }
@@ -194,8 +195,8 @@ bool Queues::awaits_departure() const {
 
 bool Queues::needs_turn() const {
   return phase_ != Phase::Stopped &&
-         (!outgoing_.empty() || inbox_.needs_turn() || hurries_ != (flushes_ > 0) ||
-          !disconnects_.empty() || told_phase_ != phase_);
+         ((!outgoing_.empty() && !is_stalled_) || inbox_.needs_turn() ||
+          hurries_ != (flushes_ > 0) || !disconnects_.empty() || told_phase_ != phase_);
 }
 
 void Queues::notice_room() {
@@ -241,8 +242,9 @@ void Queues::Outbox::release(std::uint64_t messages) {
   }
 }
 
-void Queues::confirm(int id, std::uint64_t total) {
+void Queues::confirm(int id, std::uint64_t total, std::size_t backlog) {
   Peer& to = peer(id);
+  to.outbox.backlog = backlog;
   if (!to.is_up || total == to.outbox.confirmed) return;
   const std::uint64_t count = total - std::exchange(to.outbox.confirmed, total);
   to.settled += count;
@@ -286,15 +288,19 @@ void Queues::hand_over(Outgoing& outgoing) {
   }
 }
 
-/// A turn takes one part of one long message. Messages for other peers may overtake the rest of it.
+/// A turn takes one part of one long message, if a receiver's link holds less than an outbox. So
+/// the links make no second copy of all of it. Messages for other peers may overtake the rest.
 std::vector<Outgoing> Queues::take_outgoing() {
+  const auto has_room = [this](int id) { return peer(id).outbox.backlog < outbox_cost_max_; };
+  bool has_taken_part = false;
   std::vector<Outgoing> taken;
   std::set<int> waiting;  // The peers with a batch that stays for a later turn.
   std::size_t cost = 0;
   for (auto each = outgoing_.begin(); each != outgoing_.end() && cost < kTurnCostMax;) {
     const bool waits = std::ranges::any_of(each->to, [&](int id) { return waiting.contains(id); });
     if (!each->to.empty() && (waits || each->batch.has_head())) {
-      if (waiting.empty()) {
+      if (!waits && !has_taken_part && std::ranges::any_of(each->to, has_room)) {
+        has_taken_part = true;
         taken.push_back({each->to, each->batch.split()});
         cost += Batch::kPartBytes;
       }
@@ -307,6 +313,7 @@ std::vector<Outgoing> Queues::take_outgoing() {
     if (!each->to.empty()) taken.push_back(std::move(*each));
     each = outgoing_.erase(each);
   }
+  is_stalled_ = taken.empty();
   return taken;
 }
 

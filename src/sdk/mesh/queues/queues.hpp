@@ -110,8 +110,9 @@ class Queues {
 
   void peer_up(int id);
   void deliver(Incoming incoming);
-  /// `total` counts the messages that the peer has confirmed in this session.
-  void confirm(int id, std::uint64_t total);
+  /// `total` counts the messages that the peer has confirmed in this session, and `backlog` the
+  /// bytes that its link still holds.
+  void confirm(int id, std::uint64_t total, std::size_t backlog = 0);
   void peer_down(int id, std::string reason);
 
   /// What the links know about a peer.
@@ -153,6 +154,7 @@ class Queues {
     base::Fifo<std::shared_ptr<const SentBatch>> sent{};
     std::size_t released = 0;        // The confirmed messages of the first sent batch.
     Outgoing* last_batch = nullptr;  // The peer's last batch in `outgoing_`, or null.
+    std::size_t backlog = 0;
     bool has_farewell = false;
 
     void release(std::uint64_t messages);
@@ -204,6 +206,7 @@ class Queues {
   std::vector<int> skipped_;    // The peers with an unread PeerDown.
   std::vector<int> receivers_;  // The peers that get the message that is being sent.
   std::list<Outgoing> outgoing_;
+  bool is_stalled_ = false;  // Whether all of `outgoing_` waits for acknowledgements.
   // A destination that would have blocked maps to "has room now".
   std::map<std::vector<int>, bool, Ascending> blocked_;
   std::map<int, base::Duration> disconnects_;

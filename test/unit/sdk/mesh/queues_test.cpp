@@ -217,6 +217,17 @@ TEST_F(MeshQueues, ALongMessageLeavesInPartsAndOnlyItsOwnReceiversWaitForIt) {
   EXPECT_EQ(exchange().farewells, std::vector{1});
 }
 
+TEST_F(MeshQueues, ALongMessageWaitsForItsLinkWithoutKeepingTheNodeAwake) {
+  for (const int peer : {1, 2})
+    queues_.send_copy(std::vector{peer}, Batch::of(std::string(2 * Batch::kPartBytes, 'x')));
+  queues_.confirm(1, 0, kMessageBytesMax);
+  for (int part = 0; part < 2; ++part) EXPECT_EQ(exchange().outgoing.at(0).to, std::vector{2});
+  EXPECT_TRUE(exchange().outgoing.empty());
+  EXPECT_FALSE(queues_.needs_turn());
+  queues_.confirm(1, 0, 0);
+  EXPECT_EQ(exchange().outgoing.at(0).to, std::vector{1});
+}
+
 TEST_F(MeshQueues, TheStatusCountsWhatAClosedNodeHasLeftUnconfirmed) {
   for (const char* const bytes : {"a", "bb", "ccc"}) send({1}, bytes);
   exchange();
