@@ -23,9 +23,8 @@ class Assembly {
       return record.contents;
     return add_piece(record);
   }
-  /// A message above wire::kContentsBytesMax is kept in parts of about that size, so that no record
-  /// causes a longer copy. add() returns the last part, and this function the ones before it,
-  /// which the caller must take away.
+  /// A message above wire::kContentsBytesMax is kept in parts, so that no record causes a longer
+  /// copy. add() then returns an empty message, and the caller must take the parts from here.
   std::vector<std::string>& head() { return head_; }
   /// Forgets the message that add() returned last.
   void release() {

@@ -82,7 +82,7 @@ class LinkManager final : private SessionKeeper {
 
   // The mesh library controls its links with these functions. They require Config::terms.
 
-  /// Returns the earlier parts (Assembly::head) of the message that the listener has now.
+  /// Returns the parts (Assembly::head) of the long message that the listener has now.
   std::vector<std::string>& head(base::NodeId from) { return links_[from.value].head(); }
   /// Lets all messages of a peer that is up be acknowledged, except the last `held`.
   void confirm(base::NodeId peer, std::size_t held) { link(peer).confirm(held); }

@@ -3,6 +3,7 @@
 // Messages pass between the program's threads and the node's thread in batches, so that a small
 // message needs no allocation on one thread that another must free.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -22,7 +23,7 @@ constexpr std::size_t cost_of(std::size_t bytes) {
 }
 
 /// A batch is a queue of messages in one buffer. A long message has a batch to itself, and all but
-/// its last part of about 1 MiB lie in a head. So only the program's threads ever copy it whole.
+/// its last part lie in a head. So only the program's threads ever copy it whole.
 class Batch {
  public:
   /// A part fills its records, so that the links can take one part at a time.
@@ -30,9 +31,17 @@ class Batch {
   static_assert(kPartBytes <= wire::kContentsBytesMax);
 
   static Batch of(std::string_view message) {
+    // malloc maps a block above 32 MiB on its own. Smaller ones could add up to a gigabyte that
+    // a single free() on the node's thread returns to the kernel.
+    constexpr std::size_t kBlockParts = 32;
     base::Rope head;
-    for (; message.size() > kPartBytes; message.remove_prefix(kPartBytes))
-      head.push_back(base::Bytes::of(std::string(message.substr(0, kPartBytes))));
+    while (message.size() > kPartBytes) {
+      const std::size_t parts = std::min((message.size() - 1) / kPartBytes, kBlockParts);
+      const base::Bytes block = base::Bytes::of(std::string(message.substr(0, parts * kPartBytes)));
+      for (std::size_t part = 0; part < parts; ++part)
+        head.push_back(block.without_first(part * kPartBytes).first(kPartBytes));
+      message.remove_prefix(block.size());
+    }
     return of(std::move(head), message);
   }
   static Batch of(base::Rope head, std::string_view rest) {
