@@ -152,7 +152,8 @@ class Closed : public std::runtime_error {
 /// it, which does not affect the parent.
 ///
 /// If the node fails, for example because a live member of an open mesh has its id, its members
-/// throw a std::runtime_error that says why. Only close(), status() and descriptor() still work.
+/// throw a std::runtime_error that says why. Only close(), status() and descriptor() still work,
+/// and receive() first returns the remaining events, with a PeerDown for each peer.
 class Node {
  public:
   /// Binds the port, and connects in the background. Throws std::invalid_argument for a bad option,

@@ -40,9 +40,10 @@ class Bridge final : public agent::Agent {
   void attach(agent::Platform& platform) { platform_ = &platform; }
   void attach(link::LinkManager& links) {
     links_ = &links;
-    if (!open_) return;
     links.filter_greetings([this](base::NodeId from, const wire::Terms& terms) {
-      return open_->membership.greeted(platform_->now(), from.value, terms);
+      if (open_ && !open_->membership.greeted(platform_->now(), from.value, terms)) return false;
+      terms.is_closing ? closing_.insert(from) : closing_.erase(from);
+      return true;
     });
   }
 
@@ -73,7 +74,7 @@ class Bridge final : public agent::Agent {
     base::Rope head;
     for (std::string& part : std::exchange(links_->head(message.from.node), {}))
       head.push_back(base::Bytes::of(std::move(part)));
-    arrived_.push_back({message.from.node.value, Batch::of(std::move(head), message.contents)});
+    arrived_.push_back({message.from.node.value, Batch::of(std::move(head), {})});
   }
 
   void peer_up(base::NodeId peer) {
@@ -87,10 +88,11 @@ class Bridge final : public agent::Agent {
 
   void peer_down(const agent::PeerDown& down) {
     if (open_) open_->membership.peer_down(platform_->now(), down.peer.value);
-    const bool is_clean = links_->state(down.peer).departure == observe::Departure::Farewell;
-    update([&](Queues& queues) {
-      queues.peer_down(down.peer.value, is_clean ? kClosed : base::text_of(down.cause));
-    });
+    const char* reason = base::text_of(down.cause);
+    if (closing_.contains(down.peer)) reason = "incomplete close";
+    if (links_->state(down.peer).departure == observe::Departure::Farewell) reason = kClosed;
+    closing_.erase(down.peer);
+    update([&](Queues& queues) { queues.peer_down(down.peer.value, reason); });
   }
 
   void refresh_status(Queues& queues, base::NodeId peer) const {
@@ -127,6 +129,7 @@ class Bridge final : public agent::Agent {
     update([&](Queues& queues) {
       turn = queues.exchange(now);
       if (members.members) queues.set_addresses(std::move(*members.members));
+      if (!members.warnings.empty()) queues.set_join_problem(members.warnings.back());
       if (now < refresh_at_ && queues.phase() == Queues::Phase::Open) return;
       refresh_at_ = now + kStatusInterval;
       for (const base::NodeId peer : links_->peers()) refresh_status(queues, peer);
@@ -171,7 +174,8 @@ class Bridge final : public agent::Agent {
   link::LinkManager* links_ = nullptr;
   std::vector<Incoming> arrived_;
   std::map<int, std::uint64_t> acknowledged_before_;  // Each ledger's count as its session began.
-  base::NodeSet receivers_;                           // A buffer for the receivers of one batch.
+  base::NodeSet closing_;    // The peers whose last terms said that they are closing.
+  base::NodeSet receivers_;  // A buffer for the receivers of one batch.
   base::Time refresh_at_{};
   base::Time deadline_ = base::kNever;
 };

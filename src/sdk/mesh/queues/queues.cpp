@@ -144,7 +144,8 @@ PeerStatus Queues::status(int id) const {
   else if (phase_ != Phase::Open)
     status.reason = "this node has closed";
   else if (!is_member)
-    status.reason = "not a member";
+    status.reason =
+        up_.empty() && !join_problem_.empty() ? "not a member; " + join_problem_ : "not a member";
   else
     status.reason = of.link.failure.empty() ? "connecting" : of.link.failure;
   return status;

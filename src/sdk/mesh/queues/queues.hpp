@@ -127,6 +127,8 @@ class Queues {
   void set_link(int id, Link link) { peer(id).link = std::move(link); }
   /// Replaces the addresses of all members.
   void set_addresses(std::map<int, std::string> addresses) { addresses_ = std::move(addresses); }
+  /// Notes why the node has last failed to join through a seed.
+  void set_join_problem(std::string text) { join_problem_ = std::move(text); }
 
   /// The node must carry this out in the order of the fields, before any session ends.
   struct Turn {
@@ -202,6 +204,7 @@ class Queues {
   Inbox inbox_;
   std::vector<Peer> peers_;
   std::map<int, std::string> addresses_;
+  std::string join_problem_;
   std::vector<int> up_;         // The ids ascend.
   std::vector<int> skipped_;    // The peers with an unread PeerDown.
   std::vector<int> receivers_;  // The peers that get the message that is being sent.

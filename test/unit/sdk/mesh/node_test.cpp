@@ -270,7 +270,7 @@ TEST_F(MeshNode, AnExitWithABacklogThatHasNotArrivedIsNotClean) {
   Event event = nodes[0].receive();
   for (; std::holds_alternative<Message>(event); event = nodes[0].receive()) ++received;
   EXPECT_LT(received, kCount);
-  EXPECT_FALSE(std::get<PeerDown>(event).clean());
+  EXPECT_EQ(std::get<PeerDown>(event).reason, "incomplete close");
 }
 
 TEST_F(MeshNode, OneThreadWakesAnotherWithAMulticastThatIncludesItsOwnNode) {
@@ -304,7 +304,7 @@ TEST_F(MeshNode, ADisconnectionFreesABroadcastFromAHungReaderUntilThePauseEnds) 
 }
 
 TEST_F(MeshNode, LongMessagesArriveWholeAndInOrderThroughResets) {
-  constexpr std::size_t kLongest = 24 << 20;
+  constexpr std::size_t kLongest = 80 << 20;
   auto nodes = connect(2, [](Options& each) { each.message_bytes_max = kLongest; });
   // The sizes lie around the ends of the parts in which a sender and a receiver keep a message.
   const std::vector<std::size_t> sizes{kLongest,  1'052'576, 1'052'577, 0,       1'056'768,

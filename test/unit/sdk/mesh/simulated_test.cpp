@@ -98,6 +98,13 @@ TEST(SimulatedMesh, AnExitIsCleanAtEveryMomentOfTheHandshake) {
   EXPECT_GT(sessions, 0);
 }
 
+TEST(SimulatedMesh, TheStatusOfALoneNewcomerNamesItsSeedsProblem) {
+  World world(2, 1);
+  const World::Process& newcomer = world.start(1, {.id = 1, .seeds = {World::address_of(0)}});
+  world.pass(1s);
+  EXPECT_EQ(newcomer.queues.status(0).reason, "not a member; seed 10.0.0.8:3000: no reply");
+}
+
 /// Node 0 is alone on its machine, and node 1 shares one with 99 others, which are absent.
 class SimulatedTimeouts : public testing::Test {
  protected:
