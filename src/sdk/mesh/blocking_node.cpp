@@ -214,7 +214,7 @@ Sent BlockingNode::multicast(std::vector<int> peers, std::string_view bytes,
                              std::optional<Timeout> timeout) {
   for (const int peer : peers) require_id(peer);
   std::ranges::sort(peers);
-  peers.erase(std::ranges::unique(peers).begin(), peers.end());
+  peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
   return send_to(peers, bytes, timeout);
 }
 
