@@ -262,7 +262,10 @@ TEST_F(MeshNode, CloseEndsEveryWaitAndLeavesTheCounts) {
 TEST_F(MeshNode, AnExitWithABacklogThatHasNotArrivedIsNotClean) {
   // The link's window lets only a few MiB pass beyond what the full inbox has confirmed.
   constexpr int kCount = 20'000;
-  auto nodes = connect(2, [](Options& each) { each.outbox_bytes_max = 256 << 20; });
+  auto nodes = connect(2, [](Options& each) {
+    each.linger = 2s;
+    each.outbox_bytes_max = 256 << 20;
+  });
   for (int i = 0; i < kCount; ++i) nodes[1].send(0, numbered(i));
   nodes[1].close();
   EXPECT_FALSE(nodes[1].flush(0s));
