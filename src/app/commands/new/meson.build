@@ -31,6 +31,7 @@ foreach name : [
   'maelstrom/broadcast.toml',
   'mesh/CMakeLists.txt',
   'mesh/chat.cpp',
+  'mesh/chat.py',
   'mesh/meson.build',
   'mesh/ventilator.cpp',
   'mutex.json',
