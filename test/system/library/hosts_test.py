@@ -49,8 +49,11 @@ class OwnNameTest(Case):
         peers = {0: "alpha:3000", 1: "alpha:3005"}
         self.assert_meet(*(self.start(id, 0, nodes=2, peers=peers) for id in (0, 1)))
 
-    def test_an_open_mesh_on_one_host_does_not(self):
-        self.assert_meet(*(self.start(id, 0, host="alpha", seeds=["alpha:3000"]) for id in (0, 1)))
+    def test_the_first_seed_needs_it_although_it_knows_no_other_host(self):
+        self.assert_names_bind(self.start(0, 0, host="alpha", seeds=["alpha:3000"]))
+
+    def test_an_open_mesh_on_loopback_does_not(self):
+        self.assert_meet(*(self.start(id, 0, seeds=["localhost:3000"]) for id in (0, 1)))
 
 
 class PartitionTest(Case):
