@@ -355,10 +355,13 @@ app_dep = declare_dependency(link_with: libraries, dependencies: platform_dep)
 sqlite = dependency('sqlite3', include_type: 'system', required: false)
 # Its client of etcd.
 grpc = dependency('grpc++', include_type: 'system', required: false)
+# A baseline for the mesh library. Debian ships no pkg-config file for it.
+nng = meson.get_compiler('cpp').find_library('nng', has_headers: 'nng/nng.h', required: false)
 bench = static_library('ovid_bench',
   [bench_files], build_by_default: false,
-  cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : []],
-  dependencies: [app_dep, mesh_dep, cli11, grpc, nlohmann_json, sqlite],
+  cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : [],
+    nng.found() ? '-DOVID_HAS_NNG' : []],
+  dependencies: [app_dep, mesh_dep, cli11, grpc, nlohmann_json, nng, sqlite],
   override_options: split.get('bench', unity))
 bench_dep = declare_dependency(link_with: bench, dependencies: app_dep)
 

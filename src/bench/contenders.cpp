@@ -4,6 +4,7 @@
 #include "bench/grid_rate.hpp"
 #include "bench/mesh_library.hpp"
 #include "bench/nats_rate.hpp"
+#include "bench/nng_baseline.hpp"
 #include "bench/tcp_fan_out.hpp"
 #include "bench/tcp_mesh.hpp"
 
@@ -22,6 +23,7 @@ std::vector<Contender> plain_libzmq(Sessions sessions) {
 
 std::vector<Contender> library_contenders(Sessions sessions) {
   std::vector<Contender> all = plain_libzmq(sessions);
+  if (has_nng()) all.push_back({kNng, [=](const Load& load) { return nng_rate(load, sessions); }});
   all.push_back({kOvid, [=](const Load& load) { return library_rate(load, sessions); }});
   return all;
 }

@@ -12,6 +12,7 @@ namespace ovid::bench {
 
 inline constexpr const char* kOvid = "ovid";
 inline constexpr const char* kNats = "NATS core";
+inline constexpr const char* kNng = "NNG";
 
 struct Contender {
   std::string name;
@@ -19,7 +20,7 @@ struct Contender {
 };
 /// All that can be measured here; kOvid is one of them.
 std::vector<Contender> contenders(const Choice& choice);
-/// These are plain libzmq and, as kOvid, libovid-mesh.
+/// These are plain libzmq, NNG if it is there, and, as kOvid, libovid-mesh.
 std::vector<Contender> library_contenders(Sessions sessions);
 
 }  // namespace ovid::bench

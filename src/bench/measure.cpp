@@ -16,6 +16,7 @@
 #include "bench/http_figures.hpp"
 #include "bench/listener_figures.hpp"
 #include "bench/mesh_library.hpp"
+#include "bench/nng_baseline.hpp"
 #include "bench/node_latency.hpp"
 #include "bench/overload_figures.hpp"
 #include "bench/recovery_figures.hpp"
@@ -108,29 +109,45 @@ void measure_watched(const Choice& choice, int nodes, int bytes, Table& table) {
   }
 }
 
-void measure_latency(const std::string& figure, Latency (*of_ovid)(int, Sessions),
+struct LatencyContender {
+  const char* name;
+  Latency (*measure)(int bytes, Sessions sessions);
+};
+
+/// Compares the last contender with the others. Each pair begins with another one.
+void measure_latency(const std::string& figure, const std::vector<LatencyContender>& contenders,
                      const Choice& choice, Table& table) {
-  Row bare{figure, "bare", 2, kLatencyBytes, "us", {}};
-  Row node{figure, "ovid", 2, kLatencyBytes, "us", {}};
-  std::vector<Row> tails{{figure + ", p99", "bare", 2, kLatencyBytes, "us", {}},
-                         {figure + ", p99", "ovid", 2, kLatencyBytes, "us", {}},
-                         {figure + ", p99.9", "bare", 2, kLatencyBytes, "us", {}},
-                         {figure + ", p99.9", "ovid", 2, kLatencyBytes, "us", {}}};
-  for (int pair = 0; pair < choice.pairs; ++pair) {
-    const auto sample = [&](bool is_bare) {
-      const Latency latency = is_bare ? bare_latency(kLatencyBytes, choice.sessions)
-                                      : of_ovid(kLatencyBytes, choice.sessions);
-      (is_bare ? bare : node).samples.push_back(latency.median_us);
-      tails[is_bare ? 0 : 1].samples.push_back(latency.p99_us);
-      tails[is_bare ? 2 : 3].samples.push_back(latency.p999_us);
-    };
-    sample(pair % 2 == 0);
-    sample(pair % 2 != 0);
-  }
-  table.add(bare);
-  table.add(node);
-  table.add_ratio(node, bare);
-  for (const Row& tail : tails) table.add(tail);
+  const std::size_t count = contenders.size();
+  std::vector<Row> rows;
+  for (const char* quantile : {"", ", p99", ", p99.9"})
+    for (const LatencyContender& each : contenders)
+      rows.push_back({figure + quantile, each.name, 2, kLatencyBytes, "us", {}});
+  for (std::size_t pair = 0; pair < static_cast<std::size_t>(choice.pairs); ++pair)
+    for (std::size_t place = 0; place < count; ++place) {
+      const std::size_t turn = (pair + place) % count;
+      const Latency latency = contenders[turn].measure(kLatencyBytes, choice.sessions);
+      rows[turn].samples.push_back(latency.median_us);
+      rows[count + turn].samples.push_back(latency.p99_us);
+      rows[2 * count + turn].samples.push_back(latency.p999_us);
+    }
+  for (std::size_t i = 0; i < count; ++i) table.add(rows[i]);
+  for (std::size_t i = 0; i + 1 < count; ++i) table.add_ratio(rows[count - 1], rows[i]);
+  for (std::size_t i = count; i < rows.size(); ++i) table.add(rows[i]);
+}
+
+void measure_mesh(const Choice& choice, Table& table) {
+  std::vector<LatencyContender> all{{"bare", bare_latency}};
+  if (has_nng()) all.push_back({kNng, nng_latency});
+  all.push_back({kOvid, library_latency});
+  measure_latency("mesh latency", all, choice, table);
+  for (const int nodes : choice.nodes)
+    for (const int bytes : nodes > 1 ? choice.mesh_bytes : std::vector<int>()) {
+      const Load load{nodes, bytes,
+                      std::min(choice.deliveries / (nodes - 1), kLogBytesMax / bytes)};
+      measure_broadcast("mesh broadcast", library_contenders(choice.sessions), load, choice.rounds,
+                        table);
+    }
+  if (!has_nng()) table.skip(kNng, "built without it (Debian package libnng-dev)");
 }
 
 Row recovery_row(const char* figure, const char* of, int nodes,
@@ -204,8 +221,6 @@ void measure_grids(const Choice& choice, int nodes, Table& table) {
     };
     if (wants(Figure::One)) broadcast("broadcast, one sends", contenders(choice), false);
     if (wants(Figure::All)) broadcast("broadcast, all send", contenders(choice), true);
-    if (wants(Figure::Mesh))
-      broadcast("mesh broadcast", library_contenders(choice.sessions), false);
     if (wants(Figure::Watch)) measure_watched(choice, nodes, bytes, table);
   }
 }
@@ -233,9 +248,9 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Repair)) measure_repair(choice, table);
   if (choice.figures.contains(Figure::Restart)) measure_box_restart(choice, table);
   if (choice.figures.contains(Figure::Latency))
-    measure_latency("one-way latency", node_latency, choice, table);
-  if (choice.figures.contains(Figure::Mesh))
-    measure_latency("mesh latency", library_latency, choice, table);
+    measure_latency("one-way latency", {{"bare", bare_latency}, {kOvid, node_latency}}, choice,
+                    table);
+  if (choice.figures.contains(Figure::Mesh)) measure_mesh(choice, table);
   for (const int nodes : choice.nodes) measure_grids(choice, nodes, table);
   if (choice.figures.contains(Figure::Get)) measure_log(choice, table);
   if (choice.figures.contains(Figure::Http)) measure_http(choice, table);

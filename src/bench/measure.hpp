@@ -53,6 +53,7 @@ struct Choice {
   std::set<Figure> figures;
   std::vector<int> nodes{3, 8, 16};
   std::vector<int> bytes{32, 1024};
+  std::vector<int> mesh_bytes{32, 1000, 100'000, 1 << 20, 64 << 20};
   std::int64_t deliveries = 2'000'000;  ///< per round, divided by the receivers
   int rounds = 5;
   int pairs = 30;                    ///< of latency runs

@@ -1,5 +1,6 @@
 #include "bench/mesh_library.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -19,18 +20,23 @@ void expect_events(mesh::Node& node, std::int64_t count) {
 class LibraryMember final : public Member {
  public:
   explicit LibraryMember(const Part& part)
-      : part_(part), node_({.id = part.self, .nodes = part.load.nodes, .base_port = part.port}) {}
+      : part_(part),
+        text_(static_cast<std::size_t>(part.load.bytes), 'x'),
+        node_({.id = part.self,
+               .nodes = part.load.nodes,
+               .base_port = part.port,
+               .message_bytes_max = std::max(text_.size(), mesh::kMessageBytesMax)}) {}
 
   void meet() override { expect_events<mesh::PeerUp>(node_, part_.load.nodes - 1); }
   void work() override {
-    const std::string text(static_cast<std::size_t>(part_.load.bytes), 'x');
     for (std::int64_t left = part_.load.sent_by(part_.self); left > 0; --left)
-      node_.broadcast(text);
+      node_.broadcast(text_);
     expect_events<mesh::Message>(node_, part_.load.received_by(part_.self));
   }
 
  private:
   const Part part_;
+  const std::string text_;
   mesh::Node node_;
 };
 

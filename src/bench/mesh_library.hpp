@@ -1,6 +1,7 @@
 #pragma once
 
-// Measures libovid-mesh through its public header, with its default options.
+// Measures libovid-mesh through its public header, with its default options. Only a message above
+// 1 MiB raises message_bytes_max.
 
 #include "bench/child.hpp"
 #include "bench/load.hpp"

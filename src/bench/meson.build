@@ -28,6 +28,7 @@ bench_files = files(
   'measure.cpp',
   'mesh_library.cpp',
   'nats_rate.cpp',
+  'nng_baseline.cpp',
   'node_latency.cpp',
   'options.cpp',
   'overload_figures.cpp',

@@ -56,7 +56,8 @@ const std::map<std::string, Figure> kFigures{{"one", Figure::One},
 constexpr int kSecondsMax = 600;
 constexpr std::int64_t kKeysMin = 1000;
 constexpr std::int64_t kKeysMax = 2'000'000;
-constexpr int kBytesMax = 1'000'000;
+constexpr int kBytesMax = 64 << 20;
+constexpr int kChatBytesMax = 1'000'000;
 constexpr std::int64_t kDeliveriesMin = 1000;
 constexpr std::int64_t kDeliveriesMax = std::int64_t{1} << 40;
 
@@ -90,7 +91,9 @@ void declare(CLI::App& command, Choice& choice) {
         .shown_default(fmt::format("{}", fmt::join(values, ",")));
   };
   add_list("--nodes", choice.nodes, base::kNodesMax, "grid sizes");
-  add_list("--bytes", choice.bytes, kBytesMax, "broadcast payload sizes");
+  add_list("--bytes", choice.bytes, kBytesMax,
+           "broadcast payload sizes; above 1000000 only for `mesh`, which by default measures five "
+           "sizes up to 64 MiB");
   app::add(command, "--deliveries", fmt::format("{}..{}", kDeliveriesMin, kDeliveriesMax),
            app::take_integer(choice.deliveries, kDeliveriesMin, kDeliveriesMax),
            "deliveries in a round of broadcasts; fewer if a log would exceed 128 MiB")
@@ -151,6 +154,15 @@ void declare(CLI::App& command, Choice& choice) {
                 "`http` measures only its counters, over 64 connections");
 }
 
+/// The other broadcasts are lines of a chatroom.
+void apply_bytes(Choice& choice) {
+  choice.mesh_bytes = choice.bytes;
+  const int longest = std::ranges::max(choice.bytes);
+  if (longest > kChatBytesMax && choice.figures != std::set{Figure::Mesh})
+    app::refuse("--bytes", std::to_string(longest),
+                fmt::format("is above {}, which only `mesh` measures", kChatBytesMax));
+}
+
 }  // namespace
 
 std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
@@ -174,19 +186,20 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
   command.get_option("figures")->check(CLI::IsMember(&kFigures).description(""));
   declare(command, options.choice);
   app::add_flag(command, "--json", options.json, "JSON to standard output, rows to standard error");
-  app::add_help(
-      command,
-      {"[figures] [options]", "benchmark Ovid against libzmq, TCP, NATS, etcd, Redis and Restate",
-       "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
-      std::string("ovid-bench ") + app::ovid_version());
+  app::add_help(command,
+                {"[figures] [options]",
+                 "benchmark Ovid against libzmq, NNG, TCP, NATS, etcd, Redis and Restate",
+                 "--nodes --bytes --rounds --against --json", "one latency --nodes 3,8"},
+                std::string("ovid-bench ") + app::ovid_version());
   try {
     command.parse(argc, argv);
+    for (const auto& [name, figure] : kFigures)
+      if (figures.empty() || std::find(figures.begin(), figures.end(), name) != figures.end())
+        options.choice.figures.insert(figure);
+    if (command.count("--bytes") > 0) apply_bytes(options.choice);
   } catch (const CLI::ParseError& stopped) {
     return app::answer_to(command, stopped, kUsage);
   }
-  for (const auto& [name, figure] : kFigures)
-    if (figures.empty() || std::find(figures.begin(), figures.end(), name) != figures.end())
-      options.choice.figures.insert(figure);
   return options;
 }
 

@@ -236,6 +236,14 @@ class BenchTest(unittest.TestCase):
                               ("mesh broadcast", "ovid / bare, copied")},
                              {(row["figure"], row["of"]) for row in self.rows("mesh")})
 
+    @unittest.skipUnless(os.path.exists("/usr/include/nng/nng.h"), "needs libnng-dev")
+    def test_it_is_compared_with_nng_also_above_the_default_limit_of_a_message(self) -> None:
+        rows = self.rows("mesh", "--bytes", "2000000", nodes="3")
+        self.assertEqual([(row["figure"], row["bytes"]) for row in rows
+                          if row["of"] == "ovid / NNG"],
+                         [("mesh latency", 32), ("mesh broadcast", 40),
+                          ("mesh broadcast", 2_000_000)])
+
     def test_grids_start_lose_and_regain_members(self) -> None:
         sizes = (2, 3) if LONG else (3,)
         rows = self.rows("start", "crash", "stop", "idle", nodes=",".join(map(str, sizes)))

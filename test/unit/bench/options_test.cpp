@@ -69,6 +69,12 @@ TEST(BenchOptions, EveryOptionSetsItsValue) {
   EXPECT_TRUE(std::get<Options>(parsed({"--json"})).json);
 }
 
+TEST(BenchOptions, OnlyTheMeshTakesMessagesThatAreTooLongForAChatroom) {
+  EXPECT_EQ(choice_of({"mesh"}).mesh_bytes.back(), 64 << 20);
+  EXPECT_EQ(choice_of({"mesh", "--bytes", "1048576"}).mesh_bytes, std::vector{1 << 20});
+  expect_refused({"mesh", "one", "--bytes", "5,1048576"}, "--bytes 1048576 is above 1000000");
+}
+
 TEST(BenchOptions, ProcessesHaveSessionsOfTheirOwnByDefault) {
   EXPECT_EQ(choice_of({}).sessions, Sessions::Own);
   EXPECT_EQ(choice_of({"--sessions", "own"}).sessions, Sessions::Own);
