@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,18 +15,22 @@ namespace ovid::link {
 /// Holds at most one unfinished message, of at most `bytes_max` bytes.
 class Assembly {
  public:
-  explicit Assembly(std::size_t bytes_max = wire::kContentsBytesMax) : bytes_max_(bytes_max) {}
+  explicit Assembly(std::size_t bytes_max = wire::kContentsBytesMax, bool gives_parts = false)
+      : bytes_max_(bytes_max), gives_parts_(gives_parts) {}
 
   /// The next record of the session. Returns the message that it completes: a view into the record
   /// or into this object, valid until the next call; nullopt if the message goes on or is too long.
-  std::optional<std::string_view> add(const wire::Record& record) {
+  /// The records that are `following` in the same body show how much memory the message needs.
+  std::optional<std::string_view> add(const wire::Record& record,
+                                      std::span<const wire::Record> following = {}) {
     if (!record.goes_on && !unfinished_) [[likely]]
       return record.contents;
-    return add_piece(record);
+    return add_piece(record, following);
   }
-  /// A message above wire::kContentsBytesMax is kept in parts, so that no record causes a longer
-  /// copy. add() then returns an empty message, and the caller must take the parts from here.
-  std::vector<std::string>& head() { return head_; }
+  /// With `gives_parts`, add() returns an empty view for a message of several records, and the
+  /// caller must take its memory from here. Only a message above wire::kContentsBytesMax has
+  /// several parts, so that no record causes a longer copy.
+  std::vector<std::string>& parts() { return parts_; }
   /// Forgets the message that add() returned last.
   void release() {
     if (!unfinished_ && !message_.empty()) message_ = {};
@@ -34,11 +39,13 @@ class Assembly {
   bool ended_too_long() const { return ended_too_long_; }
 
  private:
-  std::optional<std::string_view> add_piece(const wire::Record& record);
+  std::optional<std::string_view> add_piece(const wire::Record& record,
+                                            std::span<const wire::Record> following);
 
   std::size_t bytes_max_;
-  std::size_t bytes_ = 0;  // The size of the unfinished message so far.
-  std::vector<std::string> head_;
+  bool gives_parts_;
+  std::size_t bytes_ = 0;  // The size of the last message of several records, so far.
+  std::vector<std::string> parts_;
   std::string message_;  // the pieces so far, or the last whole one
   bool unfinished_ = false;
   bool too_long_ = false;  // the unfinished one: nothing of it is kept

@@ -95,6 +95,9 @@ struct Config {
   std::size_t unstoppable_bytes = 0;
   /// The window of a new connection, in records of the largest size.
   std::size_t first_window_records = 1;
+  /// The node announces that it takes long bodies, and sends them to peers that have done so. The
+  /// default keeps the runs of `ovid sim` as they were recorded.
+  bool long_bodies = false;
   /// The node starts without peers, and the driver adds and removes them; `nodes` bounds their ids.
   bool dynamic = false;
   /// What the node announces to peers that read terms (negotiation.hpp). The links fill in

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace ovid::link {
 
@@ -25,14 +26,25 @@ void FanOut::send(base::NodeId to, std::string_view contents) {
   add(contents);
 }
 
-void FanOut::send(const base::NodeSet& to, std::string_view contents, bool goes_on) {
+void FanOut::send(const base::NodeSet& to, std::string_view contents) {
   if (to.empty()) return;
-  if (whom_ != to) {
-    seal();
-    whom_ = to;
-    begin();
-  }
-  add(contents, goes_on);
+  address(to);
+  add(contents);
+}
+
+void FanOut::send(const base::NodeSet& to, wire::BodyWriter records) {
+  if (to.empty()) return;
+  if (writer_.size() + records.size() > wire::kBodyBytesMax) seal();
+  address(to);
+  writer_.append(std::move(records));
+  if (writer_.full()) seal();
+}
+
+void FanOut::address(const base::NodeSet& to) {
+  if (whom_ == to) return;
+  seal();
+  whom_ = to;
+  begin();
 }
 
 void FanOut::broadcast(std::string_view contents) {
@@ -70,18 +82,20 @@ bool FanOut::seal_if_it_leaves() {
 }
 
 /// A long message may fill several batches.
-void FanOut::add(std::string_view contents, bool goes_on) {
+void FanOut::add(std::string_view contents) {
   const auto add_piece = [this](const wire::Record& record) {
-    if (writer_.full()) {
+    if (writer_.size() >= batch_bytes_) {
       give();
       begin();
     }
     writer_.add(record);
   };
-  if (contents.size() <= wire::kPieceBytesMax) [[likely]]
-    writer_.add({contents, goes_on});
-  else
-    wire::for_each_piece(contents, add_piece, goes_on);
+  if (contents.size() <= wire::kPieceBytesMax) [[likely]] {
+    writer_.add({contents});
+  } else {
+    writer_.reserve(std::min(contents.size(), batch_bytes_ + wire::kPieceBytesMax));
+    wire::for_each_piece(contents, add_piece);
+  }
   if (writer_.full()) seal();
 }
 

@@ -20,7 +20,10 @@ namespace ovid::link {
 class FanOut {
  public:
   FanOut(const Config& config, std::vector<Link>& links)
-      : bytes_max_(config.unacked_bytes_max), links_(links), writer_(config.self) {}
+      : bytes_max_(config.unacked_bytes_max),
+        batch_bytes_(config.long_bodies ? wire::kLongBodyBytesFull : wire::kBodyBytesFull),
+        links_(links),
+        writer_(config.self) {}
 
   /// The peers that are up, in sessions.
   const base::NodeSet& peers() const { return peers_; }
@@ -32,9 +35,11 @@ class FanOut {
 
   /// A message for one peer; no effect unless it is up.
   void send(base::NodeId to, std::string_view contents);
-  /// A message for these peers. Precondition: all of them are up. If it `goes_on`, this part fills
-  /// its records, and the next message for each of these peers continues it.
-  void send(const base::NodeSet& to, std::string_view contents, bool goes_on = false);
+  /// A message for these peers. Precondition: all of them are up.
+  void send(const base::NodeSet& to, std::string_view contents);
+  /// The same for records that are already encoded. They are copied only to join a short batch. If
+  /// the last one goes on, the next records for each of these peers must continue its message.
+  void send(const base::NodeSet& to, wire::BodyWriter records);
   /// A message for every peer that is up.
   void broadcast(std::string_view contents);
   /// Gives the records so far to the links of their receivers.
@@ -57,14 +62,16 @@ class FanOut {
   bool congests() const;
 
  private:
+  void address(const base::NodeSet& to);
   void begin();
-  void add(std::string_view contents, bool goes_on = false);
+  void add(std::string_view contents);
   void give();
   std::size_t unsealed_bytes() const {
     return writer_.count() > 0 ? Outbox::cost_of(writer_.size()) : 0;
   }
 
   const std::size_t bytes_max_;
+  const std::size_t batch_bytes_;  // A batch of this size ends even in the middle of a message.
   std::vector<Link>& links_;
   base::NodeSet peers_;
   wire::BodyWriter writer_;  // the records of the next batch, for the peers in whom_

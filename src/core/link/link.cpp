@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -20,6 +21,8 @@ using Connection = Dialer::Connection;
 constexpr base::Duration kAlignment = 50ms;
 /// If an absent peer sends a greeting, connect at once, but not more often than this.
 constexpr base::Duration kGreetedDelay = 2ms;
+/// Only a path with at most this round trip carries long bodies.
+constexpr base::Duration kNearRoundTrip = 10ms;
 
 }  // namespace
 
@@ -114,7 +117,8 @@ bool Link::send_greeting(base::Time now, wire::Envelope envelope, bool with_term
   }
   envelope.greeting = true;
   envelope.count = with_terms ? 2 : 1;
-  envelope.silent = negotiation_ ? wire::kTermsMark : 0;
+  envelope.silent = own.long_bodies ? wire::kLongBodiesMark : 0;
+  if (negotiation_) envelope.silent |= wire::kTermsMark;
   detector_.stamp(now, envelope, own_node());
   blocked_ = !shared_.transport.send(peer_, envelope, body);
   return !blocked_;
@@ -148,6 +152,13 @@ void Link::agree(base::Time now) {
   detector_.session_began(now, own_node());
   shared_.timers.set({Kind::Silence, peer_}, now + config().silence);
   want_ping();
+}
+
+void Link::greeted(base::Time now, const wire::Envelope& envelope,
+                   const std::optional<wire::Terms>& terms) {
+  if (shared_.config.long_bodies && (envelope.silent & wire::kLongBodiesMark) != 0)
+    takes_long_bodies_ = envelope.from_incarnation;
+  negotiation_ ? negotiate(now, envelope, terms) : frame(now, envelope, {});
 }
 
 void Link::negotiate(base::Time now, const wire::Envelope& envelope,
@@ -354,7 +365,7 @@ void Link::receive(base::Time now, const wire::Envelope& envelope, const wire::R
   const std::size_t known = session_->known_from(envelope.first);
   tell_delivered(shared_.stream, peer_, *session_, records, known);
   for (std::size_t i = known; i < records.size(); ++i) {
-    if (const auto message = session_->receive(records[i]))
+    if (const auto message = session_->receive(records[i], std::span(records).subspan(i + 1)))
       shared_.keeper.message(peer_, *message);
     else if (!records[i].goes_on && session_->ended_too_long())
       drop(DropReason::Malformed, "a message that is too long");
@@ -436,7 +447,7 @@ bool Link::send_unsent(base::Time now) {
   Window& window = session_->window();
   bool sent = false;
   for (; outbox.has_unsent(); sent = true) {
-    const Outbox::Slice slice = outbox.unsent(window.slice());
+    const Outbox::Slice slice = outbox.unsent(std::min(window.slice(), body_bytes_max()));
     if (!window.admits(slice.body.size(), outbox.in_flight())) {
       window.full(outbox.in_flight());
       break;
@@ -455,6 +466,14 @@ bool Link::send_unsent(base::Time now) {
         observe::RecordsSent{peer_, slice.first, slice.count, slice.body.size(), slice.messages});
   }
   return sent;
+}
+
+/// After a pause or a loss, TCP needs two more round trips for a long body. On a far path, a
+/// heartbeat behind it could be too late.
+std::size_t Link::body_bytes_max() const {
+  const bool is_long =
+      takes_long_bodies_ == session_->peer() && dialer_.round_trip() <= kNearRoundTrip;
+  return is_long ? wire::kLongBodyBytesMax : wire::kBodyBytesMax;
 }
 
 /// Sends a ping, with an acknowledgement. Does nothing if the connection is full: the messages in

@@ -104,9 +104,9 @@ class Link {
   /// A frame will arrive soon. Only loads memory into the processor's caches.
   void expect() const;
   void frame(base::Time now, const wire::Envelope& envelope, std::string_view body);
-  /// Takes the place of frame() for a greeting to a node with terms.
-  void negotiate(base::Time now, const wire::Envelope& envelope,
-                 const std::optional<wire::Terms>& terms);
+  /// Takes the place of frame() for a greeting.
+  void greeted(base::Time now, const wire::Envelope& envelope,
+               const std::optional<wire::Terms>& terms);
 
   // What the link manager drives.
   void fire(base::Time now, TimerKey::Kind kind);
@@ -123,11 +123,11 @@ class Link {
   void withhold(bool withholds) { withholds ? session_->withhold() : want_ping(); }
   /// From now on all messages ask for an acknowledgement (Shared::hurries). Precondition: up().
   void hurry() { want_ping(); }
-  /// Precondition: up(). LinkManager has the rules of confirm(), head() and say_farewell().
+  /// Precondition: up(). LinkManager has the rules of confirm(), parts() and say_farewell().
   void confirm(std::size_t held) {
     if (session_->confirm(held)) want_ping();
   }
-  std::vector<std::string>& head() { return session_->head(); }
+  std::vector<std::string>& parts() { return session_->parts(); }
   void say_farewell();
   /// The node's timeouts or terms have changed. Precondition: up(), and the node has terms.
   void announce(base::Time now);
@@ -172,6 +172,8 @@ class Link {
   void end_session(base::Time now, Cause cause,
                    observe::Departure departure = observe::Departure::None);
   void receive_farewell(base::Time now, const wire::Envelope& envelope, std::uint64_t last_record);
+  void negotiate(base::Time now, const wire::Envelope& envelope,
+                 const std::optional<wire::Terms>& terms);
   void agree(base::Time now);
   void send_terms(base::Time now);
   bool send_greeting(base::Time now, wire::Envelope envelope, bool with_terms,
@@ -190,6 +192,7 @@ class Link {
   void answer(base::Time now);
   void greet(base::Time now);
   bool send_unsent(base::Time now);
+  std::size_t body_bytes_max() const;
   void ping(base::Time now);
   void reconnect_after(base::Time now, base::Duration min);
   void expect_answer(base::Time now);
@@ -236,6 +239,7 @@ class Link {
   Rival rival_;
   Ledger ended_;  // of the sessions before the present one
   observe::Departure departure_ = observe::Departure::None;
+  base::Incarnation takes_long_bodies_{};  // The last process of the peer that has announced it.
   int skipped_ticks_ = 0;
   bool has_echoed_ = false;  // A greeting has echoed the peer's epoch since a session last began.
 };

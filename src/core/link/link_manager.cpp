@@ -298,7 +298,7 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   if (e.greeting && greeting_filter_ && !accepts_greeting(e.from, terms)) return;
   // Nodes learn of a new or removed member at different times. Greetings are repeated.
   if (config_.dynamic && !peers_.contains(e.from)) return;
-  if (e.greeting && config_.terms) return link(e.from).negotiate(now, e, terms);
+  if (e.greeting) return link(e.from).greeted(now, e, terms);
   link(e.from).frame(now, e, frames.body);
 }
 

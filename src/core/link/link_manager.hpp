@@ -75,15 +75,15 @@ class LinkManager final : private SessionKeeper {
   void send(base::NodeId to, std::string_view contents) { fan_out_.send(to, contents); }
   /// A message for every peer that is up.
   void broadcast(std::string_view contents) { fan_out_.broadcast(contents); }
-  /// A message, or a part of one (FanOut::send), for these peers. All of them must be up.
-  void send(const base::NodeSet& to, std::string_view contents, bool goes_on) {
-    fan_out_.send(to, contents, goes_on);
+  /// Records that are already encoded, for these peers (FanOut::send).
+  void send(const base::NodeSet& to, wire::BodyWriter records) {
+    fan_out_.send(to, std::move(records));
   }
 
   // The mesh library controls its links with these functions. They require Config::terms.
 
-  /// Returns the parts (Assembly::head) of the long message that the listener has now.
-  std::vector<std::string>& head(base::NodeId from) { return links_[from.value].head(); }
+  /// Returns Assembly::parts() of the message that the listener has now.
+  std::vector<std::string>& parts(base::NodeId from) { return links_[from.value].parts(); }
   /// Lets all messages of a peer that is up be acknowledged, except the last `held`.
   void confirm(base::NodeId peer, std::size_t held) { link(peer).confirm(held); }
   /// Makes settle() end the session, and begins none with that peer before `until`.

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +39,8 @@ class Session {
                 config.first_window_records),
         awaits_confirmation_(config.awaits_confirmation),
         assembly_(std::max<std::size_t>(wire::kContentsBytesMax,
-                                        config.terms ? config.terms->message_bytes_max : 0)) {}
+                                        config.terms ? config.terms->message_bytes_max : 0),
+                  config.terms.has_value()) {}
 
   const SessionName& name() const { return name_; }
   base::Incarnation peer() const { return peer_; }
@@ -72,14 +74,15 @@ class Session {
   /// Number of messages that have arrived whole, of any number of records.
   std::uint64_t messages() const { return messages_; }
   /// The next record has arrived. Returns the message that it completes (Assembly::add).
-  std::optional<std::string_view> receive(const wire::Record& record) {
+  std::optional<std::string_view> receive(const wire::Record& record,
+                                          std::span<const wire::Record> following = {}) {
     ++received_;
-    const auto message = assembly_.add(record);
+    const auto message = assembly_.add(record, following);
     if (message) ++messages_;
     if (message && awaits_confirmation_) held_.push_back(received_);
     return message;
   }
-  std::vector<std::string>& head() { return assembly_.head(); }
+  std::vector<std::string>& parts() { return assembly_.parts(); }
   /// Confirms all messages but the last `held`. Returns whether that releases a message that has
   /// waited, so that its acknowledgement should leave at once.
   bool confirm(std::size_t held);

@@ -68,7 +68,7 @@ class Transport {
   /// must first decide from which record on to send again.
   virtual void connect(base::NodeId peer, const AttemptLimits& limits) = 0;
 
-  /// Hands one message to the connection. Its body has at most wire::kBodyBytesMax bytes.
+  /// Hands one message to the connection. Its body has at most wire::kLongBodyBytesMax bytes.
   ///
   /// True: it was taken. Messages arrive in the order in which they were taken, each once. When a
   /// connection ends, the messages that it took last may be lost. The others may still arrive after

@@ -1,5 +1,6 @@
 #include "core/wire/body.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -58,13 +59,26 @@ void BodyWriter::add(const Record& record) {
   if (!record.goes_on) ++messages_;
 }
 
+void BodyWriter::reserve(std::size_t bytes) {
+  bytes_.reserve(bytes_.size() + bytes + records_of(bytes) * head_.size());
+}
+
+void BodyWriter::append(BodyWriter other) {
+  if (bytes_.empty())
+    bytes_ = std::move(other.bytes_);
+  else
+    bytes_ += other.bytes_;
+  count_ += other.count_;
+  messages_ += other.messages_;
+}
+
 base::Bytes BodyWriter::take() {
   count_ = 0;
   messages_ = 0;
   // A short body after a long one would keep the long one's capacity until it is acknowledged, and
   // the limits of the links count only sizes.
   if (bytes_.size() < last_size_ / 2) bytes_.shrink_to_fit();
-  last_size_ = bytes_.size();
+  last_size_ = std::min(bytes_.size(), kBodyBytesMax);
   return base::Bytes::of(std::exchange(bytes_, {}));
 }
 

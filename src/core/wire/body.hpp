@@ -31,8 +31,12 @@ inline constexpr std::size_t kRecordBytesMax = std::size_t{2} << 10;
 inline constexpr std::size_t kPieceBytesMax = kRecordBytesMax - 16;
 /// A body is closed when it has reached this many bytes.
 inline constexpr std::size_t kBodyBytesFull = std::size_t{64} << 10;
-/// The longest body: one byte less than full, and then the longest record.
+/// The longest body that every node takes: one byte less than full, and then the longest record.
 inline constexpr std::size_t kBodyBytesMax = kBodyBytesFull + kRecordBytesMax;
+/// The same two sizes for a long message, and a node that has sent kLongBodiesMark. Longer bodies
+/// save no more time, and a heartbeat must wait for the body before it.
+inline constexpr std::size_t kLongBodyBytesFull = std::size_t{256} << 10;
+inline constexpr std::size_t kLongBodyBytesMax = kLongBodyBytesFull + kRecordBytesMax;
 
 /// A msg record, as a view.
 struct Record {
@@ -64,6 +68,10 @@ class BodyWriter {
 
   /// Appends one record. Contents: at most kPieceBytesMax bytes; exactly so many if it goes on.
   void add(const Record& record);
+  /// Makes room for the records of a message of this length.
+  void reserve(std::size_t bytes);
+  /// Appends the records of the same sender's other writer. An empty writer takes over its memory.
+  void append(BodyWriter other);
   /// Number of records so far, and how many messages end with one of them.
   std::uint32_t count() const { return count_; }
   std::uint32_t messages() const { return messages_; }

@@ -11,7 +11,8 @@
 //       12    2  count of records in the body
 //       14    2  marks: 1 for a greeting, 2 asks for an acknowledgement at once, which a greeting
 //                does not; and 4 x `silent`: for how many times 4 ms the sender has received
-//                nothing from the receiver, up to 16383; in a greeting 0, or kTermsMark
+//                nothing from the receiver, up to 16383; in a greeting, the bits
+//                kTermsMark and kLongBodiesMark
 //       16    8  from_incarnation
 //       24    8  to_incarnation   (0: not known)
 //       32    8  from_epoch
@@ -39,6 +40,10 @@ inline constexpr std::size_t kEnvelopeBytes = 72;
 inline constexpr std::uint16_t kVersion = 3;
 inline constexpr std::uint16_t kSilentMax = 0x3fff;
 inline constexpr std::chrono::milliseconds kSilentUnit{4};
+/// In a greeting, these bits of Envelope::silent say that the sender reads terms (terms.hpp), and
+/// that it takes bodies of up to kLongBodyBytesMax.
+inline constexpr std::uint16_t kTermsMark = 1;
+inline constexpr std::uint16_t kLongBodiesMark = 2;
 
 /// A time as `sent` and `echo` say it: in microseconds modulo 2^32.
 constexpr std::uint32_t microseconds_of(base::Time time) {

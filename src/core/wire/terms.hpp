@@ -18,8 +18,6 @@
 
 namespace ovid::wire {
 
-/// In a greeting, this bit of Envelope::silent says that the sender reads terms.
-inline constexpr std::uint16_t kTermsMark = 1;
 /// Terms::message_bytes_max of a node that announces no terms.
 inline constexpr std::size_t kUnannouncedMessageBytesMax = std::size_t{1} << 20;
 inline constexpr std::chrono::milliseconds kAnnouncedSilenceMax = std::chrono::minutes(1);

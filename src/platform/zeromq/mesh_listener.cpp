@@ -128,7 +128,7 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
   // A socket learns only now and then how much of its queue has been sent.
   router_.set(zmq::sockopt::sndhwm, 4 * kOperatorWindow);
   router_.set(zmq::sockopt::maxmsgsize,
-              std::int64_t{wire::kBodyBytesMax} + (config.key ? kCurveOverheadBytes : 0));
+              std::int64_t{wire::kLongBodyBytesMax} + (config.key ? kCurveOverheadBytes : 0));
   router_.set(zmq::sockopt::handshake_ivl, static_cast<int>(config.handshake_max.count()));
   router_.set(zmq::sockopt::backlog, kBacklog);
   keep_alive(router_);

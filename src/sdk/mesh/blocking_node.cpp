@@ -229,7 +229,7 @@ Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional
                     bytes.size(), message_bytes_max_));
   Call call(*this);
   throw_if_ended();
-  const bool is_slow = bytes.size() > Batch::kPartBytes || queues_.admits(to) == Sent::WouldBlock;
+  const bool is_slow = fills_batch(bytes.size()) || queues_.admits(to) == Sent::WouldBlock;
   const Sent result =
       is_slow ? send_unlocking(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
   if (std::ranges::binary_search(to, id_)) arrived_.notify_all();
@@ -242,12 +242,13 @@ Sent BlockingNode::send_unlocking(Lock& lock, Destination to, std::string_view b
                                   std::optional<Timeout> timeout) {
   const std::uint64_t session = queues_.sessions_ended(to);
   if (!wait_for_room(lock, to, session, timeout)) return Sent::PeerDown;
-  if (bytes.size() <= Batch::kPartBytes || queues_.admits(to) != Sent::Queued)
+  if (!fills_batch(bytes.size()) || queues_.admits(to) != Sent::Queued)
     return queues_.send(to, bytes);
   lock.unlock();
-  const Batch copy = Batch::of(bytes);
+  Queues::Copy copy = queues_.copy(to, bytes);
   lock.lock();
-  return wait_for_room(lock, to, session, timeout) ? queues_.send_copy(to, copy) : Sent::PeerDown;
+  return wait_for_room(lock, to, session, timeout) ? queues_.send(to, std::move(copy))
+                                                   : Sent::PeerDown;
 }
 
 /// Returns false if the session has ended, and true if there is room or the timeout has passed.
@@ -273,21 +274,18 @@ bool BlockingNode::wait_for_room(Lock& lock, Destination to, std::uint64_t sessi
 }
 
 std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
-  base::Rope head;
+  Parts parts;
   std::optional<Event> event;
   {
     Call call(*this);
     wait(call.lock(), arrived_, timeout,
          [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
-    event = queues_.receive(head);
+    event = queues_.receive(parts);
     if (!event) throw_if_ended();
     const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;
     if (message != nullptr && message->from == id_) settled_.notify_all();
   }
-  if (!head.empty()) {
-    std::string& bytes = std::get<Message>(event.value()).bytes;
-    bytes = joined(std::move(head), bytes);
-  }
+  if (!parts.empty()) std::get<Message>(event.value()).bytes = joined(std::move(parts));
   return event;
 }
 

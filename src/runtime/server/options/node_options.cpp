@@ -343,12 +343,13 @@ NodeOptions options_of(const RawNode& raw) {
   link::Config& links = options.links;
   links = link::Config::for_grid(self, raw.nodes, raw.sharing());
   links.grid = raw.grid;
+  links.long_bodies = true;
   for (const Wait& wait : kWaits) links.*wait.limit = milliseconds(raw.*wait.value);
   links.silence_max = silence_max_of(raw);
   links.ping = raw.ping_ms > 0 ? milliseconds(raw.ping_ms) : links.silence / 2;
   options.mesh.handshake_max =
       std::max(options.mesh.handshake_max, milliseconds(raw.handshake_ms_max));
-  links.unstoppable_bytes = 2 * (wire::kContentsBytesMax + wire::kBodyBytesMax);
+  links.unstoppable_bytes = 2 * (wire::kContentsBytesMax + wire::kLongBodyBytesMax);
   links.unacked_bytes_max = static_cast<std::size_t>(raw.unacked_mib_max) << 20;
   return options;
 }

@@ -18,7 +18,6 @@ constexpr agent::TimerId kDeadline{0};
 constexpr base::Duration kStatusInterval = std::chrono::milliseconds(100);
 
 static_assert(kMessageBytesMax == wire::kUnannouncedMessageBytesMax);
-static_assert(kMessageBytesMax <= Batch::kPartBytes);
 
 base::NodeId node_id(int id) {
   return {static_cast<std::uint16_t>(id)};
@@ -63,18 +62,12 @@ class Bridge final : public agent::Agent {
  private:
   void collect(const agent::Message& message) {
     const int from = message.from.node.value;
-    if (!links_->head(message.from.node).empty()) return collect_long(message);
+    if (Parts& parts = links_->parts(message.from.node); !parts.empty())
+      return arrived_.push_back({from, Batch(std::exchange(parts, {}))});
     if (arrived_.empty() || arrived_.back().from != from ||
         !arrived_.back().batch.has_room(message.contents.size()))
       arrived_.push_back({from});
     arrived_.back().batch.push(message.contents);
-  }
-
-  void collect_long(const agent::Message& message) {
-    base::Rope head;
-    for (std::string& part : std::exchange(links_->head(message.from.node), {}))
-      head.push_back(base::Bytes::of(std::move(part)));
-    arrived_.push_back({message.from.node.value, Batch::of(std::move(head), {})});
   }
 
   void peer_up(base::NodeId peer) {
@@ -112,9 +105,8 @@ class Bridge final : public agent::Agent {
       for (Incoming& each : arrived_) queues.deliver(std::move(each));
       for (const int id : queues.alive()) {
         if (queues.unconfirmed(id) == 0) continue;
-        const link::PeerState state = links_->state(node_id(id));
-        queues.confirm(id, state.ledger.acknowledged - acknowledged_before_.at(id),
-                       state.unacked_bytes);
+        const link::Ledger ledger = links_->state(node_id(id)).ledger;
+        queues.confirm(id, ledger.acknowledged - acknowledged_before_.at(id));
       }
       change(queues);
     });
@@ -153,12 +145,9 @@ class Bridge final : public agent::Agent {
   void carry_out(base::Time now, Queues::Turn& turn) {
     for (const auto& [id, held] : turn.confirmations) links_->confirm(node_id(id), held);
     for (Outgoing& each : turn.outgoing) {
-      const Batch batch = std::move(each.batch);  // The links can reuse its memory for the next.
       receivers_.clear();
       for (const int id : each.to) receivers_.insert(node_id(id));
-      batch.for_each([this](std::string_view bytes, bool goes_on) {
-        links_->send(receivers_, bytes, goes_on);
-      });
+      links_->send(receivers_, std::move(each.records));
     }
     links_->hurry(turn.hurries);
     if (turn.closes) links_->close(now);
@@ -193,6 +182,7 @@ link::Config links_of(const Options& options, int nodes_here, const std::string&
   // The queues stop a sender first, so the links never end a session for their own limit.
   links.unacked_bytes_max =
       options.outbox_bytes_max + 2 * cost_of(std::max(options.message_bytes_max, kMessageBytesMax));
+  links.long_bodies = true;
   links.dynamic = is_open;
   links.terms = {.message_bytes_max = options.message_bytes_max, .address = is_open ? address : ""};
   links.awaits_confirmation = true;

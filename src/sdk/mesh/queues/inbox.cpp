@@ -125,7 +125,7 @@ void Inbox::drop_session(int id) {
   after_removal(id);
 }
 
-std::optional<Event> Inbox::take(base::Rope& head) {
+std::optional<Event> Inbox::take(Parts& parts) {
   if (round_robin_.empty()) return std::nullopt;
   const int id = round_robin_.front();
   Sender& from = sender(id);
@@ -136,7 +136,7 @@ std::optional<Event> Inbox::take(base::Rope& head) {
   if (batch != nullptr) {
     cost = cost_of(batch->sizes().front());
     --from.messages;
-    event.emplace(Message{id, batch->pop(head)});
+    event.emplace(Message{id, batch->pop(parts)});
   } else if (auto* const down = std::get_if<PeerDown>(&entry)) {
     event.emplace(std::move(*down));
   } else {

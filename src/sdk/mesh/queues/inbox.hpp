@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "core/base/fifo.hpp"
-#include "ovid/base/bytes.hpp"
 #include "ovid/base/time.hpp"
 #include "ovid/mesh.hpp"
 #include "sdk/mesh/queues/batch.hpp"
@@ -49,8 +48,8 @@ class Inbox {
   /// Returns false if the session is dropped instead, with all its events. That happens only if
   /// it `may_drop` and nothing of the session was confirmed.
   bool end_session(PeerDown down, bool may_drop);
-  /// The head of a long message goes to `head`.
-  std::optional<Event> take(base::Rope& head);
+  /// The bytes of a long message go to `parts`.
+  std::optional<Event> take(Parts& parts);
   /// Discards all present and future events, and confirms them.
   void close();
 

@@ -1,8 +1,6 @@
 #include "sdk/mesh/queues/queues.hpp"
 
 #include <algorithm>
-#include <numeric>
-#include <set>
 #include <utility>
 
 #include "core/base/check.hpp"
@@ -10,8 +8,17 @@
 namespace ovid::mesh {
 namespace {
 
-/// A turn hands over about this much, so that copying it does not delay the heartbeats.
-constexpr std::size_t kTurnCostMax = std::size_t{2} << 20;
+/// A turn hands over about this much, so that a listener of the feed does not delay the heartbeats.
+constexpr std::size_t kTurnBytesMax = std::size_t{2} << 20;
+/// A long message is copied into blocks of this size, which fill their records. malloc maps a block
+/// above 32 MiB on its own. Smaller ones could add up to a gigabyte that a single free() on the
+/// node's thread returns to the kernel.
+constexpr std::size_t kBlockBytes = wire::records_of(std::size_t{33} << 20) * wire::kPieceBytesMax;
+
+void encode(std::string_view bytes, wire::BodyWriter& writer, bool goes_on = false) {
+  wire::for_each_piece(
+      bytes, [&writer](const wire::Record& piece) { writer.add(piece); }, goes_on);
+}
 
 bool is_broadcast(Destination to) {
   return to.size() == 1 && to.front() == kAllPeers;
@@ -53,9 +60,8 @@ std::optional<std::uint64_t> Queues::progress(Destination to) const {
   return causes_waits ? std::optional(progress) : std::nullopt;
 }
 
-/// Calls push(batch) for the batch of the peers, and for this node's own if it is a receiver.
-template <typename Push>
-Sent Queues::send_with(Destination to, std::size_t bytes, const Push& push) {
+/// Counts the message if it is admitted, and then the caller must queue it for `receivers_`.
+Sent Queues::admit(Destination to, std::size_t bytes) {
   base::check(phase_ == Phase::Open, "a closed node sends nothing");
   const Sent result = admits(to);
   if (result == Sent::WouldBlock)
@@ -66,7 +72,6 @@ Sent Queues::send_with(Destination to, std::size_t bytes, const Push& push) {
   receivers_.clear();
   for (const int id : candidates(to))
     if (peer(id).is_open()) receivers_.push_back(id);
-  if (!receivers_.empty()) push(batch_for(bytes));
   for (const int id : receivers_) {
     Peer& receiver = peer(id);
     ++receiver.queued;
@@ -75,41 +80,78 @@ Sent Queues::send_with(Destination to, std::size_t bytes, const Push& push) {
   }
   for (const int id : skipped_)
     if (is_broadcast(to) || std::ranges::binary_search(to, id)) ++peer(id).skipped;
-  if (std::ranges::binary_search(to, self_)) {
-    Batch own;
-    push(own);
-    inbox_.add_own(self_, std::move(own));
-    ++peer(self_).received;
-  }
   return result;
 }
 
 Sent Queues::send(Destination to, std::string_view bytes) {
-  return send_with(to, bytes.size(), [bytes](Batch& batch) { batch.push(bytes); });
+  const Sent result = admit(to, bytes.size());
+  if (result != Sent::Queued) return result;
+  if (!receivers_.empty()) {
+    Outgoing& batch = batch_for(bytes.size());
+    encode(bytes, batch.records);
+    batch.sizes.add(bytes.size());
+  }
+  if (std::ranges::binary_search(to, self_)) deliver_own(Batch({std::string(bytes)}));
+  return result;
 }
 
-Sent Queues::send_copy(Destination to, const Batch& message) {
-  base::check(message.has_head(), "only a long message is copied in advance");
-  return send_with(to, message.sizes().front(), [&message](Batch& batch) { batch = message; });
+Queues::Copy Queues::copy(Destination to, std::string_view bytes) const {
+  Copy message{bytes.size()};
+  if (std::ranges::binary_search(to, self_)) message.for_self.emplace_back(bytes);
+  while (!bytes.empty() && to.size() > message.for_self.size()) {
+    const std::string_view block = bytes.substr(0, kBlockBytes);
+    bytes.remove_prefix(block.size());
+    wire::BodyWriter& records = message.for_peers.emplace_back(make_writer());
+    records.reserve(block.size());
+    encode(block, records, !bytes.empty());
+  }
+  return message;
+}
+
+Sent Queues::send(Destination to, Copy message) {
+  base::check(fills_batch(message.bytes), "only a long message is copied in advance");
+  const Sent result = admit(to, message.bytes);
+  if (result != Sent::Queued) return result;
+  if (!receivers_.empty()) {
+    for (wire::BodyWriter& records : message.for_peers) add_batch(std::move(records));
+    outgoing_.back().sizes.add(message.bytes);
+  }
+  if (!message.for_self.empty()) deliver_own(Batch(std::move(message.for_self)));
+  return result;
+}
+
+void Queues::deliver_own(Batch batch) {
+  inbox_.add_own(self_, std::move(batch));
+  ++peer(self_).received;
+}
+
+wire::BodyWriter Queues::make_writer() const {
+  return wire::BodyWriter({static_cast<std::uint16_t>(self_)});
 }
 
 /// A message may join a batch that has the same receivers and is the last one of each. So a program
 /// that sends to its peers in turn still fills batches.
-Batch& Queues::batch_for(std::size_t bytes) {
+Outgoing& Queues::batch_for(std::size_t bytes) {
   Outgoing* const last = peer(receivers_.front()).outbox.last_batch;
-  if (last != nullptr && last->to.size() == receivers_.size() && last->batch.has_room(bytes) &&
+  if (last != nullptr && last->to.size() == receivers_.size() &&
+      !fills_batch(bytes, last->sizes.cost) &&
       std::ranges::all_of(receivers_, [&](int id) { return peer(id).outbox.last_batch == last; }))
-    return last->batch;
-  outgoing_.push_back({receivers_});
-  is_stalled_ = false;
-  for (const int id : receivers_) peer(id).outbox.last_batch = &outgoing_.back();
-  return outgoing_.back().batch;
+    return *last;
+  Outgoing& batch = add_batch(make_writer());
+  batch.records.reserve(bytes);
+  return batch;
 }
 
-std::optional<Event> Queues::receive(base::Rope& head) {
+Outgoing& Queues::add_batch(wire::BodyWriter records) {
+  outgoing_.push_back({receivers_, std::move(records)});
+  for (const int id : receivers_) peer(id).outbox.last_batch = &outgoing_.back();
+  return outgoing_.back();
+}
+
+std::optional<Event> Queues::receive(Parts& parts) {
   std::erase_if(blocked_, [](const auto& each) { return each.second; });
   const bool was_blocked = is_blocked(self_);
-  std::optional<Event> event = inbox_.take(head);
+  std::optional<Event> event = inbox_.take(parts);
   if (!event) return event;
   ++events_read_;
   if (was_blocked) notice_room();
@@ -196,8 +238,8 @@ bool Queues::awaits_departure() const {
 
 bool Queues::needs_turn() const {
   return phase_ != Phase::Stopped &&
-         ((!outgoing_.empty() && !is_stalled_) || inbox_.needs_turn() ||
-          hurries_ != (flushes_ > 0) || !disconnects_.empty() || told_phase_ != phase_);
+         (!outgoing_.empty() || inbox_.needs_turn() || hurries_ != (flushes_ > 0) ||
+          !disconnects_.empty() || told_phase_ != phase_);
 }
 
 void Queues::notice_room() {
@@ -225,27 +267,26 @@ void Queues::deliver(Incoming incoming) {
 /// Each confirmed message makes room at once, so that a slow reader keeps a whole pipeline moving.
 void Queues::Outbox::release(std::uint64_t messages) {
   while (messages > 0) {
-    const SentBatch& batch = *sent.front();
-    if (released == 0 && messages >= batch.sizes.size()) {
-      released = batch.sizes.size();
+    const Sizes& batch = *sent.front();
+    if (released == 0 && messages >= batch.each.size()) {
+      released = batch.each.size();
       messages -= released;
       bytes -= batch.bytes;
       cost -= batch.cost;
     } else {
-      const std::size_t size = batch.sizes[released++];
+      const std::size_t size = batch.each[released++];
       --messages;
       bytes -= size;
       cost -= cost_of(size);
     }
-    if (released < batch.sizes.size()) continue;
+    if (released < batch.each.size()) continue;
     released = 0;
     sent.pop_front();
   }
 }
 
-void Queues::confirm(int id, std::uint64_t total, std::size_t backlog) {
+void Queues::confirm(int id, std::uint64_t total) {
   Peer& to = peer(id);
-  to.outbox.backlog = backlog;
   if (!to.is_up || total == to.outbox.confirmed) return;
   const std::uint64_t count = total - std::exchange(to.outbox.confirmed, total);
   to.settled += count;
@@ -276,45 +317,24 @@ void Queues::peer_down(int id, std::string reason) {
 }
 
 void Queues::hand_over(Outgoing& outgoing) {
-  const std::span<const std::uint32_t> sizes = outgoing.batch.sizes();
-  const auto batch = std::make_shared<const SentBatch>(
-      SentBatch{{sizes.begin(), sizes.end()},
-                std::accumulate(sizes.begin(), sizes.end(), std::uint64_t{0}),
-                outgoing.batch.cost()});
+  const auto sizes = std::make_shared<const Sizes>(std::move(outgoing.sizes));
   for (const int id : outgoing.to) {
     Peer& to = peer(id);
-    to.handed_over += sizes.size();
-    to.outbox.sent.push_back(batch);
+    to.handed_over += sizes->each.size();
+    if (!sizes->each.empty()) to.outbox.sent.push_back(sizes);
     if (to.outbox.last_batch == &outgoing) to.outbox.last_batch = nullptr;
   }
 }
 
-/// A turn takes one part of one long message, if a receiver's link holds less than an outbox. So
-/// the links make no second copy of all of it. Messages for other peers may overtake the rest.
+/// A batch without receivers is taken too, so that it is freed without the lock.
 std::vector<Outgoing> Queues::take_outgoing() {
-  const auto has_room = [this](int id) { return peer(id).outbox.backlog < outbox_cost_max_; };
-  bool has_taken_part = false;
   std::vector<Outgoing> taken;
-  std::set<int> waiting;  // The peers with a batch that stays for a later turn.
-  std::size_t cost = 0;
-  for (auto each = outgoing_.begin(); each != outgoing_.end() && cost < kTurnCostMax;) {
-    const bool waits = std::ranges::any_of(each->to, [&](int id) { return waiting.contains(id); });
-    if (!each->to.empty() && (waits || each->batch.has_head())) {
-      if (!waits && !has_taken_part && std::ranges::any_of(each->to, has_room)) {
-        has_taken_part = true;
-        taken.push_back({each->to, each->batch.split()});
-        cost += Batch::kPartBytes;
-      }
-      waiting.insert(each->to.begin(), each->to.end());
-      ++each;
-      continue;
-    }
-    hand_over(*each);
-    cost += std::min(each->batch.cost(), Batch::kPartBytes) * each->to.size();
-    if (!each->to.empty()) taken.push_back(std::move(*each));
-    each = outgoing_.erase(each);
+  for (std::size_t bytes = 0; !outgoing_.empty() && bytes < kTurnBytesMax; outgoing_.pop_front()) {
+    Outgoing& next = outgoing_.front();
+    hand_over(next);
+    bytes += next.records.size() * std::max<std::size_t>(next.to.size(), 1);
+    taken.push_back(std::move(next));
   }
-  is_stalled_ = taken.empty();
   return taken;
 }
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "core/base/fifo.hpp"
-#include "ovid/base/bytes.hpp"
+#include "core/wire/body.hpp"
 #include "ovid/base/ids.hpp"
 #include "ovid/base/time.hpp"
 #include "ovid/mesh.hpp"
@@ -41,9 +41,24 @@ struct Incoming {
   Batch batch{};
 };
 
+/// The messages that end in a batch of records.
+struct Sizes {
+  std::vector<std::uint32_t> each{};
+  std::uint64_t bytes = 0;
+  std::size_t cost = 0;
+
+  void add(std::size_t size) {
+    each.push_back(static_cast<std::uint32_t>(size));
+    bytes += size;
+    cost += cost_of(size);
+  }
+};
+
+/// The program's thread encodes its messages as records, so the links need not copy them.
 struct Outgoing {
   std::vector<int> to;  ///< These peers are still in the sessions for which the batch was queued.
-  Batch batch{};
+  wire::BodyWriter records;
+  Sizes sizes{};
 };
 
 class Queues {
@@ -54,10 +69,16 @@ class Queues {
 
   /// Returns what a send would return now.
   Sent admits(Destination to) const;
-  /// A message above Batch::kPartBytes must go to send_copy() if it is admitted.
+  /// A message that fills a batch must go through copy() if it is admitted.
   Sent send(Destination to, std::string_view bytes);
-  /// Takes a long message that the caller has copied with Batch::of(), without the lock.
-  Sent send_copy(Destination to, const Batch& message);
+  struct Copy {
+    std::size_t bytes = 0;
+    std::vector<wire::BodyWriter> for_peers{};
+    Parts for_self{};
+  };
+  /// Copies a long message for the next function. Only this one needs no lock.
+  Copy copy(Destination to, std::string_view bytes) const;
+  Sent send(Destination to, Copy message);
   /// Grows with each read, and with each acknowledgement of a peer that a send must wait for. It
   /// is empty while this node makes no sender wait, because then there is no deadlock.
   std::optional<std::uint64_t> progress(Destination to) const;
@@ -65,8 +86,8 @@ class Queues {
   std::uint64_t sessions_ended(Destination to) const {
     return to.size() == 1 && to.front() != kAllPeers ? peer(to.front()).ended : 0;
   }
-  /// The head of a long message goes to `head`, and the caller joins the two without the lock.
-  std::optional<Event> receive(base::Rope& head);
+  /// The bytes of a long message go to `parts`, and the caller joins them without the lock.
+  std::optional<Event> receive(Parts& parts);
   bool has_event() const { return inbox_.has_event(); }
   /// Returns whether Node::descriptor() is readable.
   bool is_readable() const;
@@ -110,9 +131,8 @@ class Queues {
 
   void peer_up(int id);
   void deliver(Incoming incoming);
-  /// `total` counts the messages that the peer has confirmed in this session, and `backlog` the
-  /// bytes that its link still holds.
-  void confirm(int id, std::uint64_t total, std::size_t backlog = 0);
+  /// `total` counts the messages that the peer has confirmed in this session.
+  void confirm(int id, std::uint64_t total);
   void peer_down(int id, std::string reason);
 
   /// What the links know about a peer.
@@ -143,20 +163,13 @@ class Queues {
   Turn exchange(base::Time now);
 
  private:
-  /// The messages of a batch that the links have. Its receivers share it.
-  struct SentBatch {
-    std::vector<std::uint32_t> sizes;
-    std::uint64_t bytes = 0;
-    std::size_t cost = 0;
-  };
   struct Outbox {
     std::uint64_t confirmed = 0;
     std::uint64_t bytes = 0;
     std::size_t cost = 0;
-    base::Fifo<std::shared_ptr<const SentBatch>> sent{};
+    base::Fifo<std::shared_ptr<const Sizes>> sent{};  // The batches that the links have.
     std::size_t released = 0;        // The confirmed messages of the first sent batch.
     Outgoing* last_batch = nullptr;  // The peer's last batch in `outgoing_`, or null.
-    std::size_t backlog = 0;
     bool has_farewell = false;
 
     void release(std::uint64_t messages);
@@ -191,9 +204,11 @@ class Queues {
   const Peer& peer(int id) const { return peers_[static_cast<std::size_t>(id)]; }
   Destination candidates(Destination to) const;
   bool is_blocked(int id) const;
-  template <typename Push>
-  Sent send_with(Destination to, std::size_t bytes, const Push& push);
-  Batch& batch_for(std::size_t bytes);
+  Sent admit(Destination to, std::size_t bytes);
+  Outgoing& batch_for(std::size_t bytes);
+  Outgoing& add_batch(wire::BodyWriter records);
+  wire::BodyWriter make_writer() const;
+  void deliver_own(Batch batch);
   void notice_room();
   std::vector<Outgoing> take_outgoing();
   void hand_over(Outgoing& outgoing);
@@ -209,7 +224,6 @@ class Queues {
   std::vector<int> skipped_;    // The peers with an unread PeerDown.
   std::vector<int> receivers_;  // The peers that get the message that is being sent.
   std::list<Outgoing> outgoing_;
-  bool is_stalled_ = false;  // Whether all of `outgoing_` waits for acknowledgements.
   // A destination that would have blocked maps to "has room now".
   std::map<std::vector<int>, bool, Ascending> blocked_;
   std::map<int, base::Duration> disconnects_;

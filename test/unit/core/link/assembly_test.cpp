@@ -1,6 +1,7 @@
 #include "core/link/assembly.hpp"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -53,6 +54,17 @@ TEST(Assembly, AMessageThatIsTooLongIsLeftOutAndTheNextOneIsNot) {
     const std::vector<std::string> next{std::string(5000, 'y'), "z"};
     EXPECT_EQ(through(assembly, next), next);
     EXPECT_FALSE(assembly.ended_too_long());
+  }
+}
+
+TEST(Assembly, APartHasNoSpareMemoryWhateverTheMessageBeforeIt) {
+  Assembly assembly(wire::kContentsBytesMax, true);
+  for (const std::size_t size : {100'000U, 100'000U, 3000U, 500'000U}) {
+    const std::string message(size, 'x');
+    EXPECT_EQ(through(assembly, {message}), std::vector<std::string>{""});
+    const std::vector<std::string> parts = std::exchange(assembly.parts(), {});
+    ASSERT_EQ(parts, std::vector{message});
+    EXPECT_EQ(parts.front().capacity(), size);
   }
 }
 

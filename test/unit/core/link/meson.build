@@ -10,6 +10,7 @@ unit_core += files(
   'grid.cpp',
   'held_test.cpp',
   'hostile_test.cpp',
+  'long_bodies_test.cpp',
   'outbox_test.cpp',
   'own_fault_test.cpp',
   'own_time_test.cpp',

@@ -47,7 +47,7 @@ TEST_P(ATransport, DeliversBodiesOfEverySize) {
   Texts all;
   using Sizes = std::vector<std::size_t>;
   for (const std::size_t size :
-       Sizes{0, 1, 511, 512, 513, 65536, 0, wire::kBodyBytesFull, wire::kBodyBytesMax, 0}) {
+       Sizes{0, 1, 511, 512, 513, 65536, 0, wire::kBodyBytesFull, wire::kLongBodyBytesMax, 0}) {
     std::string body(size, '\0');
     for (std::size_t i = 0; i < size; ++i) body[i] = static_cast<char>(i * 31 + i / 251);
     all.push_back(body);

@@ -208,7 +208,7 @@ TEST_F(HostileMesh, AcknowledgementsOfWhatWasNeverSentAreDropped) {
 TEST_F(HostileMesh, AFrameThatIsTooLargeEndsItsConnectionOnly) {
   Stranger stranger(grid_, 0);
   for (const std::size_t bytes :
-       {wire::kBodyBytesMax, wire::kBodyBytesMax + 1, 8 * wire::kBodyBytesMax}) {
+       {wire::kLongBodyBytesMax, wire::kLongBodyBytesMax + 1, 8 * wire::kLongBodyBytesMax}) {
     stranger.say(grid_.genuine(1, 0), std::string(bytes, 'x'));
     EXPECT_TRUE(stranger.heard());  // possibly over a new connection
   }

@@ -63,7 +63,7 @@ Sent Programs::send(int machine, std::vector<int> to, std::size_t bytes) {
   Program& program = programs_[machine];
   const std::string text = contents_of(++serial_, bytes);
   const Sent result =
-      text.size() > Batch::kPartBytes ? own.send_copy(to, Batch::of(text)) : own.send(to, text);
+      fills_batch(text.size()) ? own.send(to, own.copy(to, text)) : own.send(to, text);
   if (result == Sent::WouldBlock) ++blocked_sends;
   if (result != Sent::Queued) return result;
   for (const int peer : to.front() == kAllPeers ? own.alive() : to) {
@@ -82,8 +82,8 @@ Sent Programs::send(int machine, std::vector<int> to, std::size_t bytes) {
 std::size_t Programs::receive(int machine, std::uint64_t count) {
   std::size_t cost = 0;
   for (; count > 0 && queues(machine).has_event(); --count) {
-    base::Rope head;
-    Event event = queues(machine).receive(head).value();
+    Parts parts;
+    Event event = queues(machine).receive(parts).value();
     if (const auto* up = std::get_if<PeerUp>(&event)) {
       require(programs_[machine].from.emplace(up->peer, nullptr).second, "a second PeerUp");
       check_turn(machine, up->peer);
@@ -92,7 +92,7 @@ std::size_t Programs::receive(int machine, std::uint64_t count) {
       check_turn(machine, down->peer);
     } else {
       auto& message = std::get<Message>(event);
-      message.bytes = joined(std::move(head), message.bytes);
+      if (!parts.empty()) message.bytes = joined(std::move(parts));
       check(machine, message);
       check_turn(machine, message.from);
       cost += cost_of(message.bytes.size());

@@ -13,11 +13,12 @@ class MeshQueues : public testing::Test {
     receive_all();
   }
   Sent send(const std::vector<int>& to, const std::string& bytes) {
-    return queues_.send(to, bytes);
+    return fills_batch(bytes.size()) ? queues_.send(to, queues_.copy(to, bytes))
+                                     : queues_.send(to, bytes);
   }
   std::optional<Event> receive() {
-    base::Rope head;
-    return queues_.receive(head);
+    Parts parts;
+    return queues_.receive(parts);
   }
   Queues::Turn exchange() { return queues_.exchange(now_ += std::chrono::seconds(1)); }
   /// Returns how many of the peer's messages the next turn leaves unconfirmed, if it says so.
@@ -206,26 +207,18 @@ TEST_F(MeshQueues, ADisconnectionTakesEffectBeforeTheNodesNextTurn) {
   EXPECT_EQ(queues_.status(1).reason, "disconnected");
 }
 
-TEST_F(MeshQueues, ALongMessageLeavesInPartsAndOnlyItsOwnReceiversWaitForIt) {
-  queues_.send_copy(std::vector{1}, Batch::of(std::string(3 * Batch::kPartBytes, 'x')));
-  send({2}, "overtakes");
+TEST_F(MeshQueues, TheFarewellFollowsTheLastBlockOfALongMessage) {
+  send({1}, std::string(std::size_t{40} << 20, 'x'));
   queues_.enter(Queues::Phase::Leaving);
   const Queues::Turn first = exchange();
-  EXPECT_EQ(first.outgoing.size(), 2);
+  EXPECT_EQ(first.outgoing.at(0).records.messages(), 0);
   EXPECT_EQ(first.farewells, std::vector{2});
-  EXPECT_TRUE(exchange().farewells.empty());
-  EXPECT_EQ(exchange().farewells, std::vector{1});
-}
-
-TEST_F(MeshQueues, ALongMessageWaitsForItsLinkWithoutKeepingTheNodeAwake) {
-  for (const int peer : {1, 2})
-    queues_.send_copy(std::vector{peer}, Batch::of(std::string(2 * Batch::kPartBytes, 'x')));
-  queues_.confirm(1, 0, kMessageBytesMax);
-  for (int part = 0; part < 2; ++part) EXPECT_EQ(exchange().outgoing.at(0).to, std::vector{2});
-  EXPECT_TRUE(exchange().outgoing.empty());
-  EXPECT_FALSE(queues_.needs_turn());
-  queues_.confirm(1, 0, 0);
-  EXPECT_EQ(exchange().outgoing.at(0).to, std::vector{1});
+  ASSERT_TRUE(queues_.needs_turn());
+  const Queues::Turn second = exchange();
+  EXPECT_EQ(second.outgoing.at(0).records.messages(), 1);
+  EXPECT_EQ(second.farewells, std::vector{1});
+  queues_.confirm(1, 1);
+  EXPECT_EQ(queues_.status(1).unconfirmed_bytes, 0);
 }
 
 TEST_F(MeshQueues, TheStatusCountsWhatAClosedNodeHasLeftUnconfirmed) {

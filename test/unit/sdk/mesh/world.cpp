@@ -84,6 +84,7 @@ bool World::Process::send(base::NodeId peer, const wire::Envelope& envelope,
                           const base::Bytes& body) {
   const auto to = dialed_.find(machine_at(addresses.at(peer.value)));
   ++frames_sent;
+  longest_body = std::max(longest_body, body.size());
   return to != dialed_.end() && to->second == peer && end_.send(to->first, envelope, body);
 }
 
