@@ -5,6 +5,7 @@
 #include <chrono>
 #include <csignal>
 #include <optional>
+#include <utility>
 
 #include <sys/random.h>
 #include <unistd.h>
@@ -126,42 +127,66 @@ void Loop::apply_membership() {
 void Loop::run(int call_descriptor, const std::function<bool()>& is_over) {
   node_.start(now());
   if (crashed_) end_as_if_killed();
-  while (!stopped_ && !ended() && (!wait(call_descriptor) || !is_over())) turn();
+  while (!stopped_ && !ended() && (!wait(call_descriptor) || !is_over())) turn(now());
 }
 
 bool Loop::ended() const {
   return failed_ || (crashed_ && terminal_ && terminal_->has_ended());
 }
 
-bool Loop::wait(int call_descriptor) {
+/// Returns when a turn is due even if no descriptor becomes readable, and updates those of the
+/// sources.
+base::Time Loop::next_turn(base::Time now) {
   const bool reads = node_.accepts_lines();
   const bool looks = reads || !door_.holds_much();
   base::Time deadline = std::min(node_.deadline(), figures_.due());
   if (next_membership_) deadline = std::min(deadline, membership_retry_);
+  for (Registered& each : sources_) {
+    const Source::Wait wanted = each.source ? each.source->wait(reads) : Source::Wait{};
+    each.descriptor = wanted.descriptor;
+    deadline = std::min(deadline, wanted.deadline);
+  }
+  if (replies_left_) deadline = std::min(deadline, now + kReplyRetry);
+  const bool has_lines = door_.has_readable() || (terminal_ && terminal_->holds_lines());
+  const bool has_work = inbound_left_ || (feed_ && feed_->has_more()) || (looks && lines_left_) ||
+                        (reads && has_lines);
+  return has_work ? now : std::max(now, deadline);
+}
+
+bool Loop::try_turn(bool may_have_messages) {
+  const base::Time began = now();
+  if (began >= sleeps_until_) return false;
+  const base::Time wakes_at = std::exchange(sleeps_until_, {});
+  inbound_left_ = may_have_messages;
+  connections_changed_ = feed_ready_ = false;
+  for (Registered& each : sources_) each.readable = false;
+  turn(began);
+  inbound_left_ = inbound_left_ && mesh_.listener().has_messages();
+  if (failed_ || next_turn(began) < wakes_at) return false;
+  sleeps_until_ = wakes_at;
+  return true;
+}
+
+bool Loop::wait(int call_descriptor) {
+  sources_.remove_if([](const Registered& each) { return each.source == nullptr; });
+  const base::Time began = now();
+  sleeps_until_ = next_turn(began);
+  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(sleeps_until_ - began);
+  const bool reads = node_.accepts_lines();
+  const bool looks = reads || !door_.holds_much();
+  const bool holds = terminal_ && terminal_->holds_lines();
   poll_set_.clear();
   const auto watch = [this](int descriptor) {  // poll(2) ignores a negative one
     poll_set_.push_back({nullptr, descriptor, ZMQ_POLLIN, 0});
     return poll_set_.size() - 1;
   };
-  sources_.remove_if([](const Registered& each) { return each.source == nullptr; });
-  for (const Registered& each : sources_) {
-    const Source::Wait wanted = each.source ? each.source->wait(reads) : Source::Wait{};
-    watch(wanted.descriptor);
-    deadline = std::min(deadline, wanted.deadline);
-  }
-  base::Duration longest = std::max(base::Duration{}, deadline - now());
-  if (replies_left_) longest = std::min(longest, kReplyRetry);
-  if (feed_ && feed_->has_more()) longest = {};
-  const bool holds = terminal_ && terminal_->holds_lines();
-  if (inbound_left_ || (looks && lines_left_) || (reads && (door_.has_readable() || holds)))
-    longest = {};
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(longest);
+  for (const Registered& each : sources_) watch(each.descriptor);
   // Polls the sockets' descriptors, because zmq_poll queries each socket four times. But a
   // descriptor reports only what is new (zmq_getsockopt(3), ZMQ_FD), so the loop remembers where
   // something is left.
   const std::size_t call = watch(call_descriptor);
   const std::size_t connections = watch(mesh_.descriptor());
-  const std::size_t inbound = watch(inbound_descriptor_);
+  const std::size_t inbound = watch(shared_ ? shared_->inbound : inbound_descriptor_);
   // While too much is unacknowledged, clients' lines are not taken: a slow peer slows the source.
   // New clients are noticed all the same, until too much input is held.
   const std::size_t door = watch(looks ? door_descriptor_ : -1);
@@ -169,21 +194,24 @@ bool Loop::wait(int call_descriptor) {
   const std::size_t feed = watch(feed_ ? feed_->descriptor() : -1);
   const std::size_t feed_monitor = watch(feed_ ? feed_->monitor_descriptor() : -1);
   if (store_) watch(store_->descriptor());
+  if (shared_) shared_->turns->unlock();
   if (zmq_poll(poll_set_.data(), static_cast<int>(poll_set_.size()), timeout.count()) < 0)
     base::check(zmq_errno() == EINTR, "zmq_poll");
+  if (shared_) shared_->turns->lock();
+  sleeps_until_ = {};
   const auto readable = [this](std::size_t index) { return poll_set_[index].revents != 0; };
   std::size_t index = 0;
   for (Registered& each : sources_) each.readable = readable(index++);
   connections_changed_ = readable(connections);
-  inbound_left_ |= readable(inbound);
+  inbound_left_ |= readable(inbound) || shared_.has_value();
   lines_left_ |= readable(door);
   typed_ = holds || readable(terminal);
   feed_ready_ = readable(feed) || readable(feed_monitor);
-  return readable(call);
+  return readable(call) || shared_.has_value();
 }
 
-void Loop::turn() {
-  const base::Time began = turn_began_ = now();
+void Loop::turn(base::Time began) {
+  turn_began_ = began;
   node_.turn(began, *this);
   if (crashed_ && !ended()) end_as_if_killed();
   for (const Registered& each : sources_)

@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,7 +31,8 @@ class SystemRandom final : public base::RandomSource {
   std::uint64_t next() override;
 };
 
-/// Owns the node and its sockets. Everything happens on the thread that calls run().
+/// Owns the node and its sockets. Everything happens on the thread that calls run(), unless the
+/// loop is shared.
 class Loop final : private node::Outside, private node::Sources {
  public:
   /// Binds both ports, or throws CannotStart. All arguments that are references or pointers are
@@ -72,6 +74,16 @@ class Loop final : private node::Outside, private node::Sources {
   void run(
       int call_descriptor, const std::function<bool()>& is_over = [] { return true; });
 
+  /// Becomes readable when messages arrive.
+  int inbound_descriptor() const { return inbound_descriptor_; }
+  /// Lets other threads take turns. run() must then be called with `turns` locked, and unlocks it
+  /// while it sleeps. It polls `inbound` in place of inbound_descriptor(), and whenever it wakes
+  /// up, it calls `is_over` and looks for messages. The descriptors of its sources must not change.
+  void share(std::mutex& turns, int inbound) { shared_ = {&turns, inbound}; }
+  /// Takes a turn on the caller's thread, with `turns` locked, if run() sleeps and no timer is due.
+  /// Returns false if work is left, and then the caller must wake run().
+  [[nodiscard]] bool try_turn(bool may_have_messages);
+
   /// Whether run() has returned because an agent broke its contract; the log has the details.
   bool failed() const { return failed_; }
 
@@ -91,7 +103,8 @@ class Loop final : private node::Outside, private node::Sources {
 
   /// True if `call_descriptor` is readable.
   bool wait(int call_descriptor);
-  void turn();
+  base::Time next_turn(base::Time now);
+  void turn(base::Time began);
   void apply_membership();
   NodeIdentity identity(const link::Config& links);
   bool ended() const;
@@ -108,12 +121,19 @@ class Loop final : private node::Outside, private node::Sources {
   struct Registered {
     Source* source = nullptr;  // null: removed
     bool readable = false;
+    int descriptor = -1;
   };
   std::list<Registered> sources_;  // may grow while it is traversed
   std::vector<zmq_pollitem_t> poll_set_;
   std::optional<Membership> next_membership_;
   base::Time membership_retry_{};
   base::Time turn_began_{};
+  struct Shared {
+    std::mutex* turns = nullptr;
+    int inbound = -1;
+  };
+  std::optional<Shared> shared_;
+  base::Time sleeps_until_{};  // Zero unless run() sleeps and nobody is waking it.
   Feed* feed_ = nullptr;
   Terminal* terminal_ = nullptr;
   bool feed_ready_ = false;

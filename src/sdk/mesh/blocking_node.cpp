@@ -38,7 +38,8 @@ class BlockingNode::Call {
   explicit Call(BlockingNode& node) : node_(node), lock_(node.mutex_) { ++node_.calls_; }
   ~Call() {
     if (!lock_) lock_.lock();
-    if (--node_.calls_ == 0 && node_.queues_.phase() == Phase::Stopped) node_.settled_.notify_all();
+    if (--node_.calls_ == 0 && node_.queues_.phase() == Phase::Stopped)
+      node_.notify(node_.settled_);
     if (!node_.update_readiness()) return;
     // Unlocks first, so that the woken thread need not wait for the lock. The waker is copied,
     // because the node may be destroyed after the unlock.
@@ -82,6 +83,32 @@ BlockingNode::~BlockingNode() {
   settled_.wait(lock, [this] { return calls_ == 0 && queues_.phase() == Phase::Stopped; });
 }
 
+void BlockingNode::notify(std::condition_variable& changed) {
+  changed.notify_all();
+  if (watcher_ == &changed) thread_.port().interrupt();
+}
+
+/// The first thread that waits does so at the port, and takes the turn for each arrival that wakes
+/// it. Other threads use the condition variable, and so does the last millisecond.
+template <typename Ready>
+bool BlockingNode::wait_until(Lock& lock, std::condition_variable& changed, Clock::time_point end,
+                              const Ready& is_over) {
+  while (watcher_ == nullptr && !is_over()) {
+    const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
+    if (left <= 0ms || !thread_.has_same_priority()) break;
+    watcher_ = &changed;
+    lock.unlock();
+    const bool may_have_messages = thread_.port().wait(left);
+    lock.lock();
+    watcher_ = nullptr;
+    if (!may_have_messages) continue;
+    lock.unlock();
+    thread_.take_turn(true);
+    lock.lock();
+  }
+  return changed.wait_until(lock, end, is_over);
+}
+
 /// Deducts its time from the timeout, and returns false once that has passed.
 template <typename Ready>
 bool BlockingNode::wait_for(Lock& lock, std::condition_variable& changed,
@@ -91,8 +118,9 @@ bool BlockingNode::wait_for(Lock& lock, std::condition_variable& changed,
     if (left == 0s) return false;
     if (update_readiness()) thread_.waker().wake();
     const Clock::time_point began = Clock::now();
-    const bool was_woken = changed.wait_for(
-        lock, check_ ? std::min(left, bounded(kInterruptCheckInterval)) : left, is_over);
+    const bool was_woken = wait_until(
+        lock, changed, began + (check_ ? std::min(left, bounded(kInterruptCheckInterval)) : left),
+        is_over);
     if (check_ && !was_woken) {
       lock.unlock();
       check_();
@@ -134,8 +162,8 @@ void BlockingNode::close() {
 void BlockingNode::linger(Lock& lock) {
   queues_.enter(Phase::Lingering);
   const Queues::Flush all = queues_.begin_flush();
-  arrived_.notify_all();
-  settled_.notify_all();
+  notify(arrived_);
+  notify(settled_);
   std::optional<Timeout> left = linger_;
   std::optional<Timeout> grace = kCloseGrace;
   wait(lock, settled_, left, [&] { return queues_.is_settled(all); });
@@ -160,7 +188,7 @@ void BlockingNode::stop(Lock& lock) {
   for (const std::string& each : remains) thread_.warn("closed with " + each);
   lock.lock();
   queues_.enter(Phase::Stopped);
-  settled_.notify_all();
+  notify(settled_);
 }
 
 /// The node's thread changes the queues through this function.
@@ -172,8 +200,8 @@ void BlockingNode::update(const std::function<void(Queues&)>& change) {
   const bool wakes = update_readiness();
   lock.unlock();
   if (wakes) thread_.waker().wake();
-  if (has_event) arrived_.notify_all();
-  settled_.notify_all();
+  if (has_event) notify(arrived_);
+  notify(settled_);
 }
 
 /// Runs after each change of the queues, before the lock is released. Sets the level of the
@@ -229,10 +257,17 @@ Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional
                     bytes.size(), message_bytes_max_));
   Call call(*this);
   throw_if_ended();
-  const bool is_slow = fills_batch(bytes.size()) || queues_.admits(to) == Sent::WouldBlock;
+  const bool is_long = fills_batch(bytes.size());
+  const bool is_slow = is_long || queues_.admits(to) == Sent::WouldBlock;
   const Sent result =
       is_slow ? send_unlocking(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
-  if (std::ranges::binary_search(to, id_)) arrived_.notify_all();
+  if (std::ranges::binary_search(to, id_)) notify(arrived_);
+  // Other messages wait for the node's thread, so that a burst fills batches.
+  if ((std::exchange(may_reply_, false) || is_long) && thread_.has_same_priority() &&
+      update_readiness()) {
+    call.lock().unlock();
+    thread_.take_turn(false);
+  }
   return result;
 }
 
@@ -282,8 +317,9 @@ std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
          [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
     event = queues_.receive(parts);
     if (!event) throw_if_ended();
+    may_reply_ = !queues_.has_event();
     const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;
-    if (message != nullptr && message->from == id_) settled_.notify_all();
+    if (message != nullptr && message->from == id_) notify(settled_);
   }
   if (!parts.empty()) std::get<Message>(event.value()).bytes = joined(std::move(parts));
   return event;
@@ -330,8 +366,8 @@ void BlockingNode::disconnect(int peer, Timeout pause) {
   const Call call(*this);
   throw_if_failed();
   queues_.disconnect(peer, bounded(pause));
-  arrived_.notify_all();
-  settled_.notify_all();
+  notify(arrived_);
+  notify(settled_);
 }
 
 int BlockingNode::descriptor() {

@@ -3,6 +3,7 @@
 // Puts a lock around the queues, and turns their answers into waits and wake-ups. The public class
 // and the Python binding forward to it, so ovid/mesh.hpp has the rules of its members.
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -68,6 +69,10 @@ class BlockingNode {
   template <typename Ready>
   bool wait_for(Lock& lock, std::condition_variable& changed, std::optional<Timeout>& timeout,
                 const Ready& is_over);
+  template <typename Ready>
+  bool wait_until(Lock& lock, std::condition_variable& changed, Clock::time_point end,
+                  const Ready& is_over);
+  void notify(std::condition_variable& changed);
   void linger(Lock& lock);
   void stop(Lock& lock);
   void update(const std::function<void(Queues&)>& change);
@@ -84,6 +89,8 @@ class BlockingNode {
   const disk::Descriptor readable_ = make_eventfd();
   std::condition_variable arrived_;
   std::condition_variable settled_;
+  // The change that a thread awaits at the port, or null. It is written with the lock.
+  std::atomic<const std::condition_variable*> watcher_ = nullptr;
 
   std::mutex mutex_;  // It guards the members of this paragraph.
   Queues queues_;
@@ -92,6 +99,7 @@ class BlockingNode {
   bool is_polled_ = false;  // Until the program asks for `readable_`, it costs no system calls.
   bool is_readable_ = false;
   bool is_woken_ = false;   // The thread will look at the queues again.
+  bool may_reply_ = false;  // The program has emptied the inbox, and sent nothing since.
   std::thread::id closer_;  // The thread that has called close() first.
 
   NodeThread thread_;  // It uses all other members, so it starts last.

@@ -6,6 +6,7 @@ sdk_mesh_files = files(
   'membership/view.cpp',
   'mesh.cpp',
   'node_thread.cpp',
+  'port_watch.cpp',
   'queues/inbox.cpp',
   'queues/queues.cpp',
   'settings.cpp',

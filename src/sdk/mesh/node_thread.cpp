@@ -1,13 +1,14 @@
 #include "sdk/mesh/node_thread.hpp"
 
-#include <cerrno>
-#include <cstring>
+#include <cstdlib>
 #include <utility>
 #include <vector>
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sched.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include "core/base/cannot_start.hpp"
@@ -17,12 +18,18 @@
 #include "platform/zeromq/blocked_signals.hpp"
 
 namespace ovid::mesh {
+namespace {
 
-disk::Descriptor make_eventfd() {
-  disk::Descriptor event(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!event) throw base::CannotStart(std::string("eventfd: ") + std::strerror(errno));
-  return event;
+/// The queues fill and drain by megabytes. glibc would return that memory to the kernel each time,
+/// and the page faults would cost more than the copies. Once a process has freed a large block,
+/// glibc keeps twice its size, unless the program has set its own limits (mallopt(3)).
+void raise_trim_threshold() {
+  constexpr std::size_t kBlockBytes = std::size_t{8} << 20;
+  void* volatile const block = std::malloc(kBlockBytes);
+  std::free(block);
 }
+
+}  // namespace
 
 void Waker::wake() const {
   eventfd_write(descriptor(), 1);
@@ -35,6 +42,7 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
       on_failure_(std::move(on_failure)),
       chronicle_(stream_, app::Clocks()) {
   const net::BlockedSignals blocked;
+  raise_trim_threshold();
   stream_.give(*this, observe::Kinds::at_least(base::Severity::Info));
   // The loop finds its I/O thread by name, and the number of a descriptor is unique in the process.
   context_.set(zmq::ctxopt::thread_name_prefix, waker_.descriptor() + 1);
@@ -44,11 +52,16 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
   loop_.emplace(context_, settings.mesh, net::DoorConfig{}, settings.links,
                 make_bridge(options, with_queues, open), random_, stream_);
   if (discovery_) discovery_->attach(*loop_);
+  loop_->share(turns_, port_.emplace(loop_->inbound_descriptor()).descriptor());
   const net::Address& address = settings.mesh.resolved->address;
   if (!settings.mesh.key && !net::is_loopback_host(address.host))
     warn(fmt::format("the mesh port on {} is neither authenticated nor encrypted", address.host));
   if (options.feed.value_or(!settings.mesh.key)) open_feed(address.port + net::kFeedAbove);
   thread_ = std::thread([this] { run(); });
+}
+
+NodeThread::Priority NodeThread::own_priority() {
+  return {sched_getscheduler(0), getpriority(PRIO_PROCESS, 0)};
 }
 
 void NodeThread::open_feed(int port) {
@@ -65,6 +78,23 @@ void NodeThread::open_feed(int port) {
   }
 }
 
+/// A signal handler must not hold up the loop, and a thread that a turn starts inherits the mask.
+void NodeThread::take_turn(bool may_have_messages) {
+  const net::BlockedSignals blocked;
+  bool is_done = false;
+  if (const std::unique_lock lock(turns_, std::try_to_lock); lock && loop_) {
+    is_borrowed_ = true;
+    try {
+      is_done = loop_->try_turn(may_have_messages) && lines_.empty();
+    } catch (const std::exception& error) {
+      stops_ = true;
+      read(observe::NodeFailed{error.what()});
+    }
+    is_borrowed_ = false;
+  }
+  if (!is_done) waker_.wake();
+}
+
 void NodeThread::stop() {
   if (!thread_.joinable()) return;
   stops_ = true;
@@ -74,15 +104,18 @@ void NodeThread::stop() {
 
 void NodeThread::run() {
   pthread_setname_np(pthread_self(), "ovid-mesh");
+  const std::lock_guard lock(turns_);
   try {
     loop_->run(waker_.descriptor(), [this] {
       eventfd_t count = 0;
       eventfd_read(waker_.descriptor(), &count);
+      log_lines();
       return stops_.load();
     });
   } catch (const std::exception& error) {
     read(observe::NodeFailed{error.what()});
   }
+  log_lines();
   close_sockets();
 }
 
@@ -106,14 +139,21 @@ void NodeThread::read(const observe::Event& event) {
   if (const auto advice = flaps_.advice_after(event, "`silence`")) write(*advice);
 }
 
-void NodeThread::write(const observe::Event& event) const {
+void NodeThread::write(const observe::Event& event) {
   const base::Severity severity = observe::severity_of(event);
   if (!log_ || severity < base::Severity::Info || !observe::is_worth_a_line(event)) return;
-  try {
-    log_(fmt::format("{} {}: {}", stream_.names().title(self_, observe::peer_of(event)),
-                     base::text_of(severity), base::on_one_line(observe::text_of(event))));
-  } catch (...) {  // A failing logger must not interrupt the links in the middle of a turn.
-  }
+  lines_.push_back(fmt::format("{} {}: {}", stream_.names().title(self_, observe::peer_of(event)),
+                               base::text_of(severity),
+                               base::on_one_line(observe::text_of(event))));
+  // The program's thread may hold the logger's locks.
+  if (!is_borrowed_) log_lines();
+}
+
+void NodeThread::log_lines() {
+  for (const std::string& line : std::exchange(lines_, {})) try {
+      log_(line);
+    } catch (...) {  // A failing logger must not interrupt the links in the middle of a turn.
+    }
 }
 
 }  // namespace ovid::mesh

@@ -6,9 +6,12 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "core/observe/chronicle.hpp"
 #include "core/observe/flap_watch.hpp"
@@ -17,12 +20,10 @@
 #include "platform/zeromq/loop.hpp"
 #include "sdk/mesh/bridge/bridge.hpp"
 #include "sdk/mesh/discovery.hpp"
+#include "sdk/mesh/port_watch.hpp"
 #include "sdk/mesh/settings.hpp"
 
 namespace ovid::mesh {
-
-/// Returns a nonblocking eventfd, or throws CannotStart.
-disk::Descriptor make_eventfd();
 
 /// Makes a loop take a turn. Any thread may use it, and a copy may outlive the loop.
 class Waker {
@@ -46,23 +47,39 @@ class NodeThread final : private observe::Reader {
   ~NodeThread() override { stop(); }
 
   const Waker& waker() const { return waker_; }
+  const PortWatch& port() const { return *port_; }
+  /// Returns whether the caller has the priority of the node's thread. A thread with a lower one
+  /// could hold up the heartbeats, so only such a caller may use port() and take_turn().
+  bool has_same_priority() const { return own_priority() == priority_; }
+  /// Makes the loop take a turn: on the caller's thread if the node's own sleeps, and otherwise on
+  /// that one. It never waits. The caller must not hold the lock of the queues.
+  void take_turn(bool may_have_messages);
   /// Ends the thread, which closes the sockets.
   void stop();
   /// Logs a warning. The thread must not be running.
   void warn(const std::string& text) { read(observe::OptionRemark{text}); }
 
  private:
+  using Priority = std::pair<int, int>;  // The scheduling policy and the nice value.
+  static Priority own_priority();
   void open_feed(int port);
   void run();
   void close_sockets();
   void read(const observe::Event& event) override;
-  void write(const observe::Event& event) const;
+  void write(const observe::Event& event);
+  void log_lines();
 
   const base::NodeId self_;
   const std::function<void(std::string_view)> log_;
   const OnFailure on_failure_;
+  const Priority priority_ = own_priority();
   const Waker waker_;
   std::atomic<bool> stops_ = false;
+  std::optional<PortWatch> port_;
+
+  std::mutex turns_;  // It guards the members of this paragraph, and is locked before the queues.
+  bool is_borrowed_ = false;        // Whether the present turn runs on a thread of the program.
+  std::vector<std::string> lines_;  // The lines of such turns, which the node's thread logs.
   net::SystemRandom random_;
   observe::FlapWatch flaps_;
   observe::Stream stream_;
@@ -72,6 +89,7 @@ class NodeThread final : private observe::Reader {
   std::optional<net::Loop> loop_;
   std::optional<net::Feed> feed_;
   int feed_listener_ = -1;  // The listening socket of the feed, which libzmq owns.
+
   std::thread thread_;
 };
 

@@ -1,8 +1,11 @@
 // These tests use the public header on real sockets. With OVID_LONG=1, a receiver pauses for a
 // minute.
 
+#include <algorithm>
 #include <array>
+#include <atomic>
 #include <csignal>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -12,12 +15,17 @@
 #include "../../platform/zeromq/ports.hpp"
 #include "../../platform/zeromq/tcp.hpp"
 #include <gtest/gtest.h>
+#include <poll.h>
 #include <spawn.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <zmq.hpp>
 
 #include "ovid/mesh.hpp"
 #include "platform/zeromq/mesh_config.hpp"
+#include "sdk/mesh/port_watch.hpp"
 
 namespace ovid::mesh {
 namespace {
@@ -310,8 +318,8 @@ TEST_F(MeshNode, LongMessagesArriveWholeAndInOrderThroughResets) {
   constexpr std::size_t kLongest = 80 << 20;
   auto nodes = connect(2, [](Options& each) { each.message_bytes_max = kLongest; });
   // The sizes lie around the ends of the parts in which a sender and a receiver keep a message.
-  const std::vector<std::size_t> sizes{kLongest,  1'052'576, 1'052'577, 0,       1'056'768,
-                                       1'056'769, 2'105'152, 7,         kLongest};
+  const std::vector<std::size_t> sizes{kLongest,  34'604'960, 34'604'961, 0, 1'056'768,
+                                       1'056'769, 32'170,     32'171,     7, kLongest};
   std::string pattern(kLongest, '\0');
   for (std::size_t at = 0; at < kLongest; ++at) pattern[at] = static_cast<char>(at % 251);
   const std::jthread sender([&] {
@@ -323,6 +331,126 @@ TEST_F(MeshNode, LongMessagesArriveWholeAndInOrderThroughResets) {
     ASSERT_TRUE(next<Message>(nodes[0]).bytes == expected) << size;
     net_test::cut_connections_to(ports_.mesh(1));
     ASSERT_TRUE(next<Message>(nodes[1]).bytes == expected) << size;
+  }
+}
+
+TEST_F(MeshNode, ASenderMayOverwriteItsBufferAtOnceAlthoughResetsInterruptItsMessages) {
+  auto nodes = connect(2, [](Options& each) { each.outbox_bytes_max = 8 << 20; });
+  const auto text = [](int i) {
+    return std::string(i % 3 == 0 ? 100'000 : kMessageBytesMax, static_cast<char>('a' + i % 26));
+  };
+  const std::jthread sender([&] {
+    for (int i = 0; i < 300; ++i) {
+      std::string buffer = text(i);
+      ASSERT_EQ(nodes[0].send(1, buffer, kLong), Sent::Queued);
+      std::ranges::fill(buffer, '!');
+    }
+  });
+  int resets = 0;
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_TRUE(next<Message>(nodes[1]).bytes == text(i)) << i;
+    if (i % 20 == 0) resets += net_test::cut_connections_to(ports_.mesh(1));
+  }
+  EXPECT_GT(resets, 0);
+}
+
+TEST_F(MeshNode, SeveralThreadsThatAskAndAnswerLoseNoWakeUp) {
+  constexpr int kThreads = 3;
+  constexpr int kRequests = 2000;
+  auto nodes = connect(2);
+  std::vector<std::jthread> threads;
+  for (int thread = 0; thread < kThreads; ++thread) {
+    threads.emplace_back([&] {
+      for (int i = 0; i < kRequests; ++i) nodes[1].send(0, next<Message>(nodes[1]).bytes);
+    });
+    threads.emplace_back([&, thread] {
+      for (int i = 0; i < kRequests; ++i) {
+        nodes[0].send(i % 7 == thread ? 0 : 1, "request");
+        if (i % 7 == thread) nodes[0].send(1, next<Message>(nodes[0]).bytes);
+        if (i % 50 == 0) {
+          ASSERT_TRUE(nodes[0].flush(kLong));
+        }
+        ASSERT_EQ(next<Message>(nodes[0]).bytes, "request");
+      }
+    });
+  }
+}
+
+TEST_F(MeshNode, TheNodeGoesOnAloneAfterACallHasTakenItsTurns) {
+  auto nodes = connect(2);
+  for (int round = 0; round < 20; ++round) {
+    auto reply = blocked_in([&] { return nodes[1].send(0, next<Message>(nodes[1]).bytes); });
+    nodes[0].send(1, "read");
+    ASSERT_EQ(reply.get(), Sent::Queued);
+    ASSERT_EQ(next<Message>(nodes[0]).bytes, "read");
+    nodes[0].send(1, "unread");
+    ASSERT_TRUE(nodes[0].flush(kLong));
+    ASSERT_EQ(std::get<Message>(nodes[1].receive(0s).value()).bytes, "unread");
+  }
+}
+
+TEST_F(MeshNode, ACallThatWaitsNeverRunsTheLogger) {
+  std::atomic<int> lines = 0;
+  Options logging = options(0, 2);
+  logging.log = [&lines](std::string_view) {
+    std::array<char, 16> name{};
+    pthread_getname_np(pthread_self(), name.data(), name.size());
+    EXPECT_STREQ(name.data(), "ovid-mesh");
+    ++lines;
+  };
+  Node node(logging);
+  for (int round = 0; round < 10; ++round) {
+    auto session = blocked_in([&] { return next<PeerUp>(node), next<PeerDown>(node); });
+    EXPECT_TRUE(Node(options(1, 2)).wait_for_peers(1, kLong));
+    session.get();
+  }
+  node.close();
+  EXPECT_GE(lines, 20);
+}
+
+TEST_F(MeshNode, AThreadWithALowerPriorityLeavesThePortToTheNode) {
+  auto nodes = connect(2);
+  if (getpriority(PRIO_PROCESS, 0) == 19) GTEST_SKIP() << "there is no lower priority";
+  std::atomic<pid_t> thread = 0;
+  auto waiting = blocked_in([&] {
+    thread = gettid();
+    setpriority(PRIO_PROCESS, 0, 19);
+    return next<Message>(nodes[1]).bytes;
+  });
+  // The file has no number while the thread runs, and a sandbox may lack it.
+  if (long call = 0;
+      std::ifstream("/proc/self/task/" + std::to_string(thread) + "/syscall") >> call) {
+    EXPECT_EQ(call, SYS_futex);
+  }
+  nodes[0].send(1, "wake up");
+  EXPECT_EQ(waiting.get(), "wake up");
+}
+
+TEST_F(MeshNode, IdleNodesSleepWhileTheirProgramWaits) {
+  auto nodes = connect(2);
+  nodes[0].send(1, "one");
+  next<Message>(nodes[1]);
+  const std::clock_t before = std::clock();
+  EXPECT_FALSE(nodes[1].receive(1s));
+  EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 5);
+}
+
+TEST(MeshPortWatch, EachArrivalWakesTheThreadThatWaitsOrElseThatOfTheNode) {
+  const disk::Descriptor inbound = make_eventfd();
+  const PortWatch port(inbound.number());
+  pollfd node{port.descriptor(), POLLIN, 0};
+  for (int round = 0; round < 3; ++round) {
+    eventfd_t count = 0;
+    auto waiting = blocked_in([&] { return port.wait(std::chrono::hours(1)); });
+    eventfd_write(inbound.number(), 1);
+    EXPECT_TRUE(waiting.get());
+    eventfd_read(inbound.number(), &count);
+    EXPECT_EQ(poll(&node, 1, 0), 0);
+    eventfd_write(inbound.number(), 1);
+    EXPECT_EQ(poll(&node, 1, 0), 1);
+    eventfd_read(inbound.number(), &count);
+    port.interrupt();
+    EXPECT_FALSE(port.wait(std::chrono::hours(1)));
   }
 }
 
