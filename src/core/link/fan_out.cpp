@@ -6,6 +6,13 @@
 
 namespace ovid::link {
 
+/// A batch counts towards the limit until all of it is acknowledged, so several must fit.
+FanOut::FanOut(const Config& config, std::vector<Link>& links)
+    : bytes_max_(config.unacked_bytes_max),
+      batch_bytes_(std::max(config.long_bodies ? bytes_max_ / 8 : 0, wire::kBodyBytesFull)),
+      links_(links),
+      writer_(config.self) {}
+
 void FanOut::join(base::NodeId peer) {
   seal();
   peers_.insert(peer);

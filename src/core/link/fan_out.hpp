@@ -19,11 +19,7 @@ namespace ovid::link {
 /// when a batch is sealed.
 class FanOut {
  public:
-  FanOut(const Config& config, std::vector<Link>& links)
-      : bytes_max_(config.unacked_bytes_max),
-        batch_bytes_(config.long_bodies ? wire::kLongBodyBytesFull : wire::kBodyBytesFull),
-        links_(links),
-        writer_(config.self) {}
+  FanOut(const Config& config, std::vector<Link>& links);
 
   /// The peers that are up, in sessions.
   const base::NodeSet& peers() const { return peers_; }

@@ -276,6 +276,7 @@ void Link::look_for_rival() {
 void Link::begin_session(base::Time now, const wire::Envelope& envelope) {
   session_.emplace(handshake_.begin(envelope.from_epoch), envelope.from_incarnation,
                    shared_.config);
+  ++shared_.sessions;
   if (negotiation_) {
     negotiation_->session_began(envelope.from_incarnation);
     want_flush();
@@ -305,6 +306,7 @@ void Link::end_session(base::Time now, Cause cause, observe::Departure departure
   const std::uint64_t held = shared_.keeper.peer_ends(peer_);
   const Session ended = std::move(*session_);
   session_.reset();
+  --shared_.sessions;
   count_congestion();
   const Ledger ledger = ended.outbox().ledger().with(held).closed();
   ended_ = ended_ + ledger;
@@ -468,12 +470,14 @@ bool Link::send_unsent(base::Time now) {
   return sent;
 }
 
-/// After a pause or a loss, TCP needs two more round trips for a long body. On a far path, a
-/// heartbeat behind it could be too late.
+/// A heartbeat waits for the body before it, and for one of each other session, because one thread
+/// writes them all. On a far path, TCP needs several round trips for a long body after each pause.
+/// And any network may slow down while a body is on its way.
 std::size_t Link::body_bytes_max() const {
-  const bool is_long =
-      takes_long_bodies_ == session_->peer() && dialer_.round_trip() <= kNearRoundTrip;
-  return is_long ? wire::kLongBodyBytesMax : wire::kBodyBytesMax;
+  if (takes_long_bodies_ != session_->peer() || dialer_.round_trip() > kNearRoundTrip)
+    return wire::kBodyBytesMax;
+  return std::clamp(2 * wire::kLongBodyBytesMax / shared_.sessions, wire::kBodyBytesMax,
+                    config().learns() ? wire::kLongBodyBytesMax / 4 : wire::kLongBodyBytesMax);
 }
 
 /// Sends a ping, with an acknowledgement. Does nothing if the connection is full: the messages in

@@ -64,6 +64,7 @@ struct Shared {
   bool hurries = false;                  ///< The node waits for acknowledgements.
   std::uint64_t rivals = 0;              ///< ids that two processes claim at the same time
   observe::Drops drops{stream};
+  std::size_t sessions = 0;
   bool is_closing = false;
   /// Until then, no session begins with the peer. A pause outlasts the peer's link.
   std::map<base::NodeId, base::Time> paused_until{};

@@ -33,10 +33,9 @@ inline constexpr std::size_t kPieceBytesMax = kRecordBytesMax - 16;
 inline constexpr std::size_t kBodyBytesFull = std::size_t{64} << 10;
 /// The longest body that every node takes: one byte less than full, and then the longest record.
 inline constexpr std::size_t kBodyBytesMax = kBodyBytesFull + kRecordBytesMax;
-/// The same two sizes for a long message, and a node that has sent kLongBodiesMark. Longer bodies
-/// save no more time, and a heartbeat must wait for the body before it.
-inline constexpr std::size_t kLongBodyBytesFull = std::size_t{256} << 10;
-inline constexpr std::size_t kLongBodyBytesMax = kLongBodyBytesFull + kRecordBytesMax;
+/// The longest body for a node that has sent kLongBodiesMark. It has room for a whole message.
+inline constexpr std::size_t kLongBodyBytesMax =
+    kBodyBytesMax + kContentsBytesMax / kPieceBytesMax * kRecordBytesMax;
 
 /// A msg record, as a view.
 struct Record {

@@ -257,14 +257,12 @@ Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional
                     bytes.size(), message_bytes_max_));
   Call call(*this);
   throw_if_ended();
-  const bool is_long = fills_batch(bytes.size());
-  const bool is_slow = is_long || queues_.admits(to) == Sent::WouldBlock;
+  const bool is_slow = fills_batch(bytes.size()) || queues_.admits(to) == Sent::WouldBlock;
   const Sent result =
       is_slow ? send_unlocking(call.lock(), to, bytes, timeout) : queues_.send(to, bytes);
   if (std::ranges::binary_search(to, id_)) notify(arrived_);
   // Other messages wait for the node's thread, so that a burst fills batches.
-  if ((std::exchange(may_reply_, false) || is_long) && thread_.has_same_priority() &&
-      update_readiness()) {
+  if (std::exchange(may_reply_, false) && thread_.has_same_priority() && update_readiness()) {
     call.lock().unlock();
     thread_.take_turn(false);
   }

@@ -1,4 +1,4 @@
-// A long message travels in long bodies, but only to a near process that has announced them.
+// A long message travels in one body, but only to a process that has announced long bodies.
 
 #include <algorithm>
 #include <set>
@@ -50,7 +50,7 @@ class LongBodies : public ::testing::Test {
 
 TEST_F(LongBodies, OnlyAPeerThatHasAnnouncedThemGetsThem) {
   const std::vector<std::size_t> longest = broadcast(longest_);
-  EXPECT_GE(longest[1], wire::kLongBodyBytesFull);
+  EXPECT_GT(longest[1], longest_.size());
   EXPECT_LE(longest[1], wire::kLongBodyBytesMax);
   EXPECT_LE(longest[2], wire::kBodyBytesMax);
 }
@@ -61,7 +61,7 @@ TEST_F(LongBodies, TheAnnouncementEndsWithItsProcess) {
   restart(2);
   const std::vector<std::size_t> longest = broadcast(longest_);
   EXPECT_LE(longest[1], wire::kBodyBytesMax);
-  EXPECT_GE(longest[2], wire::kLongBodyBytesFull);
+  EXPECT_GT(longest[2], longest_.size());
 }
 
 TEST_F(LongBodies, ANarrowWindowStillSlicesThem) {
@@ -84,6 +84,24 @@ TEST_F(LongBodies, TheyResumeInTheMiddleAfterAReset) {
   }
   grid_.run(1s);
   EXPECT_TRUE(grid_[1].heard_from(0) == texts);
+}
+
+TEST(LongBodiesOfManySessions, TheyAreShorterSoThatHeartbeatsWaitNoLonger) {
+  Grid grid(9, [](link::Config& config) {
+    config.long_bodies = true;
+    config.first_window_records = 100'000;
+  });
+  grid.start_all();
+  const auto first_body = [&grid] {
+    grid.run(200ms);
+    const std::size_t before = grid.asked(0, 1).sent.size();
+    grid.links(0).send(id(1), std::string(1 << 20, 'x'));
+    grid.turn(0);
+    return grid.asked(0, 1).sent.at(before).body.size();
+  };
+  EXPECT_LE(first_body(), wire::kLongBodyBytesMax / 4);
+  for (int node = 3; node < 9; ++node) grid.kill(node);
+  EXPECT_GT(first_body(), std::size_t{1} << 20);
 }
 
 }  // namespace

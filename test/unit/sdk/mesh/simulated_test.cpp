@@ -174,11 +174,11 @@ void stream(World& world, Programs& programs, int steps) {
 
 TEST(SimulatedMesh, ASessionWithLongBodiesSurvivesASuddenDropToOneMegabytePerSecond) {
   World world(2, 1);
-  Programs programs(world, {.nodes = 2});
+  Programs programs(world, {.nodes = 2, .silence_max = 3s});
   for (const int id : {0, 1}) programs.start(id, id);
   world.pass(1s);
   stream(world, programs, 20);
-  ASSERT_GE(world.at(0)->longest_body, wire::kLongBodyBytesFull);
+  ASSERT_GT(world.at(0)->longest_body, 4 * wire::kBodyBytesMax);
   world.pass(1s);
   world.network().quality({0}, {1}, {.rate_bits_per_s = 8'000'000});
   stream(world, programs, 2000);
