@@ -20,7 +20,7 @@ struct Contender {
 };
 /// All that can be measured here; kOvid is one of them.
 std::vector<Contender> contenders(const Choice& choice);
-/// These are plain libzmq, NNG if it is there, and, as kOvid, libovid-mesh.
+/// Returns plain libzmq, NNG if available, and libovid-mesh as kOvid.
 std::vector<Contender> library_contenders(Sessions sessions);
 
 }  // namespace ovid::bench

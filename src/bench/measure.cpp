@@ -114,7 +114,7 @@ struct LatencyContender {
   Latency (*measure)(int bytes, Sessions sessions);
 };
 
-/// Compares the last contender with the others. Each pair begins with another one.
+/// Compares the last contender with the others. The order rotates in each round.
 void measure_latency(const std::string& figure, const std::vector<LatencyContender>& contenders,
                      const Choice& choice, Table& table) {
   const std::size_t count = contenders.size();

@@ -1,6 +1,6 @@
 #pragma once
 
-// Measures NNG with a PAIR socket for each receiver. Unlike its BUS and PUB sockets, that one drops
+// Measures NNG with a PAIR socket for each receiver. Unlike its BUS and PUB sockets, PAIR drops
 // no message for a slow peer.
 
 #include "bench/child.hpp"

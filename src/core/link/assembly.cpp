@@ -9,8 +9,8 @@ namespace {
 /// malloc maps a block of this size on its own, so a freed part leaves the process at once.
 constexpr std::size_t kPartBytesMax = std::size_t{33} << 20;
 
-/// Returns the size of the message that begins with a full piece before these records. If it does
-/// not end in them, it is probably as long as the last one.
+/// Estimates a message's size from the records after its first one. If it does not end in them,
+/// assumes at least the size of the previous message.
 std::size_t expected_bytes(std::span<const wire::Record> following, std::size_t last_bytes) {
   std::size_t bytes = wire::kPieceBytesMax;
   for (const wire::Record& record : following) {

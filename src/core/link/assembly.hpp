@@ -20,7 +20,7 @@ class Assembly {
 
   /// The next record of the session. Returns the message that it completes: a view into the record
   /// or into this object, valid until the next call; nullopt if the message goes on or is too long.
-  /// The records that are `following` in the same body show how much memory the message needs.
+  /// `following` holds the later records of the same body, which show how much memory to reserve.
   std::optional<std::string_view> add(const wire::Record& record,
                                       std::span<const wire::Record> following = {}) {
     if (!record.goes_on && !unfinished_) [[likely]]

@@ -27,7 +27,7 @@ inline constexpr base::Duration kSilenceMax = 3s;
 inline constexpr std::size_t kServiceWindowRecords = 8;
 /// The same for plain nodes that reach each other over loopback, without relays. Their path is
 /// never slow, and a window that starts small sends in slices of one record, which keeps busy
-/// processors too busy for it to grow. With this one, a slice is a whole batch.
+/// processors too busy for it to grow. With this one, a slice has 64 KiB.
 inline constexpr std::size_t kLoopbackWindowRecords = 512;
 
 struct Config {

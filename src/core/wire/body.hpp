@@ -29,7 +29,7 @@ inline constexpr std::size_t kContentsBytesMax = (std::size_t{1} << 20) + (std::
 inline constexpr std::size_t kRecordBytesMax = std::size_t{2} << 10;
 /// Longest contents of one record. Every piece of a message but the last has exactly as many.
 inline constexpr std::size_t kPieceBytesMax = kRecordBytesMax - 16;
-/// A body is closed when it has reached this many bytes.
+/// No further message begins in a body that has reached this many bytes.
 inline constexpr std::size_t kBodyBytesFull = std::size_t{64} << 10;
 /// The longest body that every node takes: one byte less than full, and then the longest record.
 inline constexpr std::size_t kBodyBytesMax = kBodyBytesFull + kRecordBytesMax;

@@ -134,8 +134,8 @@ bool Loop::ended() const {
   return failed_ || (crashed_ && terminal_ && terminal_->has_ended());
 }
 
-/// Returns when a turn is due even if no descriptor becomes readable, and updates those of the
-/// sources.
+/// Returns when the next turn is due if no descriptor becomes readable. Also updates the sources'
+/// descriptors.
 base::Time Loop::next_turn(base::Time now) {
   const bool reads = node_.accepts_lines();
   const bool looks = reads || !door_.holds_much();

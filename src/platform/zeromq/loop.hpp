@@ -81,7 +81,7 @@ class Loop final : private node::Outside, private node::Sources {
   /// up, it calls `is_over` and looks for messages. The descriptors of its sources must not change.
   void share(std::mutex& turns, int inbound) { shared_ = {&turns, inbound}; }
   /// Takes a turn on the caller's thread, with `turns` locked, if run() sleeps and no timer is due.
-  /// Returns false if work is left, and then the caller must wake run().
+  /// Returns false if it took no turn or work is left; the caller must then wake run().
   [[nodiscard]] bool try_turn(bool may_have_messages);
 
   /// Whether run() has returned because an agent broke its contract; the log has the details.

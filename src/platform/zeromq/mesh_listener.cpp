@@ -17,7 +17,8 @@
 namespace ovid::net {
 namespace {
 
-/// Messages per connection between TCP and the loop.
+/// Messages per connection between TCP and the loop. With the longest bodies they hold 69 MiB, but
+/// a peer sends no more than its window.
 constexpr int kReceiveQueueMax = 64;
 /// Connections may be pending when all nodes start at once. The kernel's own limit applies as well.
 constexpr int kBacklog = 1024;

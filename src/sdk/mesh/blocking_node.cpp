@@ -191,7 +191,7 @@ void BlockingNode::stop(Lock& lock) {
   notify(settled_);
 }
 
-/// The node's thread changes the queues through this function.
+/// Each turn of the loop changes the queues through this function.
 void BlockingNode::update(const std::function<void(Queues&)>& change) {
   Lock lock(mutex_);
   change(queues_);
@@ -315,8 +315,8 @@ std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
          [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
     event = queues_.receive(parts);
     if (!event) throw_if_ended();
-    may_reply_ = !queues_.has_event();
     const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;
+    if (message != nullptr) may_reply_ = !queues_.has_event();
     if (message != nullptr && message->from == id_) notify(settled_);
   }
   if (!parts.empty()) std::get<Message>(event.value()).bytes = joined(std::move(parts));

@@ -99,7 +99,7 @@ class BlockingNode {
   bool is_polled_ = false;  // Until the program asks for `readable_`, it costs no system calls.
   bool is_readable_ = false;
   bool is_woken_ = false;   // The thread will look at the queues again.
-  bool may_reply_ = false;  // The program has emptied the inbox, and sent nothing since.
+  bool may_reply_ = false;  // The program has read the last message, and sent nothing since.
   std::thread::id closer_;  // The thread that has called close() first.
 
   NodeThread thread_;  // It uses all other members, so it starts last.

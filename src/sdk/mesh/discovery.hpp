@@ -14,7 +14,7 @@
 
 namespace ovid::mesh {
 
-/// The node's thread owns it. The context is borrowed.
+/// The node's thread owns it, and each turn of the loop uses it. The context is borrowed.
 class Discovery final : private net::Source {
  public:
   Discovery(zmq::context_t& context, const Settings& settings);

@@ -61,7 +61,11 @@ NodeThread::NodeThread(const Options& options, const Settings& settings,
 }
 
 NodeThread::Priority NodeThread::own_priority() {
-  return {sched_getscheduler(0), getpriority(PRIO_PROCESS, 0)};
+  const int policy = sched_getscheduler(0);
+  if (policy != SCHED_FIFO && policy != SCHED_RR) return {policy, getpriority(PRIO_PROCESS, 0)};
+  sched_param realtime{};
+  sched_getparam(0, &realtime);
+  return {policy, realtime.sched_priority};
 }
 
 void NodeThread::open_feed(int port) {

@@ -48,8 +48,8 @@ class NodeThread final : private observe::Reader {
 
   const Waker& waker() const { return waker_; }
   const PortWatch& port() const { return *port_; }
-  /// Returns whether the caller has the priority of the node's thread. A thread with a lower one
-  /// could hold up the heartbeats, so only such a caller may use port() and take_turn().
+  /// Returns whether the caller has the priority of the node's thread. Only then may it wait at
+  /// port() or call take_turn(), because a lower priority could delay heartbeats.
   bool has_same_priority() const { return own_priority() == priority_; }
   /// Makes the loop take a turn: on the caller's thread if the node's own sleeps, and otherwise on
   /// that one. It never waits. The caller must not hold the lock of the queues.
@@ -60,7 +60,7 @@ class NodeThread final : private observe::Reader {
   void warn(const std::string& text) { read(observe::OptionRemark{text}); }
 
  private:
-  using Priority = std::pair<int, int>;  // The scheduling policy and the nice value.
+  using Priority = std::pair<int, int>;  // The scheduling policy, and the priority within it.
   static Priority own_priority();
   void open_feed(int port);
   void run();

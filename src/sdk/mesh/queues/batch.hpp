@@ -24,7 +24,7 @@ constexpr bool fills_batch(std::size_t bytes, std::size_t cost = 0) {
   return cost + cost_of(bytes) > kBatchCostMax;
 }
 
-/// The parts of a message that is too long for the node's thread to copy at once.
+/// A message that owns its memory. Only one above wire::kContentsBytesMax has several parts.
 using Parts = std::vector<std::string>;
 
 inline std::size_t size_of(const Parts& parts) {

@@ -76,7 +76,7 @@ class Queues {
     std::vector<wire::BodyWriter> for_peers{};
     Parts for_self{};
   };
-  /// Copies a long message for the next function. Only this one needs no lock.
+  /// Copies a long message for send(to, Copy). It is the only member that needs no lock.
   Copy copy(Destination to, std::string_view bytes) const;
   Sent send(Destination to, Copy message);
   /// Grows with each read, and with each acknowledgement of a peer that a send must wait for. It

@@ -42,9 +42,11 @@ class LongBodies : public ::testing::Test {
   const std::string longest_ = std::string(wire::kContentsBytesMax, 'x');
   std::set<int> announcing_{0, 1};
   std::size_t window_records_ = 100'000;
+  std::size_t unacked_bytes_max_ = link::Config().unacked_bytes_max;
   Grid grid_{3, [this](link::Config& config) {
                config.long_bodies = announcing_.contains(config.self.value);
                config.first_window_records = window_records_;
+               config.unacked_bytes_max = unacked_bytes_max_;
              }};
 };
 
@@ -71,6 +73,12 @@ TEST_F(LongBodies, ANarrowWindowStillSlicesThem) {
   grid_.turn(0);
   EXPECT_EQ(grid_.asked(0, 1).sent.back().envelope.count, 1);
   EXPECT_TRUE(grid_.asked(0, 1).sent.back().body.view().ends_with("xxx"));
+}
+
+TEST_F(LongBodies, SeveralFitIntoASmallLimitOfUnacknowledgedBytes) {
+  unacked_bytes_max_ = 1 << 20;
+  restart(0);
+  EXPECT_LT(broadcast(longest_)[1], unacked_bytes_max_ / 4);
 }
 
 TEST_F(LongBodies, TheyResumeInTheMiddleAfterAReset) {

@@ -354,37 +354,50 @@ TEST_F(MeshNode, ASenderMayOverwriteItsBufferAtOnceAlthoughResetsInterruptItsMes
   EXPECT_GT(resets, 0);
 }
 
+/// A heartbeat makes up for a lost wake-up, so these tests must not wait for as long.
+void make_heartbeats_rare(Options& options) {
+  options.silence = 60s;
+}
+constexpr Timeout kBeforeHeartbeat = 15s;
+
+std::string next_bytes(Node& node) {
+  const auto began = std::chrono::steady_clock::now();
+  std::string bytes = next<Message>(node).bytes;
+  EXPECT_TRUE(std::chrono::steady_clock::now() - began < kBeforeHeartbeat);
+  return bytes;
+}
+
 TEST_F(MeshNode, SeveralThreadsThatAskAndAnswerLoseNoWakeUp) {
   constexpr int kThreads = 3;
   constexpr int kRequests = 2000;
-  auto nodes = connect(2);
+  auto nodes = connect(2, make_heartbeats_rare);
   std::vector<std::jthread> threads;
   for (int thread = 0; thread < kThreads; ++thread) {
     threads.emplace_back([&] {
-      for (int i = 0; i < kRequests; ++i) nodes[1].send(0, next<Message>(nodes[1]).bytes);
+      for (int i = 0; i < kRequests; ++i) nodes[1].send(0, next_bytes(nodes[1]));
     });
     threads.emplace_back([&, thread] {
       for (int i = 0; i < kRequests; ++i) {
         nodes[0].send(i % 7 == thread ? 0 : 1, "request");
-        if (i % 7 == thread) nodes[0].send(1, next<Message>(nodes[0]).bytes);
+        if (i % 7 == thread) nodes[0].send(1, next_bytes(nodes[0]));
         if (i % 50 == 0) {
-          ASSERT_TRUE(nodes[0].flush(kLong));
+          ASSERT_TRUE(nodes[0].flush(kBeforeHeartbeat));
         }
-        ASSERT_EQ(next<Message>(nodes[0]).bytes, "request");
+        ASSERT_EQ(next_bytes(nodes[0]), "request");
       }
     });
   }
 }
 
 TEST_F(MeshNode, TheNodeGoesOnAloneAfterACallHasTakenItsTurns) {
-  auto nodes = connect(2);
+  auto nodes = connect(2, make_heartbeats_rare);
   for (int round = 0; round < 20; ++round) {
-    auto reply = blocked_in([&] { return nodes[1].send(0, next<Message>(nodes[1]).bytes); });
+    auto reply = blocked_in([&] { return nodes[1].send(0, next_bytes(nodes[1])); });
     nodes[0].send(1, "read");
     ASSERT_EQ(reply.get(), Sent::Queued);
-    ASSERT_EQ(next<Message>(nodes[0]).bytes, "read");
+    ASSERT_EQ(next_bytes(nodes[0]), "read");
     nodes[0].send(1, "unread");
-    ASSERT_TRUE(nodes[0].flush(kLong));
+    ASSERT_TRUE(nodes[0].flush(kBeforeHeartbeat));
     ASSERT_EQ(std::get<Message>(nodes[1].receive(0s).value()).bytes, "unread");
   }
 }
@@ -400,9 +413,12 @@ TEST_F(MeshNode, ACallThatWaitsNeverRunsTheLogger) {
   };
   Node node(logging);
   for (int round = 0; round < 10; ++round) {
-    auto session = blocked_in([&] { return next<PeerUp>(node), next<PeerDown>(node); });
-    EXPECT_TRUE(Node(options(1, 2)).wait_for_peers(1, kLong));
-    session.get();
+    auto up = blocked_in([&] { return next<PeerUp>(node); });
+    Node peer(options(1, 2));
+    up.get();
+    auto down = blocked_in([&] { return next<PeerDown>(node); });
+    peer.close();
+    down.get();
   }
   node.close();
   EXPECT_GE(lines, 20);
@@ -417,13 +433,13 @@ TEST_F(MeshNode, AThreadWithALowerPriorityLeavesThePortToTheNode) {
     setpriority(PRIO_PROCESS, 0, 19);
     return next<Message>(nodes[1]).bytes;
   });
-  // The file has no number while the thread runs, and a sandbox may lack it.
-  if (long call = 0;
-      std::ifstream("/proc/self/task/" + std::to_string(thread) + "/syscall") >> call) {
-    EXPECT_EQ(call, SYS_futex);
-  }
+  long call = 0;
+  const std::string path = "/proc/self/task/" + std::to_string(thread) + "/syscall";
+  const bool knows_call = static_cast<bool>(std::ifstream(path) >> call);
   nodes[0].send(1, "wake up");
   EXPECT_EQ(waiting.get(), "wake up");
+  if (!knows_call) GTEST_SKIP() << path << " names no system call";
+  EXPECT_EQ(call, SYS_futex);
 }
 
 TEST_F(MeshNode, IdleNodesSleepWhileTheirProgramWaits) {

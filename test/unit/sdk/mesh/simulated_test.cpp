@@ -174,7 +174,7 @@ void stream(World& world, Programs& programs, int steps) {
 
 TEST(SimulatedMesh, ASessionWithLongBodiesSurvivesASuddenDropToOneMegabytePerSecond) {
   World world(2, 1);
-  Programs programs(world, {.nodes = 2, .silence_max = 3s});
+  Programs programs(world, {.nodes = 2});
   for (const int id : {0, 1}) programs.start(id, id);
   world.pass(1s);
   stream(world, programs, 20);
