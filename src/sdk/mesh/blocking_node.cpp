@@ -233,24 +233,25 @@ int BlockingNode::require_id(int peer) const {
   return peer;
 }
 
-Sent BlockingNode::send(int peer, std::string_view bytes, std::optional<Timeout> timeout) {
+Sent BlockingNode::send(int peer, std::string_view bytes, const std::optional<Timeout>& timeout) {
   require_id(peer);
   return send_to({&peer, 1}, bytes, timeout);
 }
 
 Sent BlockingNode::multicast(std::vector<int> peers, std::string_view bytes,
-                             std::optional<Timeout> timeout) {
+                             const std::optional<Timeout>& timeout) {
   for (const int peer : peers) require_id(peer);
   std::ranges::sort(peers);
   peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
   return send_to(peers, bytes, timeout);
 }
 
-Sent BlockingNode::broadcast(std::string_view bytes, std::optional<Timeout> timeout) {
+Sent BlockingNode::broadcast(std::string_view bytes, const std::optional<Timeout>& timeout) {
   return send_to({&kAllPeers, 1}, bytes, timeout);
 }
 
-Sent BlockingNode::send_to(Destination to, std::string_view bytes, std::optional<Timeout> timeout) {
+Sent BlockingNode::send_to(Destination to, std::string_view bytes,
+                           const std::optional<Timeout>& timeout) {
   if (bytes.size() > message_bytes_max_)
     throw std::invalid_argument(
         fmt::format("a message of {} bytes exceeds the limit of {}; raise message_bytes_max",
@@ -306,13 +307,16 @@ bool BlockingNode::wait_for_room(Lock& lock, Destination to, std::uint64_t sessi
   return queues_.sessions_ended(to) == session;
 }
 
-std::optional<Event> BlockingNode::receive(std::optional<Timeout> timeout) {
+std::optional<Event> BlockingNode::receive(const std::optional<Timeout>& timeout) {
   Parts parts;
   std::optional<Event> event;
   {
     Call call(*this);
-    wait(call.lock(), arrived_, timeout,
-         [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
+    if (!queues_.has_event()) {
+      std::optional<Timeout> left = timeout;
+      wait(call.lock(), arrived_, left,
+           [this] { return queues_.has_event() || queues_.phase() != Phase::Open; });
+    }
     event = queues_.receive(parts);
     if (!event) throw_if_ended();
     const auto* const message = event ? std::get_if<Message>(&*event) : nullptr;

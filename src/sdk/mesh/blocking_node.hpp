@@ -37,10 +37,11 @@ class BlockingNode {
   bool is_inherited() const { return getpid() != process_; }
 
   // Without a timeout, a call waits for as long as it takes.
-  Sent send(int peer, std::string_view bytes, std::optional<Timeout> timeout);
-  Sent multicast(std::vector<int> peers, std::string_view bytes, std::optional<Timeout> timeout);
-  Sent broadcast(std::string_view bytes, std::optional<Timeout> timeout);
-  std::optional<Event> receive(std::optional<Timeout> timeout);
+  Sent send(int peer, std::string_view bytes, const std::optional<Timeout>& timeout);
+  Sent multicast(std::vector<int> peers, std::string_view bytes,
+                 const std::optional<Timeout>& timeout);
+  Sent broadcast(std::string_view bytes, const std::optional<Timeout>& timeout);
+  std::optional<Event> receive(const std::optional<Timeout>& timeout);
   bool flush(std::optional<Timeout> timeout);
   bool wait_for_peers(std::size_t count, std::optional<Timeout> timeout);
 
@@ -58,7 +59,7 @@ class BlockingNode {
 
   BlockingNode(const Options& options, const Settings& settings, InterruptCheck check);
   int require_id(int peer) const;
-  Sent send_to(Destination to, std::string_view bytes, std::optional<Timeout> timeout);
+  Sent send_to(Destination to, std::string_view bytes, const std::optional<Timeout>& timeout);
   Sent send_unlocking(Lock& lock, Destination to, std::string_view bytes,
                       std::optional<Timeout> timeout);
   bool wait_for_room(Lock& lock, Destination to, std::uint64_t session,
