@@ -154,9 +154,9 @@ class Closed : public std::runtime_error {
 /// To save wake-ups, a call may take a turn of the node's event loop in place of the node's thread.
 /// A call that waits does so when a message arrives, and so does the first send after receive() has
 /// returned the last unread message. This happens only while the node's thread sleeps and no timer
-/// is due, and only on a thread with the priority of the node's creator. Such a turn blocks
-/// signals, never waits, and leaves Options::log to the node's thread. Between calls, that thread
-/// does all the work, so a program that is busy or blocked delays no heartbeat.
+/// is due, and only on a thread with the same scheduling policy and priority as the node's creator.
+/// Such a turn blocks signals, never waits, and leaves Options::log to the node's thread. Between
+/// calls, that thread does all the work, so a program that is busy or blocked delays no heartbeat.
 ///
 /// If the node fails, for example because a live member of an open mesh has its id, its members
 /// throw a std::runtime_error that says why. Only close(), status() and descriptor() still work,

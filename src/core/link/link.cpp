@@ -21,8 +21,6 @@ using Connection = Dialer::Connection;
 constexpr base::Duration kAlignment = 50ms;
 /// If an absent peer sends a greeting, connect at once, but not more often than this.
 constexpr base::Duration kGreetedDelay = 2ms;
-/// The longest round trip of a path that carries long bodies.
-constexpr base::Duration kNearRoundTrip = 10ms;
 
 }  // namespace
 
@@ -470,15 +468,11 @@ bool Link::send_unsent(base::Time now) {
   return sent;
 }
 
-/// A heartbeat waits for one body of each session, because one I/O thread writes them all. With a
-/// long round trip, TCP's slow start after an idle period delays a long body. Bodies are also
-/// shorter over a network, whose bandwidth may drop suddenly.
+/// A heartbeat waits for one body of each session, because one I/O thread writes them all.
 std::size_t Link::body_bytes_max() const {
-  if (takes_long_bodies_ != session_->peer() || dialer_.round_trip() > kNearRoundTrip)
-    return wire::kBodyBytesMax;
-  const bool is_loopback = shared_.config.first_window_records >= kLoopbackWindowRecords;
+  if (takes_long_bodies_ != session_->peer()) return wire::kBodyBytesMax;
   return std::clamp(2 * wire::kLongBodyBytesMax / shared_.sessions, wire::kBodyBytesMax,
-                    is_loopback ? wire::kLongBodyBytesMax : wire::kLongBodyBytesMax / 4);
+                    wire::kLongBodyBytesMax);
 }
 
 /// Sends a ping, with an acknowledgement. Does nothing if the connection is full: the messages in

@@ -174,6 +174,8 @@ link::Config checked_links(const Settings& settings, const Options& options, int
     links.first_window_records = link::kLoopbackWindowRecords;
   else
     links.silence_max = link::kSilenceMax;
+  // A network may slow down while a long body is on its way, and heartbeats wait behind that.
+  links.long_bodies = links.silence_max == base::Duration{};
   return links;
 }
 

@@ -58,6 +58,7 @@ void place(NodeOptions& options, const config::Configuration& grid) {
   }
   if (!within_this_machine && options.links.silence_max == base::Duration{})
     options.links.silence_max = link::kSilenceMax;
+  options.links.long_bodies = options.links.silence_max == base::Duration{};
 }
 
 /// Where programs can listen to the events of the box: in a socket file, unless a port is chosen.

@@ -343,7 +343,6 @@ NodeOptions options_of(const RawNode& raw) {
   link::Config& links = options.links;
   links = link::Config::for_grid(self, raw.nodes, raw.sharing());
   links.grid = raw.grid;
-  links.long_bodies = true;
   for (const Wait& wait : kWaits) links.*wait.limit = milliseconds(raw.*wait.value);
   links.silence_max = silence_max_of(raw);
   links.ping = raw.ping_ms > 0 ? milliseconds(raw.ping_ms) : links.silence / 2;
@@ -358,8 +357,10 @@ std::variant<NodeOptions, std::string> node_options_of(const RawNode& raw,
                                                        const Surroundings& surroundings) {
   if (const std::string what = complaint(raw, surroundings); !what.empty()) return what;
   NodeOptions options = options_of(raw);
-  if (within_this_machine(raw) && raw.silence_ms_max == 0)
+  if (within_this_machine(raw) && raw.silence_ms_max == 0) {
     options.links.first_window_records = link::kLoopbackWindowRecords;
+    options.links.long_bodies = true;
+  }
   options.box.grid = grid_of(options.mesh);
   options.box.box = options.mesh.self.value;
   options.store = {raw.grid, static_cast<std::uint32_t>(raw.nodes), options.mesh.self.value, {}};

@@ -182,7 +182,6 @@ link::Config links_of(const Options& options, int nodes_here, const std::string&
   // The queues stop a sender first, so the links never end a session for their own limit.
   links.unacked_bytes_max =
       options.outbox_bytes_max + 2 * cost_of(std::max(options.message_bytes_max, kMessageBytesMax));
-  links.long_bodies = true;
   links.dynamic = is_open;
   links.terms = {.message_bytes_max = options.message_bytes_max, .address = is_open ? address : ""};
   links.awaits_confirmation = true;

@@ -71,6 +71,13 @@ TEST(NodeOptions, TheWindowStartsWideOnlyWhereNoPathCanBeSlow) {
     EXPECT_EQ(options_of("node 0 3 10000 " + more).links.first_window_records, 1U) << more;
 }
 
+TEST(NodeOptions, BodiesAreLongOnlyWhereNoPathCanBeSlow) {
+  EXPECT_TRUE(options_of("node 0 3 10000").links.long_bodies);
+  for (const std::string more :
+       {"--host 10.1.2.3", "--peer 1=127.0.0.1:5000", "--silence-ms-max 1200"})
+    EXPECT_FALSE(options_of("node 0 3 10000 " + more).links.long_bodies) << more;
+}
+
 TEST(NodeOptions, ByDefaultThePingIsHalfOfTheSilence) {
   EXPECT_EQ(options_of("node 0 1 10000 --silence-ms 1500").links.ping, 750ms);
 }

@@ -26,6 +26,7 @@
 #include "ovid/mesh.hpp"
 #include "platform/zeromq/mesh_config.hpp"
 #include "sdk/mesh/port_watch.hpp"
+#include "sdk/mesh/settings.hpp"
 
 namespace ovid::mesh {
 namespace {
@@ -449,6 +450,12 @@ TEST_F(MeshNode, IdleNodesSleepWhileTheirProgramWaits) {
   const std::clock_t before = std::clock();
   EXPECT_FALSE(nodes[1].receive(1s));
   EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 5);
+}
+
+TEST(MeshSettings, BodiesAreLongOnlyWhereNoPathCanBeSlow) {
+  EXPECT_TRUE(settings_of({.nodes = 2}).links.long_bodies);
+  EXPECT_FALSE(settings_of({.nodes = 2, .peers = {{1, "127.0.0.1:5000"}}}).links.long_bodies);
+  EXPECT_FALSE(settings_of({.nodes = 2, .silence_max = 600ms}).links.long_bodies);
 }
 
 TEST(MeshPortWatch, EachArrivalWakesTheThreadThatWaitsOrElseThatOfTheNode) {

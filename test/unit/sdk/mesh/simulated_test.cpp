@@ -162,40 +162,6 @@ TEST(SimulatedMesh, NodesWithDifferentMessageLimitsDoNotConnectAndBothSayWhy) {
             "its message_bytes_max is 1048576, but this node's is 5242880");
 }
 
-/// Keeps the outbox of node 0 full of long messages for so many steps of 10 ms.
-void stream(World& world, Programs& programs, int steps) {
-  for (; steps > 0; --steps) {
-    while (programs.send(0, {1}, 1 << 20) == Sent::Queued) {
-    }
-    world.pass(10ms);
-    programs.receive(1);
-  }
-}
-
-TEST(SimulatedMesh, ASessionWithLongBodiesSurvivesASuddenDropToOneMegabytePerSecond) {
-  World world(2, 1);
-  Programs programs(world, {.nodes = 2});
-  for (const int id : {0, 1}) programs.start(id, id);
-  world.pass(1s);
-  stream(world, programs, 20);
-  ASSERT_GT(world.at(0)->longest_body, 4 * wire::kBodyBytesMax);
-  world.pass(1s);
-  world.network().quality({0}, {1}, {.rate_bits_per_s = 8'000'000});
-  stream(world, programs, 2000);
-  EXPECT_EQ(programs.downs, 0);
-}
-
-TEST(SimulatedMesh, AFarPathCarriesNoLongBodies) {
-  World world(2, 1);
-  Programs programs(world, {.nodes = 2});
-  world.network().quality({0}, {1}, {.delay = 15ms});
-  for (const int id : {0, 1}) programs.start(id, id);
-  world.pass(1s);
-  stream(world, programs, 50);
-  EXPECT_GE(world.at(0)->longest_body, wire::kBodyBytesFull);
-  EXPECT_LE(world.at(0)->longest_body, wire::kBodyBytesMax);
-}
-
 TEST(SimulatedMesh, ALongMessageOnASlowPathHoldsUpNoHeartbeatAndIsNoDeadlock) {
   World world(2, 1);
   Programs programs(world, {.nodes = 2,

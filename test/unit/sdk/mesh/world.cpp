@@ -84,7 +84,6 @@ bool World::Process::send(base::NodeId peer, const wire::Envelope& envelope,
                           const base::Bytes& body) {
   const auto to = dialed_.find(machine_at(addresses.at(peer.value)));
   ++frames_sent;
-  longest_body = std::max(longest_body, body.size());
   return to != dialed_.end() && to->second == peer && end_.send(to->first, envelope, body);
 }
 
@@ -118,6 +117,7 @@ World::World(int machines, std::uint64_t seed)
 World::Process& World::start(int machine, const Options& options, int nodes_here,
                              const std::function<void(link::Config&)>& change) {
   link::Config links = links_of(options, nodes_here, address_of(machine));
+  links.long_bodies = true;
   if (change) change(links);
   auto& process = processes_[static_cast<std::size_t>(machine)];
   process = std::make_unique<Process>(*this, machine, options, links);

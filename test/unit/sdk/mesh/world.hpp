@@ -36,7 +36,6 @@ class World : private sim::Processes {
     std::map<int, std::string> addresses;  // The members that it dials, and itself.
     std::string failure;
     int frames_sent = 0;
-    std::size_t longest_body = 0;
 
    private:
     friend World;
