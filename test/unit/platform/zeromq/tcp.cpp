@@ -13,6 +13,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 namespace ovid::net_test {
@@ -138,7 +139,9 @@ int cut_connections_to(int port) {
   closedir(folder);
   // Connecting to AF_UNSPEC ends the connection with an RST, see connect(2).
   const sockaddr nowhere{AF_UNSPEC, {}};
-  for (const int descriptor : found) connect(descriptor, &nowhere, sizeof nowhere);
+  // ThreadSanitizer would take connect() for the creation of the descriptor, which libzmq closes
+  // unseen, and report a race with the next user of its number.
+  for (const int descriptor : found) syscall(SYS_connect, descriptor, &nowhere, sizeof nowhere);
   return static_cast<int>(found.size());
 }
 
