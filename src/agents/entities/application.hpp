@@ -39,6 +39,8 @@ inline constexpr std::size_t kTableChangesBytesMax = std::size_t{8} << 20;
 inline constexpr std::size_t kTableChangeOverheadBytes = 16;
 /// A larger state is slow to decode and to write at each step, and so gets a warning.
 inline constexpr std::size_t kLargeStateBytes = std::size_t{64} << 10;
+/// A longer reason of a refusal or a failure is shortened.
+inline constexpr std::size_t kReasonBytesMax = 4096;
 inline constexpr base::Duration kDelayMax = std::chrono::hours(24 * 365 * 100);
 
 /// An open workflow's state may exceed kJsonBytesMax by this much, for small outcomes and entries.
@@ -57,6 +59,8 @@ struct EntityId {
   static auto fields(auto& self) { return std::tie(self.type, self.key); }
   auto operator<=>(const EntityId&) const = default;
 };
+/// Words the violation of a limit of size.
+std::string oversized(std::string_view what, std::size_t bytes, std::size_t limit);
 /// Returns "Order/17", for people.
 std::string text_of(const EntityId& entity);
 /// Returns why this cannot be the key of an entity; empty if it can.
@@ -467,19 +471,8 @@ class Application {
   virtual WorkerProgram worker() const { return {}; }
 };
 
-/// Runs a handler. An exception, or a violation of the limits, becomes End::Failed.
-Outcome run_handler(Application& application, const Event& event, const StoredState* state,
-                    Environment& environment);
-/// Applies the limits to the outcome of a handler, and adds the reply to a workflow's call, as
-/// run_handler() does.
-Outcome checked_outcome(Outcome outcome, const Event& event, const Schema& schema);
-/// Returns the checked outcome of a signal that has to let waiting ones go first.
-Outcome full_queue_outcome(const Event& signal, const Schema& schema);
-
 /// Continues a sentence about an entity whose state is larger than kLargeStateBytes.
 std::string large_state_warning(std::size_t bytes);
-/// Returns why the changes of an entity's step exceed the limits; empty if they do not.
-std::string table_objection(const EntityId& entity, const std::vector<TableChange>& changes);
 /// Returns the state that a handler leaves which has returned without deleting its entity. It is
 /// for models, which keep the tables of each entity apart.
 StoredState state_after(StoredState before, const Outcome& outcome, std::uint32_t version);
@@ -494,6 +487,14 @@ TaskResult checked_result(TaskResult result);
 TaskResult refusal(std::string_view reason, std::string refusal_class = {});
 /// Returns the refusal that ends a task which gives up. `error` is empty if no attempt has ended.
 TaskResult giving_up(std::uint32_t failures, std::string_view error);
+
+/// Returns the first argument of kReplyMethod.
+std::string reply_of(const TaskResult& end);
+/// A call gets the same reply as a task with this end.
+Send reply_to_caller(const ReplyAddress& caller, const TaskResult& end);
+/// These return the position in the journal that the context of a call, or a `#reply`, refers to.
+std::optional<std::size_t> position_in(std::string_view context);
+std::optional<std::size_t> replied_position(const Event& reply);
 
 /// Returns the event that the end of a task causes, or nullopt if the entity has not asked for one.
 std::optional<Event> event_after(const EntityId& entity, const Task& task,

@@ -25,6 +25,7 @@ entities_files = files(
   'json/parts.cpp',
   'json/schema_check.cpp',
   'kind.cpp',
+  'outcome_checks.cpp',
   'records.cpp',
   'relay/adaptive_concurrency.cpp',
   'relay/attempts.cpp',

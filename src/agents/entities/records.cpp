@@ -87,12 +87,6 @@ std::string with_sequence(std::string prefix, std::uint64_t sequence) {
   return prefix;
 }
 
-std::string after_prefix(std::string prefix) {
-  while (prefix.back() == '\xff') prefix.pop_back();  // the first byte, a space, is lower
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
 std::string outbox_key(Partition partition, std::uint64_t sequence) {
   return with_sequence(prefix_of(Space::Outbox, partition), sequence);
 }

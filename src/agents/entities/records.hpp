@@ -280,8 +280,6 @@ std::string index_key(Space index, std::string_view key, base::Duration deadline
 std::string compact_reply_key(std::string_view reply_key);
 std::string generation_key(Partition partition, GenerationId id, base::Duration deadline);
 std::string with_sequence(std::string prefix, std::uint64_t sequence);
-/// Returns the least key that is greater than all keys with this prefix.
-std::string after_prefix(std::string prefix);
 
 // These take keys apart.
 std::uint64_t sequence_in(std::string_view key);

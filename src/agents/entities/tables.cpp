@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "agents/entities/blake2b.hpp"
-#include "agents/entities/records.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
 namespace ovid::entities {
@@ -15,6 +14,12 @@ constexpr std::size_t kPartEntriesMax = 1000;
 constexpr std::size_t kPartBytesMax = std::size_t{1} << 20;
 
 }  // namespace
+
+std::string after_prefix(std::string prefix) {
+  while (prefix.back() == '\xff') prefix.pop_back();  // the first byte, a space, is lower
+  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
+  return prefix;
+}
 
 std::string entry_name(std::string_view table, std::string_view key) {
   return (std::string(table) += '\0') += key;

@@ -44,6 +44,8 @@ struct TableChange {
   auto operator<=>(const TableChange&) const = default;
 };
 
+/// Returns the least key that is greater than all keys with this prefix.
+std::string after_prefix(std::string prefix);
 /// Returns the name of an entry, or with an empty key the prefix of all names in the table.
 std::string entry_name(std::string_view table, std::string_view key);
 

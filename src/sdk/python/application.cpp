@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "agents/entities/check/application_state.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "core/base/cannot_start.hpp"
 #include "runtime/workers/reply_line.hpp"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "agents/entities/call.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/workflow_record.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/text_hash.hpp"

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/call.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "core/base/check.hpp"
 
 namespace ovid::entities {

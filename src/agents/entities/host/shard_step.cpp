@@ -8,6 +8,7 @@
 #include "agents/entities/call.hpp"
 #include "agents/entities/host/provisional_deadlines.hpp"
 #include "agents/entities/host/task_steps.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/event_order.hpp"
 #include "agents/entities/workflows/expected_events.hpp"
 #include "agents/entities/workflows/history_steps.hpp"

@@ -34,12 +34,6 @@ JournalEntry journal_entry_of(std::string_view json) {
   return entry;
 }
 
-std::optional<std::size_t> number_in(std::string_view array, std::size_t index) {
-  const std::vector<JsonPart> items = json_parts(array);
-  return index < items.size() ? base::numbers::whole<std::size_t>(items[index].value)
-                              : std::nullopt;
-}
-
 std::string handle_words(const JournalEntry& entry) {
   return (entry.kind == "task" ? "the task " : "") + entry.label();
 }
@@ -153,14 +147,6 @@ std::string member_of(const Event& event) {
   if (const auto position = event.method == kReplyMethod ? replied_position(event) : std::nullopt)
     return std::to_string(*position);
   return is_cancellation(event.method) ? kCancelMember : "@" + event.method;
-}
-
-std::optional<std::size_t> position_in(std::string_view context) {
-  return number_in(context, 0);
-}
-
-std::optional<std::size_t> replied_position(const Event& reply) {
-  return number_in(reply.arguments, 1);
 }
 
 void WorkflowRecord::use_current_names(const Schema& schema, const std::string& type) {

@@ -82,10 +82,6 @@ class OpenWait {
 /// Names an event as a `first` does: "2" for a reply, "@cancel", or "@paid" for any other method.
 std::string member_of(const Event& event);
 
-/// These return the position in the journal that the context of a call, or a `#reply`, refers to.
-std::optional<std::size_t> position_in(std::string_view context);
-std::optional<std::size_t> replied_position(const Event& reply);
-
 /// Accepts any bytes.
 WorkflowRecord workflow_record_of(std::string_view json);
 /// Removes the record from a state, which then has only the author's fields. Accepts any bytes.

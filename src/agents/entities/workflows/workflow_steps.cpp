@@ -17,13 +17,6 @@ namespace {
 /// Only the libraries know the retention of a type.
 constexpr base::Duration kTerminatedRetention = std::chrono::hours(24);
 
-/// A call gets the same reply as a task with this end.
-Send reply_to_caller(const ReplyAddress& caller, const TaskResult& end) {
-  const Continuation reply{kReplyMethod, caller.context};
-  return {caller.entity, kReplyMethod,
-          event_after(caller.entity, {"", "", reply, reply}, end).value().arguments};
-}
-
 void release_parked_events(ShardStep& step, const EntityId& entity) {
   const table::Table before = step.records.table();
   before.scan(prefix_of(Space::Parked, entity), {}, [&](table::Table::Entry entry) {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/trace.hpp"
 #include "agents/entities/workload.hpp"
 #include "core/base/shown.hpp"

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "verify/explore/application/handlers.hpp"

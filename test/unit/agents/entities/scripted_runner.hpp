@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "agents/entities/handler_runner.hpp"
+#include "agents/entities/outcome_checks.hpp"
 
 namespace ovid::entities {
 

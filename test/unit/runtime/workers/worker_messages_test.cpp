@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "runtime/workers/reply_line.hpp"
 
 namespace ovid::workers {

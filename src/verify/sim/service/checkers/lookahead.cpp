@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/check/task_ends.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/relay/partition_calls.hpp"
 #include "agents/entities/trace.hpp"
 #include "verify/sim/network/seeded_random.hpp"

@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agents/entities/kind.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "runtime/workers/supervision/gathered_reply.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"

@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "core/base/cannot_start.hpp"
 
 namespace ovid::entities {

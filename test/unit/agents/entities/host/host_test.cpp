@@ -5,6 +5,8 @@
 #include "../test_shard.hpp"
 #include <gtest/gtest.h>
 
+#include "agents/entities/outcome_checks.hpp"
+
 namespace ovid::entities {
 namespace {
 

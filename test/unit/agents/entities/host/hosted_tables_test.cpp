@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "agents/entities/images.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/table_messages.hpp"
 #include "agents/entities/transaction.hpp"
 

@@ -5,6 +5,7 @@
 
 #include "../test_workflow.hpp"
 
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/relay/census.hpp"
 
 namespace ovid::entities {
